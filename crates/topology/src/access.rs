@@ -1,9 +1,9 @@
 //! Derives the ACLs that a manifest needs, each with the line that causes it.
 //!
-//! These are exactly the operations that the clients of generated services request. Read, Write and Delete imply
+//! The ACLs cover exactly the operations that the clients of generated services request. Read, Write and Delete imply
 //! Describe, so Describe is listed only where it is the only operation. Write on any topic implies idempotent writes,
-//! which needed a separate ACL before Kafka 3.0. [`declared`] adds the bindings that `access.acls` lists.
-//! `provision` compares them with a cluster.
+//! which needed a separate ACL before Kafka 3.0. [`declared`] adds the ACLs that `access.acls` lists.
+//! `provision` compares the result with the ACLs of a cluster.
 
 use std::time::Duration;
 
@@ -23,22 +23,22 @@ pub struct Need {
     pub principal: PrincipalName,
     /// The operation and the resource.
     pub right: Right,
-    /// The service that needs it; none for a grant.
+    /// The service that needs the ACL; `None` if the ACL comes from a grant.
     pub service: Option<ServiceName>,
-    /// The reason, as a phrase.
+    /// Why the ACL is needed, as a phrase for messages.
     pub reason: String,
-    /// The location in the manifest that causes it.
+    /// The location in the manifest that causes the ACL.
     pub place: Location,
 }
 
 /// An ACL with the manifest location that causes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeclaredAcl {
-    /// The binding.
+    /// The ACL binding.
     pub acl: Acl,
-    /// The reason, as a phrase.
+    /// Why the ACL exists, as a phrase for messages.
     pub reason: String,
-    /// The location in the manifest that causes it.
+    /// The location in the manifest that causes the ACL.
     pub place: Location,
 }
 
@@ -134,7 +134,8 @@ fn add_service(collector: &mut Collector<'_, '_>) {
     }
 }
 
-/// An outbox relay writes in transactions, and stores its progress as a committed offset in the producer's first topic.
+/// Adds the ACLs of an outbox relay, which writes in transactions and stores its progress as a committed offset of the
+/// producer's first topic.
 fn add_outbox_relay(collector: &mut Collector<'_, '_>, producer: &Producer) {
     let (name, place) = (collector.topology.outbox_name(collector.service), collector.service.declared);
     collector.needs(
@@ -149,8 +150,8 @@ fn add_outbox_relay(collector: &mut Collector<'_, '_>, producer: &Producer) {
     }
 }
 
-/// A producer of commands can wait for their results, and finds the aggregate's instances through the offset metadata
-/// of its group.
+/// Adds the ACLs of a producer that sends commands to aggregates. To wait for the result of a command, the producer
+/// finds the aggregate's instances in the offset metadata of the aggregate's consumer group.
 fn add_command_sender(collector: &mut Collector<'_, '_>, producer: &Producer) {
     for (topic, aggregate) in collector.topology.asked(producer) {
         if let Some(group) = aggregate.group() {
@@ -176,7 +177,7 @@ fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
     for topic in failures {
         let (operations, activity) = match topic.role {
             FailureRole::DeadLetters => (&[Operation::Write][..], "writes to its dead-letter topic"),
-            // Only operators write to this topic.
+            // The retry topic without a delay holds replayed dead letters, which only an administrator writes.
             FailureRole::Retry(Duration::ZERO) => (&[Operation::Read][..], "consumes replayed dead letters"),
             FailureRole::Retry(_) => (&[Operation::Read, Operation::Write][..], "uses the retry topic"),
         };
@@ -199,7 +200,8 @@ fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
     }
 }
 
-/// An aggregate also writes commands, and reads its own events in order to detect that its state is lost.
+/// Adds the extra ACLs of an aggregate. It writes the commands that it receives over HTTP, and reads its own events to
+/// detect that its state is lost.
 fn add_aggregate(collector: &mut Collector<'_, '_>) {
     let (topology, service) = (collector.topology, collector.service);
     if let Some(commands) = service.reads().next() {

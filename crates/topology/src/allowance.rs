@@ -1,8 +1,11 @@
 //! Suppresses the findings that the manifest allows.
 //!
-//! An `allow` entry covers the declaration that contains it, everything nested in it, the files that it names or includes,
-//! and its overrides in environments. An entry that matches no finding is reported itself, because the finding was fixed or has moved.
-//! One file cannot suppress the findings of another that it does not control, and only the root manifest can allow a crossed boundary.
+//! An `allow` entry covers its declaration: the nested declarations, the files that the declaration names or includes,
+//! and its overrides in environments. An entry that matches no finding gets a warning, because the finding was fixed or
+//! has moved.
+//!
+//! A file can suppress only its own findings and those of the files that it controls, which are the files below it in
+//! the tree of includes. Only the root manifest can allow `include::boundary`.
 
 use std::collections::BTreeMap;
 use std::iter::successors;
@@ -31,7 +34,8 @@ producers: { web: { topics: [clicks] } }
 
 pub(crate) const RULES: &[Rule] = &[UNUSED];
 
-/// Removes the allowed findings, and adds a warning for each unused `allow` entry whose code `was_checked` in full.
+/// Removes the allowed findings, and adds a warning for each unused `allow` entry. An entry counts as unused only if
+/// `was_checked` confirms that all checks for its code have run.
 pub(crate) fn remove_allowed(
     topology: &Topology,
     findings: Vec<Diagnostic>,
@@ -102,8 +106,9 @@ impl<'t> Scopes<'t> {
         Self { topology, by_code, schemas, overrides }
     }
 
-    /// Several manifest files can name the schema file of a finding. Returns whether each of them has one of the
-    /// `covering` entries, or is controlled by a file that does.
+    /// Whether every manifest file that names the finding's schema file allows the finding. A file does so if it has
+    /// one of the `covering` entries, or is controlled by a file that has one. Always true for a finding outside a
+    /// schema file.
     fn all_files_agree(&self, finding: &Diagnostic, covering: &[usize]) -> bool {
         let entries = finding.labels.first().and_then(|label| self.schemas.get(&label.location.file));
         let files = || covering.iter().map(|position| self.topology.allowances[*position].scope.file);
@@ -133,7 +138,7 @@ impl<'t> Scopes<'t> {
     }
 }
 
-/// Whether an entry allows a crossed boundary anywhere but at the top level of the root manifest.
+/// Whether an entry allows `include::boundary` anywhere but at the top level of the root manifest.
 fn is_misplaced(topology: &Topology, allowance: &Allowance) -> bool {
     allowance.code.value == BOUNDARY && !allowance.scope.contains(topology.name.location)
 }

@@ -1,4 +1,4 @@
-//! Collects all findings of a project: those of loading and of `lint`, except the allowed ones.
+//! Collects the findings of loading and linting a project, and removes those that the manifest allows.
 
 mod suggested;
 
@@ -9,7 +9,7 @@ use crate::ir::Date;
 use crate::lint::{depends_on_grants, lint_on};
 use crate::load::Loaded;
 
-/// Returns all findings about a manifest, in source order. No exemption from a policy counts as expired.
+/// Returns all findings about a manifest, in source order. The expiry dates of policy exemptions are ignored.
 pub fn check(loaded: &Loaded) -> Vec<Diagnostic> {
     check_on(loaded, None)
 }
@@ -20,9 +20,11 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     let Some(topology) = &loaded.topology else { return findings };
     let is_whole = loaded.is_whole();
     findings.extend(lint_on(topology, today).into_iter().filter(|found| !topology.damage.withholds(found)));
-    // An `allow` entry is not reported as unused if it may apply to an unreadable part of the manifest, or to a
-    // comparison of revisions. Nor is it if a grant replaces it: manifests from before grants counted as readers and
-    // writers have both.
+    // An `allow` entry that matches no finding is not reported as unused if:
+    // * part of the manifest is unreadable, and may have the finding;
+    // * only a comparison of revisions reports its code; or
+    // * a grant may have removed the finding. Grants did not always count as readers and writers of a topic, so older
+    //   manifests have both the grant and the entry.
     let is_granted = |code: &str| depends_on_grants(code) && topology.grants().next().is_some();
     let was_checked = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
     findings = allowance::remove_allowed(topology, findings, was_checked);

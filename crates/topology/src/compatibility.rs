@@ -1,8 +1,8 @@
-//! Converts a compatibility report to findings in the compared files.
+//! Converts a schema compatibility report to findings in the compared files.
 //!
-//! The engine reports on reader and writer schemas, while users think of old and new schemas and of the services that
-//! would fail. This module translates between the two, and reports a difference once even if it affects several
-//! versions. `against` compares whole topologies.
+//! The `schema` crate reports on reader and writer schemas, while users think of old and new schemas and of the
+//! services that would fail. This module translates between the two views, and reports a difference once even if it
+//! affects several versions. `against` compares whole topologies.
 
 mod abandoned;
 mod against;
@@ -65,7 +65,7 @@ pub(crate) const CODES: [&str; 14] = [
 /// The code for two schemas with different formats.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";
 
-/// The rule for a renamed Avro field, whose value a reader does not find.
+/// The name of the compatibility rule for a renamed Avro field, whose value the reader schema does not find.
 const FIELD_RENAMED: &str = "FIELD_RENAMED";
 
 /// The source files of a comparison. In each list, file 0 is the schema and the others are its references.
@@ -98,7 +98,7 @@ struct Group<'a> {
     versions: BTreeMap<Direction, Vec<u32>>,
 }
 
-/// Groups a difference that affects several versions, or both directions, so that it is reported once.
+/// Groups the failures by difference, so that a difference in several versions or in both directions is reported once.
 fn grouped(failures: &[Failure]) -> Vec<Group<'_>> {
     let mut groups: Vec<Group<'_>> = Vec::new();
     let mut known = BTreeMap::new();
@@ -107,8 +107,8 @@ fn grouped(failures: &[Failure]) -> Vec<Group<'_>> {
         let foreign = failure.differences.is_empty().then_some(None);
         for difference in failure.differences.iter().map(Some).chain(foreign) {
             let key = difference.map(|mismatch| {
-                // A path refers to the reader schema, so a renamed field that has also moved has a different path in
-                // each direction.
+                // A path refers to the reader schema, so a field that was renamed and moved has a different path in
+                // each direction. A renamed field is therefore identified by its position in the new schema.
                 let new = if direction == Direction::Backward { mismatch.reader } else { mismatch.writer };
                 let place = if mismatch.rule.name == FIELD_RENAMED { ("", new) } else { (&*mismatch.path, None) };
                 (mismatch.rule.name, place, &*mismatch.what, mismatch.suggestion(direction))
@@ -162,10 +162,11 @@ impl Group<'_> {
         versions
     }
 
-    /// The direction in which the difference breaks readers. With one exception, it is the direction that was checked.
+    /// The direction in which the difference breaks readers. Except for an added enum symbol, this is the direction
+    /// that was checked.
     fn affected_direction(&self, direction: Direction) -> Direction {
         match (direction, self.difference.map(|difference| difference.rule.name)) {
-            // The old readers lack the symbol.
+            // The backward check finds the new symbol, but the readers that fail on it have the old schema.
             (Direction::Backward, Some("ENUM_SYMBOL_WITHOUT_DEFAULT")) => Direction::Forward,
             (direction, _) => direction,
         }
@@ -238,7 +239,7 @@ fn version_name(version: u32) -> String {
     if version == 0 { "the old schema".to_owned() } else { format!("version {version}") }
 }
 
-/// "version 3", "versions 1, 2 and 3", or "the old schema".
+/// Formats versions for a message: "version 3", "versions 1, 2 and 3", or "the old schema".
 fn listed(versions: &[u32]) -> String {
     let mut sorted: Vec<String> = {
         let mut numbers = versions.to_vec();

@@ -2,7 +2,7 @@
 //!
 //! A topology and its `traffic` give a [`Load`]. A load and [`Prices`] give an [`Estimate`] for each [`Provider`].
 //! Every line of an estimate is a quantity times a price with a date and a source. An unpublished price is not guessed:
-//! the line then has no upper bound, and neither has the total.
+//! its line and the total have no upper bound.
 //!
 //! In reading order:
 //! * [`load`]: throughput and storage; [`change`]: what-if variations of a load.
@@ -54,8 +54,8 @@ pub struct Estimate {
     pub remarks: Vec<&'static str>,
 }
 
-/// Estimates the cost of a load at a provider; `None` if the provider has no prices in the region. The default region
-/// is that of the published prices.
+/// Estimates the cost of a load at a provider; `None` if the provider has no prices in the region. Without `region`,
+/// the region of the provider's published prices is used.
 pub fn estimate(provider: Provider, load: &Load, prices: &Prices, region: Option<&str>) -> Option<Estimate> {
     let region = region.unwrap_or(provider.default_region());
     if !provider.is_in(region, prices) {
@@ -84,7 +84,8 @@ impl Estimate {
         self.lines.iter().filter(|line| line.part == part).map(Line::amount).sum()
     }
 
-    /// How many dollars more another estimate for the same provider costs; `None` if a line that differs has no price.
+    /// The cost of `other` minus the cost of this estimate, in dollars, for two estimates of one provider; `None` if
+    /// they differ in a quantity that has no price.
     pub fn difference(&self, other: &Self) -> Option<f64> {
         let without_price = |estimate: &Self| {
             let lines = estimate.lines.iter().filter(|line| line.price.is_none());
@@ -110,7 +111,7 @@ impl Estimate {
         costs
     }
 
-    /// The cost of each owner's topics, as far as prices are known. The key `None` has the topics without an owner.
+    /// The cost of each owner's topics, as far as prices are known. Topics without an owner are under the key `None`.
     pub fn by_owner<'a>(&self, load: &'a Load) -> BTreeMap<Option<&'a str>, f64> {
         let mut owners = BTreeMap::new();
         let costs = load.topics.iter().zip(self.by_topic(load));

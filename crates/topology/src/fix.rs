@@ -1,14 +1,15 @@
-//! Applies the fixes that cannot change the intended meaning of a manifest: `lint --fix`.
+//! Implements `lint --fix`, which applies the fixes that cannot change the intended meaning of a manifest.
 //!
-//! A [`Fix`] is a likely correction, which an editor offers for review. Without review, only these are applied:
+//! A [`Fix`] is a likely correction, which an editor offers for review. `--fix` corrects only the following:
 //! * a key or an enumerated value that differs from exactly one known word by one typing error, or only in case and
 //!   separators;
 //! * a declared name or a lint code that differs only in case and separators;
-//! * `true` or `false` for another spelling of it, such as `yes`;
+//! * another spelling of `true` or `false`, such as `yes`;
 //! * quotes around an integer, and a character that only looks like a space.
 //!
-//! A fix is skipped if its mapping already has the key, if an alias repeats the value, or if it touches a secret. Fixes
-//! in expressions and fields are never applied, because a similar name may be another field.
+//! A fix is skipped if the mapping already has the corrected key, if a YAML alias reuses the value, or if the fix
+//! touches a secret. Fixes in expressions and field names are never applied, because a similar name may be another
+//! field.
 
 mod spelling;
 #[cfg(test)]
@@ -26,8 +27,8 @@ use crate::source::Location;
 use crate::syntax::{Kind, Tree, Value, boolean, walk};
 use spelling::{Vocabulary, is_near, is_same};
 
-/// One fix can reveal others: for example, the keys of a section are checked once its name is correct. This limit
-/// ensures termination.
+/// The maximum number of passes, which ensures termination. Several passes are needed because one fix can reveal
+/// others: for example, the keys of a section are checked only once the section's name is correct.
 const MAX_ROUNDS: usize = 1000;
 
 /// A file with fixes.
@@ -98,9 +99,9 @@ struct SafetyCheck<'t> {
     project: &'t Project,
     index: Index<'t>,
     vocabulary: Vocabulary,
-    /// How often each scalar of the files without YAML errors is used.
+    /// The number of uses of each scalar, including uses through YAML aliases. Files with YAML errors are omitted.
     uses: BTreeMap<Location, usize>,
-    /// The mapping of each key.
+    /// For the location of each key, the mapping that contains the key.
     mappings: BTreeMap<Location, Value<'t>>,
 }
 
@@ -110,7 +111,8 @@ impl<'t> SafetyCheck<'t> {
         for root in trees.iter().filter(|(_, parses)| *parses).filter_map(|(tree, _)| tree.root()) {
             walk(root, &mut |value| match value.kind() {
                 Kind::Mapping(entries) => mappings.extend(entries.iter().map(|(key, _)| (key.location(), value))),
-                // A value that is reached through an alias counts as shared, even if a merge hides its other use.
+                // A value that is reached through an alias counts twice, so that it counts as shared even if a merge
+                // hides its other use.
                 _ => *uses.entry(value.location()).or_default() += 1 + usize::from(value.alias().is_some()),
             });
         }
@@ -149,8 +151,8 @@ impl<'t> SafetyCheck<'t> {
             .any(|found| found.name.text != name && is_same(found.name.text, name))
     }
 
-    /// Whether the mapping of the key at `location` already has `new`: under that name, an old name or another
-    /// misspelling.
+    /// Whether the mapping with the key at `location` already has the key `new`, an old name of `new`, or another
+    /// misspelling of `new`.
     fn has_key(&self, location: Location, new: &str) -> bool {
         let Some(Kind::Mapping(entries)) = self.mappings.get(&location).map(|mapping| mapping.kind()) else {
             return false;

@@ -54,8 +54,8 @@ pub(crate) use usage::depends_on_grants;
 /// Kafka's maximum length of a topic name.
 const MAX_NAME_LENGTH: usize = 249;
 
-/// Returns all lint findings about a topology in all of its environments, in source order. No exemption from a policy counts as
-/// expired; see [`check_on`](crate::check_on).
+/// Returns all lint findings about a topology in all of its environments, in source order. The expiry dates of policy
+/// exemptions are ignored; see [`check_on`](crate::check_on).
 ///
 /// If the manifest had errors, findings about missing declarations may be caused by those errors.
 pub fn lint(topology: &Topology) -> Vec<Diagnostic> {

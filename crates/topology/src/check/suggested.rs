@@ -8,7 +8,8 @@ use schema::near::nearest;
 use crate::diagnostic::{Diagnostic, Fix};
 use crate::source::{Location, Sources};
 
-/// The fix that replaces the misspelt word of a finding: the text at its primary label, or the key in front of that text.
+/// Returns the fix for a finding with a "did you mean" hint. The misspelt word is either the text at the primary label,
+/// or the key before that text.
 pub(super) fn fix(finding: &Diagnostic, sources: &Sources) -> Option<Fix> {
     let (replacement, _) = finding.help.as_deref()?.strip_prefix("did you mean `")?.split_once("`?")?;
     let Location { file, span } = finding.labels.first()?.location;

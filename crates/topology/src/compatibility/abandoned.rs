@@ -1,7 +1,8 @@
-//! Finds internal topics that carry records at an earlier revision, and that the flow no longer reads.
+//! Finds internal topics that carried records at an earlier revision, and that the flow no longer reads.
 //!
 //! A repartition, subscription or response topic is named after a stage. Renaming, moving or removing that stage
-//! strands the records in it, whose source offsets are already committed. Only `plan` can tell whether there are any.
+//! strands the topic's unread records, because their source offsets are already committed. Only `plan` can tell whether
+//! the topic has unread records.
 
 use std::mem::discriminant;
 
@@ -65,14 +66,15 @@ impl<'t> Flow<'t> {
         topology.processors().map(move |(service, processor)| Self { topology, service, processor })
     }
 
-    /// The internal topics that carry records in this flow, but not in `other`.
+    /// The internal topics, except changelogs, that this flow has and `other` does not.
     fn topics_not_in(self, other: Flow<'_>) -> Vec<FlowTopic> {
         let (mut ours, theirs) = (self.topology.flow_topics(self.service), other.topology.flow_topics(other.service));
         ours.retain(|topic| !topic.role.is_changelog() && theirs.iter().all(|theirs| theirs.name != topic.name));
         ours
     }
 
-    /// A topic whose rows gain or lose their schema ids, so that one of the two flows cannot read the records of the other.
+    /// Reports an internal topic whose rows gain or lose their schema ids. The old and the new flow then cannot read
+    /// each other's records.
     fn reframed(self, before: Flow<'_>) -> Option<Diagnostic> {
         if self.topology.frames_rows(self.processor) == before.topology.frames_rows(before.processor) {
             return None;
@@ -100,12 +102,13 @@ impl<'t> Flow<'t> {
         self.processor.stage(topic.role.stage())
     }
 
-    /// Whether the reader of a topic of this flow could read the records of an earlier flow's topic.
+    /// Whether the stage that reads `topic` in this flow could read the records of the topic `earlier` in the flow
+    /// `before`.
     fn can_read(self, topic: &FlowTopic, before: Flow<'_>, earlier: &FlowTopic) -> bool {
         discriminant(&topic.role) == discriminant(&earlier.role) && self.records(topic) == before.records(earlier)
     }
 
-    /// The keys and values of a topic, and whether they are plain records rather than changes of rows.
+    /// The key type and the value type of a topic, and whether it holds plain records rather than row updates.
     fn records(self, topic: &FlowTopic) -> (String, Option<String>, bool) {
         let stage = self.stage(topic);
         let value = match topic.role {
@@ -117,7 +120,8 @@ impl<'t> Flow<'t> {
         (described(self.topology, topic.key), value.map(|value| described(self.topology, value)), are_records)
     }
 
-    /// The number of neighbouring stages that the stages of two topics have in common.
+    /// Scores how likely `topic` is to replace `earlier`: the number of neighbours (inputs and readers) that their
+    /// stages have in common.
     fn resemblance(self, topic: &FlowTopic, before: Flow<'_>, earlier: &FlowTopic) -> usize {
         let theirs = before.neighbours(earlier);
         self.neighbours(topic).iter().filter(|name| theirs.contains(name)).count()

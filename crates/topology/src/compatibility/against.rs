@@ -38,16 +38,19 @@ pub struct Promise {
 pub struct Comparison {
     /// The findings that no `allow` entry suppresses.
     pub findings: Vec<Diagnostic>,
-    /// The other findings, as advice with the reason of their `allow` entry. A reviewer should still see these changes.
+    /// The suppressed findings, as advice with the reason of their `allow` entry, so that a reviewer still sees these
+    /// changes.
     pub allowed: Vec<Diagnostic>,
 }
 
-/// Compares every subject, topic and consuming service with the earlier revision. If `new` has errors, the findings that depend on
-/// the broken declarations are withheld.
+/// Compares every subject, topic and consuming service with the earlier revision. If `new` has errors, the findings
+/// that depend on the broken declarations are withheld.
 ///
-/// `old_file` adds a source of the old topology to the new one's sources, so that findings can show it. It is called
-/// only for files that findings point into. Transitive levels see only the version in `old`; the registry has the
-/// others.
+/// `old_file` adds a source file of `old` to the sources of `new` and returns its new id, so that findings can show the
+/// file. It is called only for files that findings point into.
+///
+/// A transitive compatibility level is checked only against the version in `old`, because only the registry has the
+/// earlier versions.
 pub fn against(
     new: &Topology,
     old: &Topology,
@@ -93,8 +96,8 @@ pub fn compare(
     Comparison { findings: [reported, hidden].concat(), allowed }
 }
 
-/// The order in which services must be deployed to go from `old` to a compatible schema; `None` if any order works, or if the manifest
-/// allows the finding.
+/// The finding that gives the order in which to deploy services for a compatible change from `old` to `new`; `None` if
+/// any order works, or if the manifest allows the finding.
 pub fn deployment_order(
     topology: &Topology,
     (new, old): (&Compared<'_>, &Document),
@@ -104,14 +107,16 @@ pub fn deployment_order(
     allowance::remove_allowed(topology, vec![located_order(new, old, policy, audience)?], |_| false).pop()
 }
 
-/// The changes that invalidate state. They include partition counts, so each environment is compared separately.
+/// Reports the changes that invalidate state. Partition counts can differ between environments, so each environment is
+/// compared separately.
 fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     let has_overrides = |topology: &Topology| topology.environments.iter().any(|known| !known.overrides.is_empty());
     if !has_overrides(new) && !has_overrides(old) {
         return super::state::changes(new, old);
     }
-    // A new environment has no state yet, unless it is a removed one under another name.
+    // A new environment has no state yet, unless it is an earlier environment that was renamed. Any removed environment
+    // is therefore treated as a possible predecessor.
     for (environment, earlier) in pairs(new, old, Evidence::Nothing) {
         let now = new.with_environment(Some(environment.name.as_str()));
         let before = old.with_environment(Some(earlier.name.as_str()));
@@ -172,8 +177,8 @@ fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) ->
     };
     let renames =
         |found: &Option<Vec<Difference>>| found.iter().flatten().filter(|it| it.rule.name == FIELD_RENAMED).count();
-    // If only the old schema misses a renamed field, the field has an alias. Without an alias, the rename is only a
-    // guess, and no deployment order helps.
+    // A rename that only the forward check reports has an alias in the new schema, so deploying the readers first
+    // helps. Without an alias both checks report the rename, which is then only a guess, and no deployment order helps.
     let misses_renamed = renames(&forward) > renames(&backward);
     let (readers, writers) = (Side::readers(audience), Side::writers(audience));
     let subject = &audience.subject;

@@ -7,16 +7,16 @@ use crate::ir::{Side, TopicId, Topology};
 /// The services that use a schema.
 #[derive(Clone, Debug, Default)]
 pub struct Audience {
-    /// What is compared, such as "subject `orders-value`"; empty for two files.
+    /// The description of the compared schema, such as "subject `orders-value`"; empty if two files are compared.
     pub subject: String,
-    /// The services that write data with it.
+    /// The services that write records with the schema.
     pub writers: Vec<String>,
-    /// The services that read it.
+    /// The services that read those records.
     pub readers: Vec<String>,
 }
 
 impl Audience {
-    /// The suffix " of SUBJECT" for a message; empty for two files.
+    /// The suffix " of SUBJECT" for a message; empty if two files are compared.
     pub(super) fn of_subject(&self) -> String {
         if self.subject.is_empty() { String::new() } else { format!(" of {}", self.subject) }
     }

@@ -17,7 +17,7 @@ struct Reader<'t> {
     topics: BTreeSet<&'t TopicName>,
 }
 
-/// Reports each service with a new consumer group, if a group that is no longer used has read the same topics.
+/// Reports each service that has a new consumer group and reads a topic that a removed group used to read.
 pub(super) fn left_behind(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (now, before) = (readers(new), readers(old));
     let groups = |readers: &[Reader<'_>]| readers.iter().map(|reader| reader.reading.group.clone()).collect();
@@ -35,7 +35,8 @@ fn readers(topology: &Topology) -> Vec<Reader<'_>> {
     topology.services.iter().filter_map(reader).collect()
 }
 
-/// The earlier service with the same name, or else the one with the most topics in common.
+/// The likely predecessor of `reader` among the earlier services that share a topic with it: the service with the same
+/// name, or else the one with the most topics in common.
 fn best_match<'a, 't>(reader: &Reader<'_>, left: &[&'a Reader<'t>]) -> Option<&'a Reader<'t>> {
     let common = |other: &Reader<'_>| reader.topics.intersection(&other.topics).count();
     let candidates = left.iter().copied().filter(|other| common(other) > 0);
@@ -45,7 +46,8 @@ fn best_match<'a, 't>(reader: &Reader<'_>, left: &[&'a Reader<'t>]) -> Option<&'
 fn starts_over(reader: &Reader<'_>, before: &Reader<'_>, old: &Topology) -> Option<Diagnostic> {
     let (name, earlier) = (&reader.service.name, &before.service.name);
     let (group, left) = (&reader.reading.group, &before.reading.group);
-    // Adding `group` confirms the new group. Changing it cannot, because it may be a mere rename.
+    // Adding `group` to a service confirms its new group. Changing an existing `group` is no confirmation, because the
+    // user may have intended only a rename, so that change needs an `allow` entry.
     let confirm = match (before.reading.group_named, reader.reading.group_named) {
         (None, Some(_)) => return None,
         (None, None) => format!("group: {group}"),

@@ -22,7 +22,7 @@ pub struct Declared<'t> {
 pub struct Compared<'t> {
     /// The schema.
     pub document: Arc<Document>,
-    /// Its files.
+    /// The source files.
     pub files: Cow<'t, [FileId]>,
 }
 
@@ -39,12 +39,12 @@ impl<'t> Declared<'t> {
         Self { topology, subjects: subjects.map(|subject| (subject.name.clone(), subject)).collect() }
     }
 
-    /// A subject.
+    /// Looks up a subject by name.
     pub fn get(&self, name: &str) -> Option<&Subject> {
         self.subjects.get(name)
     }
 
-    /// Every subject, by name.
+    /// Iterates over the subjects in the order of their names.
     pub fn iter(&self) -> impl Iterator<Item = &Subject> {
         self.subjects.values()
     }
@@ -94,7 +94,7 @@ impl<'t> Declared<'t> {
         }
     }
 
-    /// The references of a subject in dependency order, and all files of the subject.
+    /// The transitive references of a subject in dependency order, and the files of the subject and those references.
     fn referenced(&self, subject: &Subject) -> Option<(Vec<Referenced>, Vec<FileId>)> {
         let mut texts = Vec::new();
         let mut files = vec![subject.file];

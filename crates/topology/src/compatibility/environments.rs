@@ -13,8 +13,8 @@ pub(super) enum Evidence {
     Nothing,
 }
 
-/// Pairs each environment with its earlier version, on at least the given evidence. No earlier environment is used
-/// twice, and equally good matches pair up in order.
+/// Pairs each environment with its version in the earlier revision, using evidence at least as strong as `weakest`. No
+/// earlier environment is used twice, and equally good matches pair up in declaration order.
 pub(super) fn pairs<'t>(
     new: &'t Topology,
     old: &'t Topology,

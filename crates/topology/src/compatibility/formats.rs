@@ -1,6 +1,7 @@
 //! Finds topics whose keys or values change from a primitive format to another format.
 //!
-//! Neither the brokers nor the registry know a primitive format, so only an earlier revision can reveal the change.
+//! Neither the brokers nor the registry record a topic's primitive format, so only a comparison with an earlier
+//! revision can reveal the change.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use crate::rule::PRIMITIVE_CHANGED;
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let earlier: BTreeMap<_, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect();
     let finding = |(topic, side): (&Topic, Side)| {
-        // `was` copies the records as they are.
+        // A renamed topic is compared too, because `was` copies the records without converting them.
         let previous = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value))?;
         let (before, now) = (previous.payload(side).value, topic.payload(side));
         let format = match before {

@@ -1,13 +1,16 @@
 //! Derives the [identity](StateIdentity) of each state store from the manifest.
 //!
-//! A store that only adds records depends on nothing upstream, because an edit applies only to later records. A
-//! retraction or a deletion recomputes an old row, so it depends on every stage between the store that holds the row
-//! and the store that removes it. All stores on that path record the dependency, because each can run in a different
-//! instance, and none may process a record with the edited flow. [`pending`](super::pending) records with the offsets
-//! which stores such a path starts at.
+//! The identity describes what the stored state depends on. A store that only adds records does not depend on upstream
+//! stages, because an edit of those stages applies only to later records. To retract or delete a row, however, the flow
+//! recomputes the old row. That depends on every stage between the store that holds the row and the store that removes
+//! it.
 //!
-//! * `lineage`: the digests of those stages.
-//! * `properties`: the details of schemas that a store or an expression relies on.
+//! All stores on that path record the dependency, because they can run in different instances, and no instance may
+//! process a record with the edited flow. [`pending`](super::pending) lists the stores at which such paths start, for
+//! the offset metadata.
+//!
+//! * `lineage`: the digests of the stages on a path.
+//! * `properties`: the schema details that a store or an expression relies on.
 
 mod lineage;
 mod properties;
@@ -43,25 +46,28 @@ struct Analysis<'t> {
     processor: &'t Processor,
     retractions: Retractions,
     functions: FunctionIndex<'t>,
-    /// The sets of earlier field names under which an earlier version may have had the same computation.
+    /// The field renames that may have happened since an earlier version. Digests are also computed with each set of
+    /// earlier names, so that a rename does not count as an edit.
     renames: Vec<Renames>,
 }
 
 impl Topology {
-    /// The identities as generated code declares them: without their functions, and without the values of settings.
+    /// The identities that generated code declares. They lack the user's functions and the values of settings, which
+    /// are added when an identity is resolved.
     pub fn declared_identities(&self, service: &Service) -> StateIdentities {
         Analysis::of(self, service).map(|analysis| analysis.identities()).unwrap_or_default()
     }
 
     /// The identities that a processor has in an environment, as far as the manifest determines its settings.
     pub fn state_identities(&self, service: &Service, environment: Option<&Environment>) -> StateIdentities {
-        // Generated code records the identities, and it does not know the environment's prefix.
+        // Use the names without the environment's prefix, because generated code records the identities without it.
         let topology = self.as_declared();
         let service = topology.services.iter().find(|own| own.name == service.name).unwrap_or(service);
         topology.resolved_identities(service, environment, |_| None)
     }
 
-    /// `otherwise` returns the value of a setting that the environment does not set.
+    /// The identities with their functions and settings. `otherwise` supplies the value of a setting that the
+    /// environment does not set.
     fn resolved_identities(
         &self,
         service: &Service,
@@ -91,7 +97,8 @@ pub(super) fn incompatible_edits<'t>(new: &'t Topology, old: &Topology) -> Vec<(
     let mut found = Vec::new();
     for (service, processor) in new.processors() {
         let Some((earlier, before)) = predecessor(old, processor) else { continue };
-        // Identities differ between environments only through settings.
+        // Identities differ between environments only through settings, so a flow without settings is checked in one
+        // environment.
         let (count, mut reasons) = (if service.flow_reads_settings() { usize::MAX } else { 1 }, BTreeMap::new());
         for environment in new.environments.iter().take(count) {
             let then = old.environment(Some(environment.name.as_str())).unwrap_or(environment);
@@ -110,7 +117,7 @@ pub(super) fn incompatible_edits<'t>(new: &'t Topology, old: &Topology) -> Vec<(
     found
 }
 
-/// Each compacted sink and `to_table`, with the descriptions of the nearest stores whose rows it receives.
+/// For each compacted sink and each `to_table`, the descriptions of the nearest upstream stores whose rows it receives.
 pub(super) fn row_holders(topology: &Topology, service: &Service) -> BTreeMap<StageId, Vec<String>> {
     let Some(analysis) = Analysis::of(topology, service) else { return BTreeMap::new() };
     let holders = |(id, _): (StageId, &Stage)| {
@@ -147,7 +154,7 @@ pub(super) fn undeleted_rows(
     })
 }
 
-/// A copy of the earlier revision in which the functions of each aggregation are in their current order.
+/// A copy of `old` in which the functions of each aggregation are in the same order as in `new`.
 pub(super) fn aligned(old: &Topology, new: &Topology) -> Topology {
     let mut aligned = old.clone();
     for (service, earlier) in aligned.services.iter_mut().zip(&old.services) {
@@ -168,7 +175,7 @@ pub(super) fn aligned(old: &Topology, new: &Topology) -> Topology {
     aligned
 }
 
-/// The processor of another revision that has the same internal topics.
+/// The processor in `other` that has the same consumer group, and therefore the same internal topics.
 pub(super) fn predecessor<'t>(other: &'t Topology, processor: &Processor) -> Option<(&'t Service, &'t Processor)> {
     other.processors().find(|(_, other)| other.reading.group == processor.reading.group)
 }
@@ -178,7 +185,7 @@ pub(super) fn same_stage(other: &Processor, stage: &Stage) -> Option<StageId> {
 }
 
 impl<'t> Analysis<'t> {
-    /// `None` for a stateless service, and for an event-sourced aggregate, whose events define its state.
+    /// Returns `None` for a stateless service, and for an event-sourced aggregate, whose events define its state.
     fn of(topology: &'t Topology, service: &'t Service) -> Option<Self> {
         let processor = service.processor().filter(|processor| processor.has_state() && !service.is_aggregate())?;
         let files = processor.functions.iter().flat_map(|functions| &functions.files);
@@ -214,7 +221,8 @@ impl<'t> Analysis<'t> {
         all
     }
 
-    /// The unread records of a repartition topic have no schema id that would reveal another primitive type.
+    /// Records the value type of each repartition topic in the identities of the stores that read it. A primitive value
+    /// has no schema id, so the unread records would not reveal that their type has changed.
     fn add_input_types(&self, all: &mut StateIdentities) {
         for part in self.processor.parts() {
             for input in &part.inputs {
@@ -303,7 +311,7 @@ impl<'t> Analysis<'t> {
         found
     }
 
-    /// The dependency of a table on its source topics, at least one of which must remain.
+    /// The dependency of a table on its source topics. An edit must keep at least one of the topics.
     fn source_topics(&self, id: StageId, stage: &Stage) -> Dependency {
         let upstream = self.processor.leading_to(id).into_iter().map(|id| self.processor.stage(id));
         let topics = upstream.filter_map(|stage| Some(&self.topology[stage.operation.source()?.value]));
@@ -313,7 +321,8 @@ impl<'t> Analysis<'t> {
         Dependency { kind, stage, digests, steps: Vec::new(), properties: Properties::new(), names: None }
     }
 
-    /// The dependency of a stage on the computation whose digest `root` returns.
+    /// Runs `root` to compute the digest of a lineage. Returns the resulting dependency of `stage`, and the stores in
+    /// the lineage.
     fn trace(
         &self,
         stage: &Stage,
@@ -339,7 +348,8 @@ pub(super) fn topic_names(topic: &Topic) -> impl Iterator<Item = &TopicName> {
     [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
 }
 
-/// Adds the dependency of a second sink of the same topic. The order of the sinks makes no difference.
+/// Merges `other` into a dependency with the same name, as for two sinks of one topic. The digests are added, so the
+/// order of the sinks makes no difference.
 fn combine(known: &mut Dependency, other: &Dependency) {
     let number = |dependency: &Dependency| u64::from_str_radix(&dependency.digests[0], 16).unwrap_or_default();
     known.digests = vec![format!("{:016x}", number(known).wrapping_add(number(other)))];
@@ -350,7 +360,8 @@ fn combine(known: &mut Dependency, other: &Dependency) {
     }
 }
 
-/// The possible renames: each field alias on its own, and the last aliases of all fields together.
+/// The renames that the Avro aliases make possible: one set for each alias, and one set in which every field has its
+/// last alias.
 fn renames(topology: &Topology, processor: &Processor) -> Vec<Renames> {
     let rows: Vec<_> = processor.flow.iter().map(|stage| stage.value).collect();
     let mut all: Vec<(String, String)> = Vec::new();

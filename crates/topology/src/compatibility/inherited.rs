@@ -1,13 +1,15 @@
-//! Finds the errors about state that only an `allow` entry of the earlier revision suppresses.
+//! Finds the `flow::state-changed` errors that are suppressed only by an `allow` entry that the earlier revision
+//! already had.
 //!
-//! Such an entry announces one rebuild. If it stays in the manifest, it would hide every later edit that needs another.
+//! Such an entry announces a single rebuild. If it stays in the manifest, it would hide every later edit that needs
+//! another rebuild.
 
 use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Allowance, Topology};
 use crate::rule::STATE_CHANGED;
 
-/// Returns those errors among `findings`, as warnings.
+/// Returns, as warnings, the errors in `findings` that only an inherited `allow` entry suppresses.
 pub(super) fn hidden_errors(new: &Topology, old: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
     let is_inherited = |own: &Allowance| {
         own.code.value == STATE_CHANGED

@@ -1,8 +1,8 @@
 //! Finds resources that an environment has stopped using since an earlier revision, although the manifest still
 //! declares them.
 //!
-//! These are the names from before a change of `prefix` or `prefixed`, and the topics and services that `environments`
-//! now excludes.
+//! A change of `prefix` or `prefixed` leaves the resources with the old names unused. A change of `environments`
+//! removes a topic or a service from an environment.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::rule::Rule;
 /// The code for a changed prefix of an environment or of a topic.
 pub const PREFIX_CHANGED: &str = "environment::prefix-changed";
 
-/// The code for a topic or a service that has left an environment.
+/// The code for a topic or a service that is no longer deployed in an environment.
 pub const NO_LONGER_DEPLOYED: &str = "environment::no-longer-deployed";
 
 const PREFIX: Rule = Rule {
@@ -43,7 +43,7 @@ pub(crate) const RULES: &[Rule] = &[PREFIX, EXCLUDED];
 /// The keys that decide whether a topic exists on a cluster, and under which name.
 const NAMING_KEYS: [&str; 4] = ["environments", "external", "prefixed", "was"];
 
-/// An environment, with a topology that has selected it.
+/// A topology, and the environment that is selected in it.
 type Selected<'t> = (&'t Topology, &'t Environment);
 
 pub(super) fn changes((new, now): Selected<'_>, (old, before): Selected<'_>) -> Vec<Diagnostic> {
@@ -86,7 +86,7 @@ pub(super) fn changes((new, now): Selected<'_>, (old, before): Selected<'_>) -> 
     found
 }
 
-/// The earlier topic with the declared name of a topic, or with its `was`.
+/// The earlier topic that has the declared name of `topic`, or else the name in its `was`.
 fn predecessor<'t>(topic: &Topic, earlier: &BTreeMap<&TopicName, &'t Topic>) -> Option<&'t Topic> {
     earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value)).copied()
 }

@@ -1,7 +1,8 @@
-//! Finds changes that send keys with a schema to other partitions than the ones that hold their state.
+//! Finds changes that move keys with a schema away from the partitions that hold their state.
 //!
-//! A key's partition is a hash of its bytes, which begin with the schema id. `apply` pins that id for a sub-topology
-//! that reads only internal topics. This module reports the cases that a pin does not cover.
+//! A key's partition is a hash of its bytes, which begin with the schema id. For a sub-topology that reads only
+//! internal topics, `apply` pins the schema id that is hashed, so a new schema version moves no keys. This module
+//! reports the cases in which that does not help.
 
 use std::collections::BTreeSet;
 
@@ -10,19 +11,20 @@ use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, Metadata, Payload, RuleSet, SchemaId, Service, Stage, Topic, Topology};
 use crate::name::TopicName;
 
-/// The code of state whose keys move to other partitions because their schema id is hashed.
+/// The code for keys that move away from their state because the hashed schema id changes.
 pub const KEYS_MOVE: &str = "flow::keys-move";
 
-/// The state stores of a sub-topology whose keys have one schema.
+/// The state stores of a sub-topology that share a key schema.
 struct Keyed<'t> {
     topology: &'t Topology,
     service: &'t Service,
     /// The stage of the first store.
     stage: &'t Stage,
     changelogs: BTreeSet<TopicName>,
-    /// The declared topics from which the sub-topology reads those keys. Their producers choose the partitions.
+    /// The declared topics from which the sub-topology reads keys of this schema. Their producers choose the
+    /// partitions.
     declared: Vec<&'t Topic>,
-    /// The internal topics from which the sub-topology reads those keys.
+    /// The internal topics of the sub-topology that have keys of this schema.
     internal: BTreeSet<TopicName>,
 }
 
@@ -123,7 +125,8 @@ impl Keyed<'_> {
             .help(help)
     }
 
-    /// Everything on which the ids of a key's schemas depend.
+    /// The data that determines the registry ids of a key's schemas: the text with its references, the metadata and the
+    /// rules.
     fn registration(&self, key: Payload) -> Vec<(Vec<String>, Option<&Metadata>, Option<&RuleSet>)> {
         let registration = |id: SchemaId| {
             let schema = &self.topology[id];

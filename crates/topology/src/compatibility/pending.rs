@@ -1,7 +1,8 @@
 //! Finds the edits that would strand pending results: results that a stage has buffered, or rows that a store has
 //! written to a compacted topic and must delete later.
 //!
-//! Such a stage must keep its name, and must keep writing to that topic for as long as the processor does.
+//! A stage with pending results must keep its name. Its results must also keep reaching the same topics, for as long as
+//! the processor writes those topics.
 
 use std::collections::BTreeSet;
 
@@ -76,10 +77,10 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     new.processors().filter_map(finding).chain(taken_over).collect()
 }
 
-/// The finding for a removed processor whose sink topic another processor now writes.
+/// Reports a removed processor whose sink topic is now written by another processor.
 ///
-/// A new group that starts at the earliest offsets recomputes the pending results, but deletes only the rows that it
-/// wrote itself.
+/// A new processor that starts at the earliest offsets recomputes the buffered results. However, it deletes only the
+/// rows that it wrote itself, so the rows of the removed processor can remain.
 fn taken_over(
     (new, old): (&Topology, &Topology),
     (earlier, before): (&Service, &Processor),
@@ -120,7 +121,7 @@ fn taken_over(
     })
 }
 
-/// The names of the topics that a processor writes, and did not write at the earlier revision.
+/// The names of the topics that have gained a writing processor since the earlier revision.
 fn topics_with_new_writer(new: &Topology, old: &Topology) -> BTreeSet<String> {
     let written = |topology: &Topology| {
         let mut all = BTreeSet::new();
@@ -133,14 +134,16 @@ fn topics_with_new_writer(new: &Topology, old: &Topology) -> BTreeSet<String> {
     written(new).difference(&written(old)).map(|(topic, _)| topic.clone()).collect()
 }
 
-/// The stages whose results reach a stage. A `late` stage gets the input that a window drops, and none of its results.
+/// The upstream stages whose results reach a stage. A window is not included through its `late` stage, which receives
+/// only the input records that the window drops.
 fn results_reaching(processor: &Processor, id: StageId) -> BTreeSet<StageId> {
     let on_the_way = processor.leading_to(id).into_iter().map(|upstream| processor.stage(upstream));
     let readers = on_the_way.filter(|stage| !matches!(stage.operation, Operation::Late));
     readers.flat_map(|stage| &stage.inputs).map(|input| input.value).collect()
 }
 
-/// The stored description of a stage that buffers results. An inner join is included, so that its `kind` can change.
+/// Describes a stage that buffers results, for the offset metadata; `None` for any other stage. An inner stream-stream
+/// join is described too, so that changing the `kind` of a join keeps its description.
 fn holder(stage: &Stage) -> Option<String> {
     let kind = match &stage.operation {
         Operation::Join(Join { within: Some(_), .. }) => "a stream-stream join",

@@ -1,8 +1,8 @@
 //! Finds stages whose existing state is incompatible with the new flow, or is lost through a new name or partition
 //! count.
 //!
-//! A processor refuses to start with state that it cannot read, or whose [identity] differs. This module reports
-//! those cases before deployment, and warns of the edits that apply only to later records.
+//! A processor refuses to start with state that it cannot read, or whose [identity] differs. This module reports those
+//! cases before deployment. It also warns about edits that apply only to later records.
 
 use std::collections::BTreeMap;
 use std::mem::discriminant;
@@ -75,7 +75,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
                 StatefulStage::changed,
                 StatefulStage::evolved,
             ];
-            // A stage that has to be rebuilt needs no warning about its state.
+            // The last two checks are skipped for a stage that is already reported as needing a rebuild.
             let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == stateful.stage.declared);
             checks.iter().take(if is_refused { 3 } else { checks.len() }).find_map(|check| check(stateful, earlier))
         }
@@ -118,7 +118,7 @@ fn stateful_stages(topology: &Topology) -> BTreeMap<TopicName, StatefulStage<'_>
 }
 
 impl StatefulStage<'_> {
-    /// A new partition count moves keys to other partitions, but not their state.
+    /// Reports a changed partition count, which moves keys to other partitions but leaves their state behind.
     fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
         let (now, before) = self.partitions.zip(earlier.partitions).filter(|(now, before)| now != before)?;
         let mut read = self.service.reads().map(|topic| &self.topology[topic.value].partitions);
@@ -224,7 +224,7 @@ impl StatefulStage<'_> {
         )
     }
 
-    /// A compatible change that loses stored data, or that rules out a rolling upgrade.
+    /// Reports a compatible schema change that loses stored data, or that rules out a rolling upgrade.
     fn evolved(&self, earlier: &Self) -> Option<Diagnostic> {
         let (now, before) = self.schemas().zip(earlier.schemas())?;
         let stage = format!("stage `{}` of `{}`", self.stage.name, self.service.name);
@@ -293,7 +293,8 @@ impl StatefulStage<'_> {
         (self.functions() != earlier.functions()).then_some(("different aggregate functions", follows))
     }
 
-    /// Whether properties of a JSON key have changed their order. State is looked up by the bytes of a key, which follow that order.
+    /// Whether the properties of a JSON key are reordered. That changes the bytes of the key, by which state is looked
+    /// up.
     fn reorders_key(&self, earlier: &Self) -> bool {
         let (now, before) =
             (key_properties(self.topology, self.stage.key), key_properties(earlier.topology, earlier.stage.key));
@@ -323,13 +324,14 @@ impl StatefulStage<'_> {
             .map(|window| (window.shape, window.offset, window.time_zone.as_ref().map(TimeZone::name)))
     }
 
-    /// Describes the types of the values that the stage stores whole.
+    /// Describes the types of the values that the stage stores as complete records.
     fn values(&self) -> Vec<String> {
         let payloads = stored_values(self.processor, self.stage);
         payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
     }
 
-    /// The Protobuf and JSON schemas of the left rows of a foreign-key join. An Avro schema is in the fingerprint of their table.
+    /// The Protobuf and JSON schemas of the left rows of a foreign-key join. Avro schemas are omitted, because the
+    /// fingerprint of the left table already covers them.
     fn referring_rows(&self) -> Vec<String> {
         let left = self.processor.inputs(self.stage).take(usize::from(self.stage.operation.refers()));
         let schemas = left.flat_map(|left| self.topology.schemas_of(left.value)).map(|id| &self.topology[id]);
@@ -350,7 +352,8 @@ impl StatefulStage<'_> {
         payloads.flat_map(name).collect()
     }
 
-    /// For each aggregate function, the other properties that determine its accumulator.
+    /// For each aggregate function, a description of its result type, filter, rank and limit, and of whether it stores
+    /// all values. Together with the function, these determine the accumulator.
     fn accumulators(&self) -> Vec<String> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let (avro, into) = (&self.topology.avro, aggregate.into.value);
@@ -370,7 +373,8 @@ impl StatefulStage<'_> {
         accumulators.collect()
     }
 
-    /// The functions of an aggregation with their stages and arguments, ignoring whitespace.
+    /// The functions of an aggregation, each with its input stage (in a cogroup) and a digest of its argument that
+    /// ignores whitespace.
     fn functions(&self) -> Vec<(Function, Option<&StageName>, Option<String>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let member =
@@ -385,8 +389,9 @@ impl StatefulStage<'_> {
     }
 }
 
-/// Describes a payload type, such that types with the same encoding in two topologies have the same description.
-/// Protobuf and JSON records identify their own fields.
+/// Describes a payload type, so that two types have the same description if they have the same encoding. An Avro record
+/// is described by its fingerprint. The record name is enough for Protobuf and JSON, whose encodings identify each
+/// field.
 pub(super) fn described(topology: &Topology, payload: Payload) -> String {
     let schemas = topology.schemas_of(payload);
     if schemas.is_empty() {
@@ -399,7 +404,7 @@ pub(super) fn described(topology: &Topology, payload: Payload) -> String {
     described.collect()
 }
 
-/// The types of the values that a stage stores whole.
+/// The types of the values that a stage stores as complete records, rather than in accumulators.
 pub(super) fn stored_values(processor: &Processor, stage: &Stage) -> Vec<Payload> {
     match &stage.operation {
         Operation::Aggregate(_) | Operation::Dedupe { .. } => Vec::new(),
@@ -433,7 +438,7 @@ fn properties(schema: &Value, path: &str, paths: &mut Vec<String>) {
     if path.ends_with("/properties") {
         paths.extend(members.iter().map(|(name, _)| format!("{path}/{name}")));
     }
-    // The order of keywords and definitions is irrelevant.
+    // Sort the members, so that the order of keywords and definitions does not affect the result.
     members.sort_by(|one, other| one.0.cmp(&other.0));
     for (name, member) in members {
         properties(member, &format!("{path}/{name}"), paths);

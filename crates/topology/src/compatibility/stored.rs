@@ -1,4 +1,5 @@
-//! Decides whether a state store can read the rows of another version: an earlier revision, or one that its changelog has recorded.
+//! Decides whether a state store can read the rows of another version of the store. That version comes from an earlier
+//! revision of the manifest, or from the changelog.
 
 mod accumulator;
 mod aliases;
@@ -13,7 +14,7 @@ use schema::{Document, Format, Referenced, Source, Strictness};
 
 use crate::ir::{Payload, StoredRows, Topology};
 
-/// The compatible changes of an Avro schema that alter stored values.
+/// The compatibility rules for Avro schema changes that are compatible, but alter stored values.
 pub(super) const LOSSY: [&str; 2] = ["FIELD_RENAMED", "LOSSY_PROMOTION"];
 
 /// The schemas of the rows in one version of a state store.
@@ -40,7 +41,7 @@ pub enum Unreadable {
     /// The rows belong to another kind of stage.
     #[error("the state is that of another kind of stage")]
     Layout,
-    /// The rows have the named type, which the store no longer has.
+    /// The stored rows have the named type, which the stage no longer uses.
     #[error("the state has values of the type `{0}`, which the stage no longer has")]
     Type(String),
     /// The schema with this name has an incompatible change.
@@ -55,7 +56,7 @@ pub enum Unreadable {
     /// match.
     #[error("a later stage retracts these rows, and their conversion would change them: {0}")]
     Altered(String),
-    /// A field was renamed and has since lost its alias, so stored values would get its default.
+    /// A renamed field has lost its alias, so stored values would be read as the field's default.
     #[error("stored values have `{field}` under its earlier name `{alias}`; give the field that alias again")]
     Alias {
         /// The current name.
@@ -94,29 +95,30 @@ impl RowSchemas {
         Self { layout: recorded.layout, rows, accumulator: recorded.accumulator.clone(), is_retracted: false }
     }
 
-    /// Checks that a store with these schemas can convert every row that `writer` can have written. Returns the hazards.
+    /// Checks that a store with these schemas can convert every row that a store with the schemas `writer` has written.
+    /// Returns the differences that are compatible but risky.
     ///
     /// # Errors
     ///
-    /// The first reason why it cannot.
+    /// Returns the first reason why a row cannot be converted.
     pub fn reads(&self, writer: &Self) -> Result<Vec<Difference>, Unreadable> {
         self.check(writer, Accumulator::converts)
     }
 
-    /// As [`reads`](Self::reads), for a writer with the same fingerprint, whose values need no conversion.
+    /// Like [`reads`](Self::reads), for a writer with the same fingerprint, whose values need no conversion.
     ///
     /// # Errors
     ///
-    /// The first reason why they would be misread.
+    /// Returns the first reason why the values would be misread.
     pub fn reads_unconverted(&self, writer: &Self) -> Result<Vec<Difference>, Unreadable> {
         self.check(writer, Accumulator::compares_like)
     }
 
-    /// Checks that the fields that `renamer` has renamed are still found in the rows of `writer`.
+    /// Checks that these schemas still find each field that the version `renamer` renamed in the rows of `writer`.
     ///
     /// # Errors
     ///
-    /// The first alias that is missing, or that is the name of another field.
+    /// Returns the first alias that is missing, or that is now the name of another field.
     pub fn retains_aliases(&self, writer: &Self, renamer: &Self) -> Result<(), Unreadable> {
         let mut rows = self.rows.iter().zip(&writer.rows).zip(&renamer.rows);
         Ok(rows.try_for_each(|((own, written), renamed)| {
@@ -148,7 +150,8 @@ impl RowSchemas {
                 let text = aliases::with_later_names(&readers.definitions.schemas[position].text, reader, writer);
                 let extended = text.and_then(|text| parse(&Definition::avro(name, &text)));
                 let reader = extended.as_ref().unwrap_or(reader);
-                // Generated types write only the properties that they declare, so an optional one can always be added.
+                // The lenient policy allows a new optional JSON property. That is safe, because generated types write
+                // only the properties that they declare.
                 for difference in compare(reader, writer, Policy::Lenient).ok_or_else(removed)? {
                     if difference.effect == Effect::Breaking || difference.changes_unit() {
                         return Err(Unreadable::Change { name: name.clone(), what: difference.what });
@@ -168,7 +171,8 @@ impl Row {
     fn declared(topology: &Topology, payload: Payload) -> Self {
         let schema = |id| {
             let (name, document) = (topology.record_name(id).unwrap_or_default(), Arc::clone(&topology[id].document));
-            // Only the names and aliases of an Avro record are read from the definition.
+            // Only Avro needs the text in the definition, to look up names and aliases. Everything else comes from the
+            // document.
             let text = topology[id].avro_root().map(|root| topology.avro.self_contained(&Type::Named(root)));
             (Definition::avro(&name, &text.unwrap_or_default()), Some(document))
         };

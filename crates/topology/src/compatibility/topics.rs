@@ -1,6 +1,8 @@
-//! Finds topics that lose partitions or records since an earlier revision: through a lower partition count, a shorter retention, or a
-//! new name without `was`. Effective values are compared, in each environment. Topics are paired by their names on the cluster, and
-//! findings have the declared names.
+//! Finds topics that lose partitions or records since an earlier revision: through a lower partition count, a shorter
+//! retention, or a new name without `was`.
+//!
+//! The effective values are compared in each environment. Topics are paired by their names on the cluster, but findings
+//! use the declared names.
 
 mod internal;
 
@@ -60,9 +62,9 @@ const DEFAULT_RETENTION_MS: u64 = 7 * 86_400_000;
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Reduction {
     location: Location,
-    /// The property that changes, as a noun.
+    /// The property that changes, such as "partition count".
     what: &'static str,
-    /// The change, as the predicate of a sentence.
+    /// The rest of the message, such as "is reduced from 4 to 2".
     how: String,
     help: String,
 }
@@ -73,7 +75,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         let (new, old) =
             (new.with_environment(Some(now.name.as_str())), old.with_environment(Some(before.name.as_str())));
         let mut found = [reductions(&new, &old), internal::reductions(&new, &old)].concat();
-        // `was` cannot name a topic with another prefix.
+        // Renames are not reported after a change of prefix, because `was` cannot name a topic with another prefix.
         if new.prefix() == old.prefix() {
             found.extend(renames(new.as_declared(), old.as_declared()));
         }
@@ -81,8 +83,8 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         (vec![&now.name], found)
     });
     let found = merged(new, found);
-    // Apply the `allow` entries here: `new` includes the topics with unresolved types, so only `new` can link the
-    // overrides of such a topic to its declaration.
+    // If the manifest has errors, apply the `allow` entries here. The caller's topology omits the topics with
+    // unresolved types, so it cannot link the overrides of such a topic to the topic's declaration.
     if new.damage.is_empty() { found } else { remove_allowed(new, found, |_| false) }
 }
 
@@ -166,7 +168,8 @@ fn deletes(topic: &Topic) -> bool {
     topic.config.get("cleanup.policy").is_none_or(|policy| policy.value.contains("delete"))
 }
 
-/// The effective limit, which is `u64::MAX` if there is none; `None` for a value that Kafka rejects.
+/// The effective value of the retention setting `key`: `u64::MAX` if it is unlimited, and `None` if Kafka rejects the
+/// value.
 fn limit(topic: &Topic, key: &str) -> Option<u64> {
     match topic.config.get(key) {
         _ if !deletes(topic) => Some(u64::MAX),
@@ -194,12 +197,12 @@ struct Candidate<'t> {
     /// The primitive formats, or the record names, of its keys and values.
     types: [Vec<String>; 2],
     has_schema: bool,
-    /// The services that read it (`true`) or write it, by their earliest names.
+    /// The services that read (`true`) or write (`false`) the topic. A renamed service has the name in its `was`.
     users: BTreeSet<(bool, &'t ServiceName)>,
 }
 
-/// Pairs each new topic with the removed topic of the same types that has the most services in common with it, or else
-/// with one that had the same reader.
+/// Reports new topics that appear to replace removed topics. A new topic is paired with the removed topic that has the
+/// same types and the most services in common, or else with a removed topic that shares a reader.
 fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     if [new, old].iter().any(|it| it.damage.is_total || !it.damage.truncated.is_empty()) {
         return Vec::new();
@@ -283,7 +286,8 @@ fn renamed(topic: &Topic, old: &TopicName) -> Diagnostic {
         ))
 }
 
-/// `was` is no remedy here, because it copies the records without converting them.
+/// The finding for a replacement with different types. It does not suggest `was`, which copies records without
+/// converting them.
 fn replaced(topic: &Topic, old: &TopicName) -> Diagnostic {
     RENAMED
         .finding(format!("topic `{}` appears to replace `{old}`, which has different key or value types", topic.name))

@@ -1,7 +1,8 @@
-//! Finds the edits that are safe only once state has an identity, for a revision whose release recorded none.
+//! Finds the edits that must not be deployed together with the upgrade from release 0.1.0, which recorded no state
+//! identities.
 //!
-//! The first start adopts such state for the new flow. It cannot know the earlier order of aggregate functions, or
-//! which results a removed stage had buffered.
+//! On its first start, the upgraded service assumes that the existing state belongs to the current flow. It cannot know
+//! the earlier order of aggregate functions, or which results a removed stage had buffered.
 
 use super::identity::{predecessor, same_stage};
 use crate::allowance;
@@ -10,7 +11,8 @@ use crate::ir::{Service, Topology};
 use crate::rule::STATE_CHANGED;
 use crate::source::Location;
 
-/// The findings that apply in addition to those of [`against`](super::against()) if release 0.1.0 has generated the earlier revision.
+/// The findings that apply in addition to those of [`against`](super::against()) if release 0.1.0 generated the
+/// services of the earlier revision.
 pub fn edits_with_upgrade(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (new, old) = (new.as_declared(), old.as_declared());
     let mut found = Vec::new();

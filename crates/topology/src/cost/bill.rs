@@ -23,7 +23,7 @@ pub enum Part {
 pub struct Amount {
     /// The lower bound.
     pub least: f64,
-    /// The upper bound; `None` if the price is unpublished, or only a starting price is.
+    /// The upper bound; `None` if the price is unpublished, or if only a starting price is published.
     pub most: Option<f64>,
 }
 
@@ -68,7 +68,7 @@ pub enum Share {
     Replicated,
     /// Partitions, including replicas.
     Partitions,
-    /// None: the line is not attributed to topics.
+    /// The line is a cost of running services, and is not attributed to topics.
     Services,
 }
 
@@ -143,7 +143,7 @@ impl Line {
 }
 
 impl Share {
-    /// The weight of a topic in the division of a line.
+    /// The weight of a topic when the cost of a line is divided among topics.
     pub(super) fn of(self, topic: &TopicLoad) -> f64 {
         match self {
             Self::Written => topic.written,

@@ -37,7 +37,7 @@ pub struct Bottleneck {
 /// A limited resource of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// None: the minimum of one broker per zone is more than the load needs.
+    /// No resource is a limit: the load needs less than the minimum of one broker per zone.
     Zones,
     /// Peak write throughput, in MiB/s.
     Written,
@@ -54,8 +54,9 @@ pub enum Limit {
 pub(super) struct Machine {
     pub(super) name: &'static str,
     pub(super) item: &'static str,
-    /// The disk and network throughput in MiB/s; for Express brokers, the write throughput.
+    /// The disk throughput in MiB/s; for Express brokers, the write throughput.
     pub(super) disk: f64,
+    /// The network throughput in MiB/s; unused for Express brokers.
     pub(super) network: f64,
     /// The maximum number of partitions that AWS recommends.
     pub(super) partitions: f64,
@@ -93,7 +94,7 @@ pub(super) const SELF_MANAGED: &[Machine] = &[
 /// The disk throughput that a broker needs for each MiB/s that is produced: 1.5 for writes while a zone is down, 1.5
 /// for replication, 0.5 for lagging consumers, and 3 for partition reassignment.
 const DISK_FACTOR: f64 = 6.5;
-/// The corresponding factor for the network. Each consumer group adds 1.5.
+/// The network throughput that a broker needs for each MiB/s that is produced. Each consumer group adds 1.5.
 const NETWORK_FACTOR: f64 = 5.7;
 const NETWORK_FACTOR_PER_GROUP: f64 = 1.5;
 /// The target utilization of a broker.
@@ -135,7 +136,7 @@ pub(super) fn express(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
 }
 
 impl Brokers {
-    /// The brokers that the tightest limit requires.
+    /// Sizes a cluster of `machine` brokers for the tightest of the limits.
     pub(super) fn of(machine: &Machine, limits: &[Bottleneck]) -> Self {
         let tightest = limits.iter().copied().max_by(|one, other| one.brokers().total_cmp(&other.brokers()));
         let zones = Bottleneck { limit: Limit::Zones, demand: ZONES, capacity: 1.0 };

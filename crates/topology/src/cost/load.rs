@@ -94,10 +94,10 @@ const PEAK: f64 = 2.0;
 const HOURS_PER_WEEK: f64 = 168.0;
 const HOURS_PER_YEAR: f64 = 8760.0;
 
-/// The overhead of a record and of a batch in record format 2, in bytes: lengths and deltas, and the batch header.
+/// The overhead in bytes of a record (lengths and deltas) and of a batch (its header), in record format 2.
 const RECORD_OVERHEAD: f64 = 10.0;
 const BATCH_OVERHEAD: f64 = 61.0;
-/// The `linger.ms` of the runtime's producers in seconds, and their maximum batch size.
+/// The `linger.ms` of the runtime's producers, in seconds, and the maximum number of records in one of their batches.
 const LINGER: f64 = 0.005;
 const MAX_BATCH_BYTES: f64 = 10_000.0;
 
@@ -113,8 +113,8 @@ impl Load {
             topics.extend(own);
         }
         let answers = |service: &Service| service.processor().is_some_and(Processor::has_state);
-        // External topics are paid for by their owners. Their traffic was needed only to derive that of internal
-        // topics.
+        // External topics are paid for by their owners, so they are removed now that the traffic of internal topics has
+        // been derived from them. So are the topics that this environment does not have.
         let mut is_free = topology.topics.iter().map(|topic| topic.external.is_some() || !topic.exists);
         topics.retain(|_| !is_free.next().unwrap_or(false));
         Self {
@@ -199,7 +199,7 @@ impl Load {
 }
 
 impl TopicLoad {
-    /// The assumptions about this topic. Assumptions about retention are omitted if it has no traffic.
+    /// The assumptions about this topic. Assumptions about retention are omitted if the topic has no traffic.
     pub fn assumptions(&self) -> impl Iterator<Item = Assumption> {
         let is_of_records = |assumption: &Assumption| matches!(assumption, Assumption::Year | Assumption::Keys);
         self.unknown.iter().copied().filter(move |assumption| self.written > 0.0 || !is_of_records(assumption))
@@ -275,14 +275,16 @@ fn wire_bytes(traffic: &Traffic, partitions: u32) -> f64 {
     (f64::from(traffic.size.unwrap_or(Traffic::SIZE)) + RECORD_OVERHEAD) / traffic.compression + BATCH_OVERHEAD / batch
 }
 
-/// The retention of a topic, and the assumption that it rests on. `record` is the size of one record.
+/// How much data a topic retains, and the assumption that this needed, if any. `record` is the size of one record in
+/// bytes.
 fn kept(topic: &Topic, record: f64) -> (Kept, Option<Assumption>) {
     let config = |name: &str| topic.config.get(name).and_then(|value| value.value.parse::<i64>().ok());
     let policy = topic.config.get("cleanup.policy").map_or("delete", |policy| policy.value.as_str());
     let is_deleted = policy.split(',').any(|word| word.trim() == "delete");
     let keys = topic.traffic.as_ref().and_then(|traffic| traffic.keys).filter(|_| topic.tombstones);
     if let Some(keys) = keys {
-        // Compaction begins when half of a log is outdated (`min.cleanable.dirty.ratio`).
+        // Compaction begins when half of a log is outdated (`min.cleanable.dirty.ratio`), so the log can reach twice
+        // its compacted size.
         let size = 2.0 * f64::from(keys) * record / MIB / 1024.0;
         return (if is_deleted { Kept::Hours(hours(topic).0, Some(size)) } else { Kept::Whole(size) }, None);
     }
@@ -297,7 +299,7 @@ fn kept(topic: &Topic, record: f64) -> (Kept, Option<Assumption>) {
     }
 }
 
-/// The retention of a topic in hours, and whether it is unlimited.
+/// The retention of a topic in hours, and whether it is unlimited. An unlimited retention counts as one year.
 fn hours(topic: &Topic) -> (f64, bool) {
     let Some(retention) = topic.config.get("retention.ms").and_then(|value| value.value.parse::<i64>().ok()) else {
         return (HOURS_PER_WEEK, false);
@@ -319,8 +321,9 @@ fn retention_hours(config: &IndexMap<String, String>) -> Option<f64> {
     Some(std::time::Duration::from_millis(milliseconds).as_secs_f64() / 3600.0)
 }
 
-/// The internal topics of a service. Changelog and repartition topics are assumed to carry as much as the processor
-/// reads. Retry and dead-letter topics count only with their partitions, unless their traffic is measured.
+/// The internal topics of a service. Changelog and repartition topics are assumed to have the traffic of their source
+/// topics. Retry and dead-letter topics are assumed to have no traffic, so only their partitions count unless the
+/// traffic is measured.
 fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec<TopicLoad> {
     let base = |name: String, partitions: u32, replicas: u32| TopicLoad {
         name,

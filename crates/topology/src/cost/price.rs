@@ -1,7 +1,7 @@
 //! Provider prices by region, each with its date and source.
 //!
-//! Published prices ship with this crate in `data/prices.yaml`, and a file of the same format overrides individual
-//! ones. An unknown price is absent and is reported in the estimate; it is never treated as 0.
+//! Published prices ship with this crate in `data/prices.yaml`, and a user's file of the same format can override
+//! individual prices. The estimate reports an unknown price as missing, and never treats it as 0.
 
 use schema::Span;
 
@@ -31,7 +31,7 @@ impl Prices {
     ///
     /// # Panics
     ///
-    /// Never: a test reads them.
+    /// Panics if the bundled price file is not valid, which a test rules out.
     pub fn published() -> Self {
         Self::read("prices.yaml", PUBLISHED).expect("the published prices are valid")
     }

@@ -83,7 +83,7 @@ fn brokers(
     brokers
 }
 
-/// Describes brokers that AWS manages.
+/// Describes a cluster of AWS-managed brokers, with a remark if it exceeds the default broker quota.
 fn managed(brokers: Brokers, mut remarks: Vec<&'static str>) -> Shape {
     if !brokers.is_within_quota() {
         remarks.push("more than 60 brokers, which needs a quota increase from AWS");
@@ -165,7 +165,7 @@ fn self_managed(load: &Load, bill: &mut Bill<'_>) -> Shape {
 /// A cluster type of Confluent Cloud: the capacity of one eCKU, and the items that it is billed by.
 struct ClusterType {
     name: &'static str,
-    /// In MB/s.
+    /// The write throughput in MB/s.
     ingress: f64,
     egress: f64,
     partitions: f64,
@@ -204,7 +204,8 @@ const CONFLUENT: [ClusterType; 2] = [
 
 const MB_IN_MIB: f64 = 1.048_576;
 
-/// The cluster type whose eCKUs cost less. Traffic does not decide: its price on Standard is a range that ends at that of Basic.
+/// Charges for the cluster type whose eCKUs cost less. Traffic costs are not compared, because the price on Standard is
+/// a range whose upper bound is the price on Basic.
 fn confluent(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let least = |kind: &ClusterType| {
         let mut trial = Bill::new(bill.prices, bill.region);
@@ -217,7 +218,8 @@ fn confluent(load: &Load, bill: &mut Bill<'_>) -> Shape {
 }
 
 impl ClusterType {
-    /// eCKUs are elastic and billed by the hour, so the average load gives a lower bound.
+    /// Adds the charges of this cluster type. Its eCKUs scale with the load and are billed by the hour, so the average
+    /// load gives a lower bound.
     fn charge(&self, load: &Load, bill: &mut Bill<'_>) -> Shape {
         let for_traffic = (load.written() / self.ingress).max(load.read() / self.egress) * MB_IN_MIB;
         let for_partitions = load.partitions() / self.partitions;

@@ -10,7 +10,7 @@ fn load_of(section: &str) -> Load {
     Load::of(&loaded.topology.unwrap())
 }
 
-/// The load of one topic with the given MiB/s. Records have 100 KiB, so that their overhead is negligible.
+/// The load of one topic with the given MiB/s. Each record has 100 KiB, so that the per-record overhead is negligible.
 fn example(mib: u32, topic: &str, traffic: &str) -> Load {
     let rate = mib * 1024 * 60 / 100;
     load_of(&format!(
@@ -84,8 +84,8 @@ fn broker_counts_and_bottlenecks_match_the_aws_calculator() {
     assert_eq!(brokers(Provider::AwsMskExpress, &worked(100, 1000, "72h")), (18, "m7g.large", Limit::Written));
 }
 
-/// Google publishes two totals without a breakdown. With prices of 0.17 for disks, 0.10 for storage and 0.01 for
-/// cross-zone traffic, the estimates differ from them by at most 8 % and 21 %.
+/// Google publishes two example totals without a breakdown. With assumed prices of 0.17 for disks, 0.10 for storage and
+/// 0.01 for cross-zone traffic, the estimates are within 8 % of the first total and 21 % of the second.
 #[test]
 fn estimates_are_close_to_googles_published_totals() {
     let assumed = "version: 1\nprices:\n  us-central1:\n    google.kafka.disk: &a { price: 0.17, date: 2024, source: assumed }\n    google.kafka.storage: { <<: *a, price: 0.10 }\n    google.kafka.zones: { <<: *a, price: 0.01 }\n";
@@ -173,7 +173,7 @@ fn undeclared_values_are_reported_as_assumptions() {
 fn each_variation_has_the_expected_cost() {
     let load = worked(10, 300, "7d");
     let change = |change: Change, provider| total(provider, &change.apply(&load)).least - total(provider, &load).least;
-    // A day of 10 MiB/s is 843.75 GiB, three replicas, twice for free space, at 0.10.
+    // One day at 10 MiB/s is 843.75 GiB. Multiply by 3 replicas, by 2 for disk headroom, and by 0.10 dollars per GiB.
     assert_within(0.01, change(Change::KeepADayLonger, Provider::AwsMsk), 506.25);
     assert_within(0.01, change(Change::OneMoreGroup, Provider::AwsMskServerless), 1283.2);
     assert!(change(Change::TwoReplicas, Provider::AwsSelfManaged) < -1000.0);

@@ -1,14 +1,14 @@
-//! Rules that this crate cannot check, because they need the Rust compiler, serialized values, a test run or
-//! the installed programs.
+//! Rules that this crate cannot check, because they need the Rust compiler, serialized values, a test run or the
+//! installed programs.
 //!
-//! The commands that build a project or run its tests report them at their locations in the manifest. This crate
-//! therefore cannot verify their examples.
+//! The commands that build a project or run its tests report these findings, with locations in the manifest. The tests
+//! of this crate therefore cannot verify that the examples trigger their rules.
 
 use super::Rule;
 use crate::diagnostic::Severity;
 use crate::ir;
 
-/// A manifest whose one filter is this expression.
+/// An example manifest with this filter expression.
 macro_rules! filter {
     ($expression:literal) => {
         concat!(
@@ -28,7 +28,7 @@ macro_rules! filter {
     };
 }
 
-/// A manifest whose one test gives and expects these values.
+/// An example manifest with a test that has this input value and expected output value.
 macro_rules! test {
     ($given:literal, $expected:literal) => {
         concat!(
@@ -54,7 +54,8 @@ macro_rules! test {
     };
 }
 
-/// A manifest whose one test has these settings, and relies on one key to advance event time for another.
+/// An example manifest with a test that has these settings. The test relies on a record of one key to close the window
+/// of another key.
 macro_rules! partitioned_test {
     ($settings:literal) => {
         concat!(

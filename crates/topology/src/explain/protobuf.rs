@@ -3,7 +3,7 @@
 use super::Rule;
 use crate::diagnostic::Severity;
 
-/// A rule without an example, because its findings are in files that a manifest example cannot include.
+/// A rule without an example. Examples are manifest snippets, and these findings are in schema files.
 const fn rule(code: &'static str, severity: Severity, summary: &'static str, why: &'static str) -> Rule {
     Rule { code, severity, summary, why, example: "", fix: "" }
 }

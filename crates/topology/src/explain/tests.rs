@@ -72,8 +72,8 @@ fn codes_are_unique() {
 fn summaries_and_reasons_are_sentences() {
     for rule in rules() {
         assert!(rule.summary.ends_with('.') && rule.why.ends_with('.'), "{}", rule.code);
-        // These findings have no fix: a deployment order, IDL constructs meant for other tools, intentional behaviour
-        // of a flow, and an unpublished price.
+        // Only these findings may be mere advice, because they can have no fix: a deployment order, schema constructs
+        // meant for other tools, intentional behaviour of a flow, and an unpublished price.
         let of_schemas =
             [crate::compatibility::ROLL_OUT, "schema::idl-ignored", "schema::ignored-attribute", "schema::any-json"];
         let is_advice = of_schemas.contains(&rule.code)
@@ -102,7 +102,7 @@ fn collect(folder: &Path, written: &mut BTreeSet<String>) {
         if path.is_dir() && !path.ends_with("explain") && !path.ends_with("snapshots") {
             collect(&path, written);
         } else if path.ends_with("alias.rs") {
-            // Old codes are never reported.
+            // This file lists the old names of codes, which are never reported.
         } else if path.extension().is_some_and(|extension| extension == "rs") && !path.ends_with("tests.rs") {
             let text = std::fs::read_to_string(&path).unwrap();
             written.extend(text.split('"').filter(|piece| is_code(piece)).map(str::to_owned));

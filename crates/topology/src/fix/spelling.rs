@@ -35,8 +35,8 @@ impl Vocabulary {
     }
 }
 
-/// Whether `old` can only mean `new`. It cannot if it is, or resembles, another known word: `partitions` in a stage is not a
-/// misspelling of `partition`.
+/// Whether `old` is certainly a misspelling of `new`. This is not certain if `old` equals or resembles another known
+/// word: `partitions` in a stage is not a misspelling of `partition`.
 pub(super) fn is_certain(old: &str, new: &str, known: &BTreeSet<&str>) -> bool {
     let digits = |word: &str| word.chars().filter(char::is_ascii_digit).collect::<String>();
     let is_ambiguous = known.iter().any(|other| !is_same(other, new) && is_near(old, other));
@@ -48,7 +48,8 @@ pub(super) fn is_same(one: &str, other: &str) -> bool {
     normalized(one).eq(normalized(other))
 }
 
-/// Whether two words also differ by at most one added, omitted or replaced letter, or by two swapped letters.
+/// Whether two words differ by at most one added, omitted or replaced letter, or by two swapped letters. Case and
+/// separators are ignored.
 pub(super) fn is_near(one: &str, other: &str) -> bool {
     let (one, other): (Vec<char>, Vec<char>) = (normalized(one).collect(), normalized(other).collect());
     let common = one.iter().zip(&other).take_while(|(one, other)| one == other).count();

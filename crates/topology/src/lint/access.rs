@@ -126,7 +126,7 @@ fn covered_transactions(needs: &[Need], findings: &mut Vec<Diagnostic>) {
     ids.sort_by_key(|need| &need.right.name);
     for (index, wide) in ids.iter().enumerate().filter(|(_, need)| need.right.pattern == Pattern::Prefixed) {
         let covered = ids[index + 1..].iter().take_while(|other| other.right.name.starts_with(&wide.right.name));
-        // Services that share a group share its ids on purpose.
+        // Services in the same consumer group have the same prefix on purpose, so an equal ACL is not reported.
         let mut others = covered.filter(|other| other.principal != wide.principal && other.right != wide.right);
         let Some(other) = others.next() else { continue };
         findings.push(

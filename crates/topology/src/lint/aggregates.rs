@@ -13,7 +13,8 @@ use crate::rule::Rule;
 use crate::rust::aggregate;
 use skeleton::skeleton;
 
-/// An example manifest with an aggregate, given the settings of its event topic and any other services.
+/// An example manifest with an aggregate, given the key type, extra settings of the event topic, and extra topics of
+/// the producer.
 macro_rules! accounts {
     ($key:literal, $events:literal, $writer:literal) => {
         concat!(
@@ -245,9 +246,9 @@ fn not_transitive(topology: &Topology, service: &Service, events: &Topic) -> Opt
     };
     let schemas = topology.schemas_of(events.value.value).into_iter().map(|schema| &topology[schema]);
     let schemas: Vec<&Schema> = schemas.filter(|schema| !reads_all(schema)).collect();
-    let (first, foreign_writers) = schemas.split_first()?;
+    let (first, others) = schemas.split_first()?;
     let names: Vec<String> = schemas.iter().map(|schema| format!("`{}`", schema.name)).collect();
-    let (noun, need) = if foreign_writers.is_empty() { ("schema", "needs") } else { ("schemas", "need") };
+    let (noun, need) = if others.is_empty() { ("schema", "needs") } else { ("schemas", "need") };
     let finding = NOT_TRANSITIVE.finding(format!(
         "{noun} {} of the events of aggregate `{}` {need} to be compatible only with the latest version",
         names.join(", "),

@@ -1,7 +1,8 @@
-//! Finds where an included file affects what it does not declare.
+//! Finds boundary crossings: places where an included file affects a resource that it does not declare.
 //!
-//! A team reviews only its own files, so another file must not change its topics or give access to them. Reading another team's topic
-//! with a service crosses no boundary. A crossing is a warning here; `policy` turns it into a violation if a policy has `boundaries`.
+//! A team reviews only its own files, so another file must not change the team's topics or give access to them. A
+//! service that only reads another team's topic crosses no boundary. This module reports a crossing as a warning;
+//! `policy` turns the warning into a violation if a policy has `boundaries`.
 //!
 //! * [`access`]: grants, ACLs, users, quotas, principals, groups and transactional ids.
 //! * [`subjects`]: registry subjects that the topics of several files share.
@@ -21,7 +22,7 @@ use crate::source::{FileId, Location, Spanned};
 /// The code of a crossing that no policy covers.
 pub(crate) const BOUNDARY: &str = "include::boundary";
 
-/// An effect of one location in an included file on a resource of another file.
+/// An entry in an included file that affects a resource of another file.
 pub(super) struct Crossing {
     /// The index of the environment, if the effect is limited to one.
     pub(super) environment: Option<usize>,
@@ -31,11 +32,11 @@ pub(super) struct Crossing {
     pub(super) finding: Diagnostic,
 }
 
-/// The effect of a location in a file.
+/// What one entry of a manifest file does to a resource.
 #[derive(Clone, Copy)]
 struct Effect<'v> {
     action: Action,
-    /// The predicate of a sentence about the file, without its object.
+    /// The words between the file and the target in a message, such as "overrides" or "grants access to".
     verb: &'v str,
     location: Location,
     environment: Option<usize>,
@@ -76,9 +77,10 @@ pub(super) fn crossings(topology: &Topology) -> Vec<Crossing> {
     checker.crossings
 }
 
-/// The entries of the root's `include` whose files declare a topic, a schema or a service.
+/// The team files: those reached through an `include` entry of the root manifest whose files declare a topic, a schema
+/// or a service.
 ///
-/// The files of any other entry are parts of the root manifest, such as a platform team's policies.
+/// The files of any other entry count as parts of the root manifest, such as a file with a platform team's policies.
 pub(super) struct TeamFiles<'t> {
     topology: &'t Topology,
     entries: BTreeSet<Location>,
@@ -118,7 +120,7 @@ impl Target {
         let topic = &topology[id];
         Self {
             description: format!("topic `{}`", topic.name),
-            // The ownership records belong to no file, even if one declares their topic.
+            // The topic with the ownership records belongs to no file, even if a file declares it.
             declared: Some(topic.declared).filter(|_| topic.name.as_str() != Topic::OWNERSHIP_RECORDS),
             declaration: Some(Declaration::Topic(id)),
             topic: Some(topic.name.to_string()),
@@ -176,8 +178,8 @@ impl Checker<'_> {
         }
     }
 
-    /// The definition of an environment decides where every topic is created, and its `defaults`, `kubernetes` and `prefix`
-    /// apply to all topics or services.
+    /// Checks an environment that an included file defines. The definition decides where every topic is created, and
+    /// its `defaults`, `kubernetes` and `prefix` apply to all topics or services.
     fn definition(&mut self, index: usize, environment: &Environment, teams: &TeamFiles<'_>) {
         let (topology, name, file) = (self.topology, &environment.name, environment.declared.file);
         let verb = if file == topology.root_file() {
@@ -217,7 +219,8 @@ impl Checker<'_> {
         }
     }
 
-    /// A policy changes nothing, but it can stop the deployments of other teams.
+    /// Checks the policies in team files. A policy changes no resource, but it can block the deployments of other
+    /// teams.
     fn policies(&mut self, teams: &TeamFiles<'_>) {
         let topology = self.topology;
         for policy in topology.policies.iter().filter(|policy| teams.contains(policy.name.location.file)) {
@@ -231,7 +234,8 @@ impl Checker<'_> {
         }
     }
 
-    /// Records a crossing, unless the file controls the target or the root manifest delegates the effect to it.
+    /// Records a crossing, unless the file with the effect controls the target, or the root manifest delegates the
+    /// effect to that file.
     fn check(&mut self, effect: Effect<'_>, target: &Target) {
         let (topology, file) = (self.topology, effect.location.file);
         let owner = target.declared.map_or(topology.root_file(), |declared| declared.file);
@@ -251,7 +255,8 @@ impl Checker<'_> {
     fn delegates(&self, delegation: &Delegation, effect: Effect<'_>, target: &Target) -> bool {
         let topology = self.topology;
         let is_among = |files: &BTreeSet<FileId>, file| {
-            // A delegation that names the root manifest does not cover every file.
+            // Naming a file in a delegation also covers the files that it includes. The root manifest is an exception,
+            // because it would cover every file.
             let mut above = topology.controllers(file).filter(|above| *above != topology.root_file());
             files.contains(&file) || above.any(|above| files.contains(&above))
         };

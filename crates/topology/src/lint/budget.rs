@@ -77,8 +77,9 @@ fn over(budget: &Budget, estimate: &Estimate, load: &Load) -> Diagnostic {
     let total = estimate.total().least;
     let bound = if estimate.total().is_exact() { "" } else { "at least " };
     let costs = estimate.by_topic(load);
-    let dearest = load.topics.iter().zip(costs).max_by(|(_, one), (_, other)| one.total_cmp(other));
-    let dearest = dearest.map(|(topic, cost)| format!(" The largest share is for topic `{}`: {cost:.0}.", topic.name));
+    let most_expensive = load.topics.iter().zip(costs).max_by(|(_, one), (_, other)| one.total_cmp(other));
+    let most_expensive =
+        most_expensive.map(|(topic, cost)| format!(" The largest share is for topic `{}`: {cost:.0}.", topic.name));
     let provider = budget.provider.value.as_str();
     OVER_BUDGET
         .finding(format!(
@@ -86,6 +87,6 @@ fn over(budget: &Budget, estimate: &Estimate, load: &Load) -> Diagnostic {
         ))
         .label(budget.declared, "the budget")
         .label(budget.provider.location, "estimated from this provider's published prices")
-        .note(format!("The estimate is based on the `traffic` of the topics.{}", dearest.unwrap_or_default()))
+        .note(format!("The estimate is based on the `traffic` of the topics.{}", most_expensive.unwrap_or_default()))
         .help("run `topology cost --explain` to find the largest savings, or raise the budget")
 }

@@ -115,7 +115,7 @@ environments:
 pub(super) const RULES: &[Rule] =
     &[OLD_KAFKA, UNKNOWN_KAFKA, TWO_BROKERS, NO_REGISTRY, PLAINTEXT_SECRET, WRITTEN_SECRET];
 
-/// The newest release lines that are known, oldest first.
+/// The latest known minor version of each major version of Kafka.
 const LAST_MINOR: [(u32, u32); 2] = [(3, 9), (4, 4)];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
@@ -307,7 +307,8 @@ fn written_setting(EnvironmentSetting { service, setting, value, .. }: &Environm
     })
 }
 
-/// The resolver already rejects a default for a setting of the type `secret`.
+/// Reports a password in the default of a setting. Settings of the type `secret` are skipped, because the resolver
+/// already rejects their defaults.
 fn written_default(setting: &Setting) -> Option<Diagnostic> {
     (setting.kind != SettingKind::Secret && setting.has_secret_default()).then(|| {
         WRITTEN_SECRET

@@ -74,8 +74,8 @@ fn steps(topology: &Topology, users: &TopicUsers) -> Vec<Vec<Step>> {
     steps
 }
 
-/// Marks the services that may be on a cycle, by repeatedly removing those without a predecessor or a successor.
-/// Usually none remains.
+/// Marks the services that may be on a cycle, by repeatedly removing the services without a predecessor. Usually no
+/// service remains.
 fn candidates(steps: &[Vec<Step>]) -> Vec<bool> {
     let mut before = vec![0_usize; steps.len()];
     for step in steps.iter().flatten() {

@@ -1,7 +1,7 @@
-//! Checks every environment, and the overrides themselves.
+//! Runs lint rules for every environment, and checks the overrides of environments.
 //!
-//! Rules that read overridable values run once for each distinct set of values. A finding that all environments share is reported
-//! once, as without overrides; any other names its environments.
+//! Rules that read overridable values run once for each distinct set of values. A finding that all environments share
+//! is reported once, with its usual message. The message of any other finding names the affected environments.
 
 use std::borrow::Cow;
 
@@ -53,7 +53,8 @@ pub(super) fn in_each(topology: &Topology, mut check: impl FnMut(&Topology) -> V
     merged(topology, found)
 }
 
-/// Merges the findings of groups of environments.
+/// Merges equal findings from different environments. Each item of `found` has a group of environments and their
+/// findings.
 pub(crate) fn merged<'t>(
     topology: &Topology,
     found: impl Iterator<Item = (Vec<&'t EnvironmentName>, Vec<Diagnostic>)>,
@@ -69,7 +70,7 @@ pub(crate) fn merged<'t>(
     merged.into_values().map(|(finding, environments)| with_environments(finding, &environments, topology)).collect()
 }
 
-/// Appends the environments to the message of a finding that only some of them have.
+/// Appends the names of `environments` to the message of a finding, unless all environments have the finding.
 fn with_environments(
     mut finding: Diagnostic,
     environments: &IndexSet<&EnvironmentName>,
@@ -101,7 +102,8 @@ pub(super) fn share_cluster(one: &Environment, other: &Environment) -> bool {
     one.bootstrap_servers.value.iter().any(|server| other.bootstrap_servers.value.contains(server))
 }
 
-/// Checks that the current environment has the same client configuration as `base`, which has no overrides.
+/// Checks that the current environment does not override the topic settings that are compiled into services. `base` is
+/// the topology without overrides.
 pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Diagnostic>) {
     let limit = |topic: &Topic| topic.config.get("max.message.bytes").map(|limit| limit.value.clone());
     for (topic, declared) in topology.topics.iter().zip(&base.topics).filter(|(topic, _)| topic.exists) {

@@ -1,8 +1,8 @@
 //! Checks the syntax, names and types of expressions.
 //!
 //! `rustc` does the complete check when the generated crate is built. This module reports what can be decided without
-//! it, sooner and in terms of the manifest. Every finding is certain to be a compiler error, but an expression without
-//! findings may still fail to compile.
+//! the compiler, sooner and in terms of the manifest. Every error that it reports is certain to be a compiler error,
+//! but an expression without findings may still fail to compile.
 //!
 //! * [`rules`]: the explanations.
 //! * [`syntax`]: parsing, with a limit on nesting.
@@ -53,7 +53,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
         let contexts = processor.sees_headers().into_iter().zip(processor.record_contexts());
         for (stage, (has_headers, context)) in processor.flow.iter().zip(contexts) {
-            // An expression sees the input of its stage, which is another stage or a topic.
+            // An expression sees the records of its stage's first input. A source has no input stage, and sees its own
+            // records.
             let input = processor.inputs(stage).next().unwrap_or(stage);
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
             let settings = service.expression_settings();
@@ -78,7 +79,7 @@ fn check_role(
 ) {
     let other = processor.inputs(stage).nth(1);
     let scope = match (role, &stage.operation) {
-        // `outcomes` checks these, together with their aggregate functions.
+        // `outcomes` checks the expressions of an aggregate, together with their functions.
         (ExpressionRole::Aggregate, _) => return,
         (ExpressionRole::Process { .. }, _) => {
             let extra_names = &[processor.state_variable(expression), "stage"];
@@ -140,8 +141,8 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
 fn inferred(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) -> Option<Inferred> {
     let syntax = syntax::parse(expression).map_err(|finding| findings.push(*finding)).ok()?;
     findings.extend(shadowing::check(&syntax, expression, scope));
-    // Only the compiler knows the types of Protobuf and JSON Schema. Types that do not depend on them are still
-    // inferred.
+    // Only the compiler knows the Rust types of Protobuf and JSON records, so the subexpressions are not checked. The
+    // result type is still inferred if it does not depend on those types.
     if scope.is_opaque() {
         return Infer { scope, locals: walk::locals(&syntax) }.inferred(&syntax);
     }

@@ -137,7 +137,8 @@ fn repartition(topology: &Topology, service: &Service, topics: &[InternalTopic])
     )
 }
 
-/// The retention of an external topic is unknown.
+/// Whether a topic retains records for longer than `millis`. The retention of an external topic is unknown, and is
+/// assumed to be shorter.
 fn retains_longer(topic: &Topic, millis: u128) -> bool {
     let deletes = topic.config.get("cleanup.policy").is_none_or(|policy| policy.value.contains("delete"));
     let default = if topic.external.is_some() { 0 } else { WEEK_MS };

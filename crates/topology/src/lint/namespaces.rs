@@ -96,7 +96,7 @@ consumers: { audit: { topics: [orders, eu.orders] } }
 
 pub(super) const RULES: &[Rule] = &[MISSING_TOPIC, UNUSABLE_PREFIX, SHARED_TOPIC, OVERLAP];
 
-/// An environment, with the topology under its names on that cluster.
+/// An environment, and the topology with the names that it has on the environment's cluster.
 struct Deployed<'t> {
     environment: &'t Environment,
     topology: Cow<'t, Topology>,
@@ -182,7 +182,8 @@ impl Deployed<'_> {
         })
     }
 
-    /// Reports the topics whose prefixed subjects the broker or a writer would not find.
+    /// Reports the prefixed topics with the subject name strategy `record`, if a validating broker or a writer that is
+    /// not generated would look up their subjects without the prefix.
     fn hidden_subjects(&self, prefix: Location) -> impl Iterator<Item = Diagnostic> {
         let topology = &*self.topology;
         topology.topics().filter(|(_, topic)| topic.is_prefixed).filter_map(move |(id, topic)| {
@@ -224,7 +225,8 @@ impl Deployed<'_> {
         })
     }
 
-    /// Its topics and groups, except those that it shares deliberately.
+    /// The topics, consumer groups and transactional id prefixes of this environment, except the topics that it shares
+    /// deliberately.
     fn resources(&self) -> BTreeSet<(Resource, String)> {
         let topics = self.topology.managed_topics();
         let topics = topics.filter(|topic| topic.is_prefixed || self.topology.prefix().is_empty());
@@ -236,7 +238,7 @@ impl Deployed<'_> {
         topics.map(|name| (Resource::Topic, name)).chain(groups).collect()
     }
 
-    /// The topics of `other` that this environment names through `prefixed: false` or `was`.
+    /// Reports the topics of `other` that this environment names through `prefixed: false` or `was`.
     fn foreign_topics(&self, other: &Self) -> Vec<Diagnostic> {
         let (own_prefix, their_prefix) = (self.topology.prefix(), other.topology.prefix());
         if their_prefix.is_empty() || their_prefix == own_prefix || !share_cluster(self.environment, other.environment)
@@ -261,7 +263,7 @@ impl Deployed<'_> {
         found
     }
 
-    /// Reports the first name of `other` that this environment also uses or grants access to.
+    /// Reports the first resource of `other` that this environment also uses or grants access to.
     fn overlap(&self, other: &Self) -> Option<Diagnostic> {
         let prefix = other.environment.overrides.namespace.prefix.as_ref()?;
         let rest = prefix.value.as_str().strip_prefix(self.topology.prefix())?;

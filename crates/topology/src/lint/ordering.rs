@@ -1,8 +1,7 @@
-//! Checks that a stage which depends on event-time order does not read a topic that another processor writes out of
-//! event-time order.
+//! Finds stages that depend on event-time order, but read a topic that another processor writes out of order.
 //!
-//! Watermarks cross only the internal topics of one processor. The reader of a declared topic can rely only on the
-//! order within each partition.
+//! Watermarks are passed on only through a processor's internal topics. The reader of a declared topic can rely only on
+//! the order within each partition.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,13 +46,13 @@ const UNORDERED: Rule = Rule {
 
 pub(super) const RULES: &[Rule] = &[UNORDERED];
 
-/// The default of `max_producer_delay`. A failover takes longer, because the session timeout alone is as long.
+/// The default of `max_producer_delay`. It does not cover a failover, because the session timeout alone takes this
+/// long.
 const DEFAULT_PRODUCER_DELAY: Duration = Duration::from_secs(10);
 const MAX_PRODUCER_DELAY: Duration = Duration::from_hours(1);
-/// The value that the help suggests for a failover, and as an idle timeout.
+/// The duration that the help text suggests for `max_producer_delay` and for `idle`.
 const SUGGESTED_WAIT: Duration = Duration::from_mins(1);
 
-/// The writers of each topic.
 type Writers<'t> = BTreeMap<TopicId, Vec<Writer<'t>>>;
 
 /// A sink of a processor.
@@ -68,17 +67,18 @@ struct Writer<'t> {
 struct Reader<'t> {
     processor: &'t Processor,
     stage: &'t Stage,
-    /// The stage and its upstream stages, up to the next order-dependent stage, which has the same remedy.
+    /// The stage and its upstream stages. The search stops at the next order-dependent stage, whose own finding has the
+    /// same remedy.
     upstream: BTreeSet<StageId>,
     grace: Duration,
 }
 
-/// The reason why the partitions of a topic are out of order. A later variant, or a longer duration, needs a stronger
-/// remedy.
+/// The reason why the records of a topic are out of order. The variants are ordered by severity: a later variant, or a
+/// longer duration, needs a stronger remedy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Disorder {
-    /// The reader merges partitions, and a task that writes one of them can be down. While it runs, it trails the other
-    /// tasks by this duration.
+    /// The reader merges partitions, and the task that writes one of them can be down. Even a running task can trail
+    /// the other tasks by this duration.
     Failover(Duration),
     /// The reader merges partitions, and an idle task does not emit its last results.
     Quiet,
@@ -88,7 +88,8 @@ enum Disorder {
     Partitions(u32),
     /// Several tasks write the same partition from different inputs.
     Writers,
-    /// The sink chooses partitions by new keys or by an expression, or follows an internal topic without watermarks.
+    /// The sink partitions by new keys or by an expression, or is downstream of an internal topic that carries no
+    /// watermarks.
     Repartitioned,
     /// The sink writes the late records of a window.
     Late,
@@ -147,7 +148,7 @@ impl<'t> Reader<'t> {
         Self { processor, stage, upstream, grace: stage.operation.grace().unwrap_or_default() }
     }
 
-    /// Every disorder in its source topics, and in the topics that those are derived from.
+    /// Every cause of disorder in the reader's source topics, and in the topics from which those are derived.
     fn causes(&self, topology: &'t Topology, writers: &Writers<'t>) -> Vec<Cause<'t>> {
         let stages = self.upstream.iter().map(|id| self.processor.stage(*id));
         let sources: Vec<&Stage> = stages.filter(|it| matches!(it.operation, Operation::Source { .. })).collect();
@@ -164,14 +165,15 @@ impl<'t> Reader<'t> {
             for &writer in all {
                 let mut disorders = Vec::from_iter(writer.interleaving(topology, topic, all));
                 if drops_late(self.stage) {
-                    // The remedy for several writers is a `merge`.
+                    // Several writers count as merged inputs, because the suggested remedy is to `merge` their topics.
                     let is_merged = sources.len() > 1
                         || disorders.contains(&Disorder::Writers)
                         || (is_repartitioned && writer.tasks(topology) != Some(1));
                     disorders.extend(self.delays(writer, is_merged));
                 }
                 causes.extend(disorders.into_iter().map(|disorder| Cause { disorder, topic, writer }));
-                // Such a stage gets its own finding.
+                // Do not continue upstream of a writer with a window or a stream-stream join, because that stage gets
+                // its own finding.
                 if !writer.upstream().any(drops_late) {
                     open.extend(writer.sources().into_iter().filter(|source| seen.insert(*source)));
                 }
@@ -180,7 +182,8 @@ impl<'t> Reader<'t> {
         causes
     }
 
-    /// The delays of a writer that this stage does not wait for.
+    /// The delays of a writer that the reader's settings do not cover. `is_merged` is whether the reader combines
+    /// several partitions or topics.
     fn delays(&self, writer: Writer<'_>, is_merged: bool) -> Vec<Disorder> {
         let (mut delay, mut trail) = writer.delay(self.stage);
         let mut found = Vec::from_iter(writer.has_late_records().then_some(Disorder::Late));
@@ -233,7 +236,8 @@ impl Writer<'_> {
         counts.collect::<Option<Vec<u32>>>()?.into_iter().max()
     }
 
-    /// The reason why several tasks write one partition of `topic`, if they do. `all` has all writers of the topic.
+    /// The reason why several tasks write the same partition of `topic`; `None` if each partition has one writing task.
+    /// `all` lists all writers of the topic.
     fn interleaving(&self, topology: &Topology, topic: &Topic, all: &[Self]) -> Option<Disorder> {
         let (processor, sources) = (self.processor, self.sources());
         let is_other = |other: &Self| other.service.name != self.service.name || other.sources() != sources;
@@ -268,12 +272,12 @@ impl Writer<'_> {
         upstream.into_iter().any(|id| matches!(self.processor.stage(id).operation, Operation::Late))
     }
 
-    /// How far the sink's records are out of order for `reader`, and how much further they trail the records of other
-    /// topics.
+    /// Returns two durations: how far out of order the sink's records are for `reader`, and how much further they trail
+    /// the records of other topics.
     fn delay(&self, reader: &Stage) -> (Duration, Duration) {
         let delaying = || self.upstream().filter(|stage| stage.operation.holds_back().is_some());
-        // Final windows are emitted in the order of their ends, so none is late for a window that is a multiple of
-        // them.
+        // Final windows are emitted in the order of their end times. If the reader's window size is a multiple of
+        // theirs, their results are therefore never late.
         let is_nested = |stage: &Stage| {
             tumbling(stage).zip(tumbling(reader)).is_some_and(|(inner, outer)| outer.is_multiple_of(inner))
         };
@@ -286,9 +290,9 @@ impl Writer<'_> {
         (disorder.saturating_add(lag.delay), Duration::ZERO)
     }
 
-    /// How far the output of a stream-stream join can be ahead of its later output. If one side is repartitioned from
-    /// the other, the other side does not wait for it, and a joined record can have the time of any record in the join
-    /// window.
+    /// How far out of order the stream-stream joins upstream of the sink can emit their results. If one side of a join
+    /// is repartitioned from the other, the task cannot merge the sides by event time. A result can then have the
+    /// timestamp of any record in the join window.
     fn lead_of_joins(&self) -> Duration {
         let (upstream, EventTime { watermarks, waits, .. }) =
             (self.processor.leading_to(self.sink), self.processor.event_time());
@@ -305,10 +309,10 @@ impl Writer<'_> {
     }
 }
 
-/// One finding, whose help lists all the remedies that the stage needs.
+/// Combines the causes into one finding, whose help lists all the remedies that the stage needs.
 fn finding(stage: &Stage, mut causes: Vec<Cause<'_>>) -> Option<Diagnostic> {
     causes.sort_by_key(|cause| Reverse(cause.disorder));
-    // The longest duration covers the others.
+    // Keep only the longest delay and the longest failover, whose remedies also cover the shorter ones.
     causes.dedup_by(|shorter, longer| {
         matches!(
             (shorter.disorder, longer.disorder),
@@ -361,7 +365,7 @@ impl Cause<'_> {
         }
     }
 
-    /// The remedy that leaves the reader in its processor.
+    /// The remedy for this cause; `None` if the only remedy is to move or replace the reading stage.
     fn remedy(&self, reader: &Stage) -> Option<String> {
         let (stage, topic, service) = (&reader.name, &self.topic.name, &self.writer.service.name);
         Some(match self.disorder {

@@ -233,7 +233,8 @@ fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>)
     places.into_iter().map(finding).chain(internal_settings(topology, &refuses)).collect()
 }
 
-/// Like `settings`, for internal topics. An inherited setting is reported where it is declared.
+/// Like `settings`, for internal topics. A setting that is inherited from a declared topic is skipped, because it is
+/// reported for that topic.
 fn internal_settings(topology: &Topology, refuses: &impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
     let is_inherited = |key: &str, value: &str| {
         topology.managed_topics().any(|topic| topic.config.get(key).is_some_and(|declared| declared.value == value))
@@ -256,7 +257,7 @@ fn internal_settings(topology: &Topology, refuses: &impl Fn(&str, &str) -> Optio
     findings
 }
 
-/// A finding for each principal that gets ACLs and is not an ID.
+/// A finding for each principal that gets ACLs, but is not an ID of the kind that the platform assigns.
 fn principals(topology: &Topology, platform: Platform, prefixes: &[&str]) -> Vec<Diagnostic> {
     let is_id = |name: &str| {
         name == "*" || name.bytes().all(|byte| byte.is_ascii_digit()) || prefixes.iter().any(|it| name.starts_with(it))
@@ -276,11 +277,16 @@ fn principals(topology: &Topology, platform: Platform, prefixes: &[&str]) -> Vec
     places.into_iter().map(finding).collect()
 }
 
-fn replicas(topology: &Topology, platform: Platform, is_taken: impl Fn(u32) -> bool, wanted: &str) -> Vec<Diagnostic> {
+fn replicas(
+    topology: &Topology,
+    platform: Platform,
+    is_accepted: impl Fn(u32) -> bool,
+    wanted: &str,
+) -> Vec<Diagnostic> {
     let mut places: BTreeMap<Location, (u32, Vec<&Topic>)> = BTreeMap::new();
     for topic in topology.managed_topics() {
         let Spanned { value, location } = &topic.replication_factor;
-        if !is_taken(value.get()) {
+        if !is_accepted(value.get()) {
             places.entry(*location).or_insert((value.get(), Vec::new())).1.push(topic);
         }
     }
@@ -306,7 +312,8 @@ fn login(
     let (location, why) = match (&cluster.security.sasl, token) {
         (Some(sasl), _) if !is_known(sasl.mechanism) => (sasl.username.location(), why),
         (None, Some(token)) if is_iam && !is_msk => (token.location, "only Amazon MSK accepts IAM"),
-        // A token from a file or a command may be an IAM token.
+        // MSK Serverless requires IAM. Only a missing token is reported, because a token from a file or a command may
+        // be an IAM token.
         (None, None) if platform == Platform::MskServerless => (cluster.bootstrap_servers.location, why),
         _ => return Vec::new(),
     };
@@ -324,8 +331,8 @@ fn unsupported_acls(topology: &Topology, platform: Platform, instead: &str) -> V
     vec![finding]
 }
 
-/// Reports `access` in an environment whose services authenticate with IAM, with or without a profile. MSK Serverless
-/// has no ACLs at all.
+/// Reports `access` in an environment whose services authenticate with IAM, whether or not it has a `profile`. MSK
+/// Serverless is skipped, because its profile already reports that it has no ACLs.
 fn iam_access(topology: &Topology, environment: &Environment) -> Option<Diagnostic> {
     let (access, token) = (topology.access.as_ref()?, environment.authentication.cluster.token.as_ref()?);
     let is_serverless = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::MskServerless);

@@ -1,6 +1,7 @@
 //! Checks topics, services, schemas, ACLs and the boundaries of files against the manifest's policies.
 //!
-//! Only an exemption in the policy itself suppresses a violation, so that the team that owns the policy's file reviews it.
+//! Only an exemption in the policy itself suppresses a violation, so that the team that owns the policy reviews every
+//! exemption.
 
 mod breach;
 mod value;
@@ -82,12 +83,12 @@ consumers: { log: { topics: [clicks] } }
 
 pub(super) const RULES: &[Rule] = &[VIOLATION, EXEMPTION, NO_MATCH];
 
-/// The number of days before its expiry from which an exemption is reported.
+/// How many days before its expiry an exemption starts to get a warning.
 const NOTICE_DAYS: i64 = 14;
 
 /// Checks the environments one by one, and records which exemptions were needed.
 pub(super) struct Policies {
-    /// Without a date, no exemption expires.
+    /// The current date; without it, no exemption expires.
     today: Option<Date>,
     /// Each declaration that violates a policy, with the index of that policy.
     violating: BTreeSet<(usize, Declaration)>,
@@ -95,7 +96,7 @@ pub(super) struct Policies {
 
 /// A finding that an exemption can suppress.
 struct Violation {
-    /// The declarations whose exemption covers it.
+    /// An exemption for any of these declarations suppresses the violation.
     exempt_as: Vec<Declaration>,
     /// The location of the rule.
     rule: Location,
@@ -159,7 +160,7 @@ impl Policies {
     }
 }
 
-/// The violations of one policy by the current values, whether exempt or not.
+/// All violations of a policy in the current environments, including the exempted ones.
 fn all_violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
     let mut all = Vec::new();
     for (declaration, rules) in selected(topology, policy) {

@@ -91,9 +91,9 @@ fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
     let services: BTreeMap<&ServiceName, &Service> =
         topology.services.iter().map(|service| (&service.name, service)).collect();
-    let mut heirs: BTreeMap<&ServiceName, &Service> = BTreeMap::new();
+    let mut successors: BTreeMap<&ServiceName, &Service> = BTreeMap::new();
     for (service, was) in renamed {
-        if let Some(first) = heirs.insert(&was.value, service) {
+        if let Some(first) = successors.insert(&was.value, service) {
             findings.push(twice(first, service, was));
             continue;
         }
@@ -108,7 +108,7 @@ fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Whether `was` links two services to the same earlier service.
+/// Whether two services have the same `was`, or the `was` of one names the other.
 pub(super) fn are_linked(left: &Service, right: &Service) -> bool {
     let earlier = |service: &Service| service.was.as_ref().map(|was| was.value.clone());
     let (was_left, was_right) = (earlier(left), earlier(right));
@@ -117,7 +117,7 @@ pub(super) fn are_linked(left: &Service, right: &Service) -> bool {
         || was_right.as_ref() == Some(&left.name)
 }
 
-/// The cycle of `was` references through this service, starting with it; empty if there is none.
+/// The cycle of `was` references that begins at `start`; empty if there is none.
 fn cycle<'t>(start: &'t Service, services: &BTreeMap<&ServiceName, &'t Service>) -> Vec<&'t Service> {
     let mut cycle = vec![start];
     let mut at = start;

@@ -95,8 +95,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     min_isr(&all, findings);
 }
 
-/// The internal topics that take their replication settings from the defaults, because they derive from an external topic. Each is
-/// represented by that topic under the internal name. All other internal topics are covered by the topic that they derive from.
+/// The internal topics that are derived from an external topic, and so take their replication settings from the
+/// defaults. Each is returned as a copy of the external topic with the internal name. Other internal topics need no
+/// check, because they have the settings of a managed topic.
 fn internal_topics(topology: &Topology) -> Vec<Topic> {
     let mut found = Vec::new();
     for service in &topology.services {
@@ -125,7 +126,7 @@ fn is_default(topic: &Topic) -> bool {
     topic.replication_factor.location == topic.declared
 }
 
-/// The number of brokers and its location, if the manifest determines it.
+/// The number of brokers and the location that sets it; `None` for an external cluster without `brokers`.
 fn brokers(environment: &Environment) -> Option<(u32, Location)> {
     let brokers = match &environment.cluster {
         Cluster::Embedded(cluster) => &cluster.brokers,

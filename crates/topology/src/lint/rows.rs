@@ -127,7 +127,7 @@ fn window(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnost
 }
 
 fn function(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnostic> {
-    let lasting = aggregate.results.iter().find_map(|(field, outcome)| match outcome {
+    let unretractable = aggregate.results.iter().find_map(|(field, outcome)| match outcome {
         Outcome::Function { function, argument, .. }
             if !outcome.can_forget() && !function.retracts_with_all_values() =>
         {
@@ -135,11 +135,11 @@ fn function(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagno
         }
         _ => None,
     });
-    let (field, function, argument) = lasting?;
+    let (field, function, argument) = unretractable?;
     let place = argument.as_ref().map(|argument| argument.location).or(field.map(|field| field.location));
-    let forgetting =
+    let retractable =
         Function::ALL.into_iter().filter(|(_, function)| function.can_forget() || function.retracts_with_all_values());
-    let names: Vec<String> = forgetting.map(|(name, _)| format!("`{name}`")).collect();
+    let names: Vec<String> = retractable.map(|(name, _)| format!("`{name}`")).collect();
     let finding = FUNCTION
         .finding(format!("`{}` of stage `{}` does not support retraction", function.name(), stage.name))
         .label(place.unwrap_or(stage.declared), "this aggregates a table")

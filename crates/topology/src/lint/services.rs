@@ -122,7 +122,6 @@ consumers: { log: { topics: [clicks], downtime: 3d } }
 pub(super) const RULES: &[Rule] =
     &[IDLE_INSTANCES, SHARED_GROUP, SHORT_RETENTION, DOWNTIME, FAILURE_TOPIC, EXACTLY_ONCE];
 
-/// A service that reads topics.
 struct Reader<'t> {
     service: &'t Service,
     reading: &'t Reading,
@@ -143,12 +142,13 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let read: BTreeSet<TopicId> = reader.service.reads_as_group().map(|topic| topic.value).collect();
             findings.extend(read.into_iter().filter_map(|topic| missed_while_down(&reader, &topology[topic])));
         }
-        // Names must differ even between environments, which may share a cluster.
+        // The remaining checks also apply to services that this environment does not have. Environments may share a
+        // cluster, so names must be unique across them.
         findings.extend(taken_names(&topics, &reader));
         findings.extend(long_group(&reader));
         findings.extend(exactly_once(reader.service));
         match groups.get(&reader.reading.group) {
-            // `renames` reports services that `was` links.
+            // If the two services share the group through `was`, `renames` reports them.
             Some(first) if renames::are_linked(first, reader.service) => {}
             Some(first) => findings.push(shared_group(first, &reader)),
             None => {
@@ -285,7 +285,7 @@ fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
         )),
     ];
     limits.into_iter().flatten().find_map(|(what, name, key, default_ms, default)| {
-        // Unlimited retention is -1.
+        // An unlimited retention is -1, which does not parse as unsigned and so gives no finding.
         let (retention_ms, place, label) = match topic.config.get(name) {
             Some(setting) => (setting.value.parse().ok()?, setting.location, format!("the retention of {what}")),
             None => (

@@ -9,8 +9,8 @@ use crate::expression::Expression;
 use crate::ir::{ChangelogMode, Operation, Payload, Processor, Sink, Stage, Topic, TopicId, Topology};
 use crate::rule::Rule;
 
-/// An example manifest that routes amounts, given the keys of its sink, extra keys of the topic `large`, and that
-/// topic's reader.
+/// An example manifest that routes amounts by size, given the end of its sink stage, extra keys of the topic `large`,
+/// and additional processors.
 macro_rules! amounts {
     ($sink:literal, $large:literal, $more:literal) => {
         concat!(
@@ -106,7 +106,7 @@ fn unlisted(topology: &Topology, stage: &Stage, sink: &Sink) -> Option<Diagnosti
     let choice = sink.choice.as_ref()?;
     let syntax = choice.parse().ok()?;
     let is_listed = |name: &str| sink.topics.iter().any(|topic| topology[topic.value].name.as_str() == name);
-    let name = texts(&syntax).into_iter().find(|text| !is_listed(&text.value()))?;
+    let name = string_literals(&syntax).into_iter().find(|text| !is_listed(&text.value()))?;
     Some(
         UNLISTED
             .finding(format!("stage `{}` chooses topic `{}`, which its sink does not list", stage.name, name.value()))
@@ -141,16 +141,16 @@ fn routing(topology: &Topology, (processor, stage): (&Processor, &Stage), sink: 
 }
 
 /// The string literals that an expression can evaluate to.
-fn texts(expression: &Expr) -> Vec<&LitStr> {
+fn string_literals(expression: &Expr) -> Vec<&LitStr> {
     fn of_block(block: &syn::Block) -> Vec<&LitStr> {
-        if let Some(Stmt::Expr(last, None)) = block.stmts.last() { texts(last) } else { Vec::new() }
+        if let Some(Stmt::Expr(last, None)) = block.stmts.last() { string_literals(last) } else { Vec::new() }
     }
     match expression {
         Expr::Lit(syn::ExprLit { lit: Lit::Str(text), .. }) => vec![text],
         Expr::Block(block) => of_block(&block.block),
-        Expr::Match(cases) => cases.arms.iter().flat_map(|arm| texts(&arm.body)).collect(),
+        Expr::Match(cases) => cases.arms.iter().flat_map(|arm| string_literals(&arm.body)).collect(),
         Expr::If(branch) => {
-            let otherwise = branch.else_branch.iter().flat_map(|(_, otherwise)| texts(otherwise));
+            let otherwise = branch.else_branch.iter().flat_map(|(_, otherwise)| string_literals(otherwise));
             of_block(&branch.then_branch).into_iter().chain(otherwise).collect()
         }
         _ => Vec::new(),
@@ -183,7 +183,7 @@ fn partitioners_differ(topology: &Topology, partition: &Expression, topic: Topic
     )
 }
 
-/// The first stage that needs a topic to be partitioned by key, with no `key_by` in between.
+/// The first stage that needs `topic` to be partitioned by key, and has no `key_by` between the topic and itself.
 fn needs_keys_of(processor: &Processor, topic: TopicId) -> Option<&Stage> {
     let mut in_place: BTreeSet<usize> = BTreeSet::new();
     for (index, stage) in processor.flow.iter().enumerate() {

@@ -133,7 +133,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 
 fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
     let is_unlimited = topic.config.get("retention.ms").is_some_and(|retention| retention.value == "-1");
-    // A topic with both `compact` and `delete` expires its rows deliberately.
+    // A topic with both `compact` and `delete` is not reported, because it expires its rows deliberately.
     (!topic.tombstones && !is_unlimited).then(|| {
         EXPIRING
             .finding(format!("topic `{}` deletes rows that stage `{}` needs", topic.name, stage.name))
@@ -199,7 +199,8 @@ fn weak_durability(topology: &Topology, service: &Service, processor: &Processor
     topology
         .current_environments()
         .find(|(_, environment)| is_once && matches!(environment.cluster, Cluster::External(_)))?;
-    // Another rule reports a single replica. Without a topic setting, the brokers' unknown default applies.
+    // A topic with one replica is skipped, because another rule reports it. Without `min.insync.replicas` on the topic,
+    // the brokers' default is unknown, so only a topic with two replicas is reported.
     let mut written = service
         .writes()
         .map(|topic| &topology[topic.value])

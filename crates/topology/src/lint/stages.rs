@@ -186,8 +186,8 @@ fn no_filter(processor: &Processor, read: &Stage, stage: &Stage) -> Option<Diagn
     })
 }
 
-/// Reports a type mismatch between `source` and the topic that it is written to. `sinks` checks the values that are
-/// routed by type.
+/// Reports a type mismatch between `source` and the topic that it is written to. If values are routed by type
+/// (`is_routed`), the module `sinks` checks them instead.
 fn mismatch(topology: &Topology, source: &Stage, topic: &Spanned<TopicId>, is_routed: bool) -> Option<Diagnostic> {
     let target = &topology[topic.value];
     let (what, made, declared) = if !is_routed && !is_same(topology, source.value, target.value.value) {
@@ -224,8 +224,8 @@ fn help(
     }
 }
 
-/// Whether an output type matches a declared type. Two schemas may define the same record, and a topic may have several
-/// schemas.
+/// Whether the output type `left` can be written as the declared type `right`. Two schemas that define the same record
+/// match, and `right` may list several schemas.
 fn is_same(topology: &Topology, left: Payload, right: Payload) -> bool {
     match (left, right) {
         (Payload::Schema(left), Payload::Schema(right)) => topology.is_same_record(left, right),

@@ -229,7 +229,7 @@ fn long_grace(stage: &Stage, window: &Window) -> Option<Diagnostic> {
 }
 
 fn idleness(service: &Service, processor: &Processor) -> Option<Diagnostic> {
-    // Only the code of a `process` determines whether it sets timers.
+    // A `process` waits only if its code sets timers, so it neither requires `idle` nor makes `idle` needless.
     let holds_back = |stage: &&Stage| stage.operation.holds_back().is_some();
     let surely_waits = |stage: &&Stage| stage.operation.holds_back().is_some_and(|time| !time.is_zero());
     match &processor.idle {

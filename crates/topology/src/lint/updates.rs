@@ -1,8 +1,9 @@
 //! Finds stages that read updates and cannot produce the result that SQL would.
 //!
 //! Wherever the existing state allows it, generated code retracts the previous version of a row. These rules report the
-//! remaining cases, which need another state store or another flow. They are warnings, so that a released manifest
-//! still passes `lint`. The CLI refuses to deploy a flow with [`UPDATES_AS_RECORDS`], unless the manifest allows it.
+//! remaining cases, which need an additional state store or a different flow. The findings are warnings, so that a
+//! manifest for an earlier release still passes `lint`. The CLI refuses to deploy a flow with [`UPDATES_AS_RECORDS`],
+//! unless the manifest allows that code.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
@@ -25,7 +26,8 @@ macro_rules! sales {
     };
 }
 
-/// The code of a warning about a wrong result, which stops a deployment unless it is allowed.
+/// The code for a stage that treats updates as new records. Although it is a warning, it stops a deployment unless the
+/// manifest allows it.
 pub const UPDATES_AS_RECORDS: &str = "flow::updates-as-records";
 
 const AS_RECORDS: Rule = Rule {
@@ -142,7 +144,7 @@ impl<'p> StageContext<'p> {
     }
 
     fn aggregate(&self, aggregate: &Aggregate, input: &UpdatingInput<'p>) -> Option<Diagnostic> {
-        // Aggregating a table is checked by other rules, which report errors.
+        // Other rules check the aggregation of a table, and report errors.
         if input.updates.is_table {
             return None;
         }
@@ -169,7 +171,7 @@ impl<'p> StageContext<'p> {
     }
 
     fn stream_join(&self, input: &UpdatingInput<'_>) -> Option<Diagnostic> {
-        // `within` with a table on the `join` side is an error.
+        // Other rules report an error for `within` with a table on the `join` side, and for a join of a re-keyed table.
         if input.updates.is_table && (input.position == 1 || input.updates.row_key != RowKey::Key) {
             return None;
         }
@@ -213,7 +215,8 @@ impl<'p> StageContext<'p> {
         })
     }
 
-    /// A filter sees one row at a time, so it deletes a key although another input of a merge still has a row for it.
+    /// Reports a filter downstream of a merge. The filter sees one row at a time, so it can delete a key for which
+    /// another input of the merge still has a row.
     fn filter_of_merge(&self) -> Option<Diagnostic> {
         let input = self.first_input().filter(|input| input.updates.row_key == RowKey::Merged)?;
         self.retractions.stores_deletions(self.id).then(|| {
@@ -239,8 +242,8 @@ impl<'p> StageContext<'p> {
         })
     }
 
-    /// Reports a merge of two branches of one table, where one branch's tombstone can arrive after the other's new
-    /// value. This happens if the merge can neither recompute both branches together nor look up their rows.
+    /// Reports a merge of two branches of one table, where one branch's tombstone can arrive after the other branch's
+    /// new value. That can happen if the merge can neither recompute both branches together nor look up their rows.
     fn merge(&self) -> Option<Diagnostic> {
         let own = self.mode(self.id).updates().filter(|_| self.retractions.stores_deletions(self.id))?;
         let inputs: Vec<UpdatingInput<'_>> = self.updating_inputs().collect();

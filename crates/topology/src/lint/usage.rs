@@ -84,7 +84,7 @@ pub(super) fn check(topology: &Topology, users: &TopicUsers, findings: &mut Vec<
 
 fn unused_schemas(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let used = used_schemas(topology);
-    // Two schemas may name one file.
+    // Usage is also tracked by file, because two schemas may name the same file.
     let mut used_sources: BTreeSet<FileId> = used.iter().map(|id| topology[*id].source).collect();
     used_sources.extend(
         reachable(topology, &used)
@@ -157,7 +157,7 @@ fn unused_topics(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Dia
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
-        // The owner of an external topic provides its other side.
+        // An external topic needs only a reader or a writer here, because its owner provides the other.
         let sides = [users.is_written(id) || written.contains(&id), users.is_read(id) || read.contains(&id)];
         if sides == [true, true] || (topic.external.is_some() && sides.contains(&true)) {
             continue;

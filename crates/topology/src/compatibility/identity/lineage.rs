@@ -1,7 +1,9 @@
-//! Computes a digest of the stages through which an old row passes when it is retracted, back to the stores that hold it.
+//! Computes the digest of a lineage: the stages that an old row passes through when it is retracted, starting at the
+//! stores that hold the row.
 //!
-//! The digest has the names of stores, but not those of stateless stages, nor the order of a mapping or of a `merge`. Changelogs record
-//! it, so the strings that it is hashed from must never change.
+//! The digest covers the names of stores. It ignores the names of stateless stages, the order of the fields of a
+//! mapping, and the order of the inputs of a `merge`. Changelogs record the digest, so the hashed strings must never
+//! change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +13,7 @@ use super::{Analysis, Renames, function_name, identifier};
 use crate::expression::Expression;
 use crate::ir::{Aggregate, Deletion, Function, Mapping, Operation, Outcome, Payload, Stage, StageId};
 
-/// What must stay the same in the rows of a stage.
+/// The part of a stage's output that an edit must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Need {
     /// The set of keys that have a row.
@@ -41,8 +43,8 @@ impl<'a, 't> Lineage<'a, 't> {
         Self { analysis, renames, known, follows_new_keys: false, is_rekeyed: false, steps, stores, expressions }
     }
 
-    /// The digest of the stages that determine which keys reach a stage, if rows are rekeyed upstream without their
-    /// deletions.
+    /// The digest of the stages that determine which keys reach a stage; `None` unless an upstream stage rekeys rows
+    /// without forwarding their deletions.
     pub(super) fn new_keys(&mut self, id: StageId) -> Option<String> {
         self.follows_new_keys = true;
         let inputs = self.inputs(id, Need::Keys);
@@ -73,20 +75,22 @@ impl<'a, 't> Lineage<'a, 't> {
             Outcome::Function { ranking: Some(ranking), .. } => Some(vec![Some(&ranking.by)]),
             _ => None,
         })?;
-        // The types of the fields of a row are recorded with its schema.
+        // Only primitive input types are added to the digest, because the field types of a row are recorded with its
+        // schema.
         let reads_event = self.expressions.iter().any(|(_, expression)| tokens(&expression.text).contains(&"event"));
         let inputs = self.analysis.processor.inputs(self.stage(id)).filter(|_| reads_event);
         let types: BTreeSet<&str> = inputs.filter_map(|input| input.value.primitive_name()).collect();
         Some(self.step(id, [functions, digest(types)]))
     }
 
-    /// The digest of the stages that determine which keys of a foreign-key join have a row, and which rows they
-    /// subscribe to.
+    /// The digest of the stages that determine which keys of a foreign-key join have a row, and which rows of the right
+    /// table those keys subscribe to.
     pub(super) fn foreign_key_join(&mut self, id: StageId) -> Option<String> {
         let (stage, Analysis { topology, processor, .. }) = (self.stage(id), self.analysis);
         let (Operation::Join(join), [left, right]) = (&stage.operation, &stage.inputs[..]) else { return None };
         let inputs = digest([self.rows(left.value, Need::Values)?, self.rows(right.value, Need::Keys)?]);
-        // Without schema ids, a subscription identifies its row by a hash of the encoding.
+        // Without schema ids, a subscription identifies its row by a hash of the encoded row, so the digest must cover
+        // the row's Protobuf or JSON schema.
         let schemas = topology.schemas_of(processor.stage(left.value).value).into_iter().map(|id| &topology[id]);
         let hashed = schemas.filter(|schema| schema.avro_root().is_none() && !topology.frames_rows(processor));
         let (hashed, on) =
@@ -116,7 +120,8 @@ impl<'a, 't> Lineage<'a, 't> {
             (only_forwards, self.is_rekeyed) = (false, true);
         }
         let (definition, input_need) = match (&stage.operation, need) {
-            // A store retracts its stored rows, however they were computed.
+            // A store retracts the rows that it has stored, regardless of how they were computed, so the lineage ends
+            // here.
             (Operation::Aggregate(aggregate), Need::Values) => {
                 let results = self.results(id, aggregate, |outcome| match outcome {
                     Outcome::Shared(expression) => Some(vec![Some(expression)]),
@@ -128,9 +133,10 @@ impl<'a, 't> Lineage<'a, 't> {
                 return Some(self.step(id, [stage.origin().to_string()]));
             }
             (Operation::Global { .. }, _) => return None,
-            // Such a stage emits no tombstones.
+            // A stage whose deletions are hidden emits no tombstones, so no deletion depends on it.
             _ if only_forwards && deletion == Some(Deletion::Hidden) && !self.follows_new_keys => return None,
-            // Such a stage deletes no row itself.
+            // A stage that only forwards keys deletes no row itself, so only its input counts. For a join, that is the
+            // left input.
             (Operation::Join(_), _) if only_forwards => {
                 return self.rows(stage.inputs.first()?.value, need);
             }
@@ -159,7 +165,8 @@ impl<'a, 't> Lineage<'a, 't> {
         Some(self.step(id, [stage.operation.word().to_owned(), definition, inputs]))
     }
 
-    /// The digest of the results for which `chosen` lists expressions; `None` if there is none.
+    /// The digest of an aggregation's results, with the expressions that `chosen` returns for each. A result is skipped
+    /// if `chosen` returns `None`; if all are skipped, there is no digest.
     fn results(
         &mut self,
         id: StageId,
@@ -216,7 +223,7 @@ pub(super) fn has_rows(operation: &Operation) -> bool {
     matches!(operation, Operation::Aggregate(_) | Operation::Table { .. }) || operation.refers()
 }
 
-/// The expressions that a function can have, always in the same positions.
+/// The expressions of an aggregate function, in fixed positions: argument, `merge`, `remove`, `filter` and rank.
 pub(super) fn parts(outcome: &Outcome) -> impl Iterator<Item = Option<&Expression>> {
     let parts = match outcome {
         Outcome::Function { argument, merge, remove, filter, ranking, .. } => {
@@ -228,7 +235,7 @@ pub(super) fn parts(outcome: &Outcome) -> impl Iterator<Item = Option<&Expressio
     parts.into_iter()
 }
 
-/// Whether an expression does not read the value of a row.
+/// Whether the only variables that an expression reads are `key` and `window`.
 fn reads_only_key(expression: &Expression) -> bool {
     references(&tokens(&expression.text))
         .iter()

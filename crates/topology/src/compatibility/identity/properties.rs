@@ -20,7 +20,7 @@ use crate::ir::{
 };
 use crate::rust::record;
 
-/// How the store of a stage encodes its keys and values.
+/// The properties that describe how the store of a stage encodes its keys and values.
 pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) -> Properties {
     let (stage, mut values) = (processor.stage(id), stored_values(processor, processor.stage(id)));
     let kind = match &stage.operation {
@@ -49,7 +49,7 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
         properties.extend(
             aggregate.window.as_ref().map(|window| ("its `emit`".to_owned(), (window.emit == Emit::Final).to_string())),
         );
-        // Such an accumulator can end with a row count.
+        // If groups can become empty, the encoded accumulator can end with a row count.
         let can_become_empty = processor.groups_can_become_empty(id, &processor.changelog_modes());
         properties.insert(EMPTY_GROUPS.to_owned(), can_become_empty.to_string());
         values.extend(matches!(aggregate.results, Results::Value(_)).then_some(stage.value));
@@ -57,7 +57,7 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
     if let Operation::Join(Join { within: Some(_), .. }) = &stage.operation {
         add_sides(topology, processor, stage, &mut properties);
     }
-    // The bytes of a JSON key follow the order of its properties.
+    // The encoding of a JSON key depends on the order of its properties, so the order of each pair is recorded.
     let paths = key_properties(topology, stage.key);
     for (position, first) in paths.iter().enumerate() {
         for second in &paths[position + 1..] {
@@ -71,7 +71,8 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
     properties
 }
 
-/// A stream-stream join stores each record as a left or a right one. An input that feeds both sides has no side.
+/// Records which side of a stream-stream join each topic and input stage feeds, because the join stores each record as
+/// a left or a right record. An input that feeds both sides is omitted.
 fn add_sides(topology: &Topology, processor: &Processor, join: &Stage, properties: &mut Properties) {
     let inputs = |side: usize| -> BTreeSet<String> {
         let input = join.inputs[side].value;
@@ -85,7 +86,8 @@ fn add_sides(topology: &Topology, processor: &Processor, join: &Stage, propertie
     }
 }
 
-/// A Protobuf field whose new type has the same wire type is decoded without an error, as another value.
+/// Records the encoding of each Protobuf field. If a field gets another encoding with the same wire type, old values
+/// are decoded without an error, but wrongly.
 fn add_wire_formats(topology: &Topology, row: Payload, properties: &mut Properties) {
     let roots =
         topology.schemas_of(row).into_iter().filter_map(|id| match (&topology[id].kind, &*topology[id].document) {
@@ -115,8 +117,8 @@ fn add_wire_formats(topology: &Topology, row: Payload, properties: &mut Properti
     }
 }
 
-/// The names through which the expressions refer to functions and settings, if any, and the schema details that the
-/// expressions use.
+/// Returns the names of the functions and settings that the expressions refer to (`None` if there are none), and the
+/// schema details that the expressions rely on.
 pub(super) fn of_expressions(
     analysis: &Analysis<'_>,
     expressions: &[(StageId, &Expression)],
@@ -157,7 +159,7 @@ pub(super) fn of_expressions(
     ((!names.is_empty() || !reachable.is_empty()).then_some(names), properties)
 }
 
-/// The names that a set of expressions and their functions use.
+/// The identifiers that occur in a set of expressions, and in the functions that they call.
 struct Usage<'u> {
     words: BTreeSet<&'u str>,
     reachable: &'u Reachable<'u>,
@@ -170,8 +172,8 @@ impl Usage<'_> {
         self.words.contains(word) || self.reachable.words.contains(word)
     }
 
-    /// Adds the details of a type that the expressions rely on. `is_in_row` is whether the type occurs in their input
-    /// rows.
+    /// Adds the details of an Avro type that the expressions rely on. `is_in_row` is whether the type occurs in the
+    /// input rows of the expressions.
     fn add(
         &self,
         topology: &Topology,
@@ -183,7 +185,7 @@ impl Usage<'_> {
         let is_returned = self.reachable.returned.contains(name.name.to_upper_camel_case().as_str());
         let is_opaque = is_in_row && self.reachable.returned.contains("impl");
         match &named.kind {
-            // A symbol is cast and hashed as its position.
+            // Casting or hashing an enum value uses the position of its symbol.
             NamedKind::Enum { symbols, .. }
                 if (is_in_row && self.has("as")) || (is_compared && (is_returned || is_opaque)) =>
             {
@@ -213,7 +215,8 @@ impl Usage<'_> {
     }
 }
 
-/// The kind of a number. A promotion to another kind can round it, and changes how it is divided and formatted.
+/// The numeric kind of a field: integer, float or double. A promotion to another kind can round a value, and changes
+/// how the value is divided and formatted.
 fn number(field: &Type) -> Option<&'static str> {
     match field {
         Type::Int | Type::Long => Some("integer"),

@@ -72,7 +72,7 @@ fn load(manifest: &str, edit: &dyn Fn(&str) -> String) -> Topology {
     loaded.topology.expect("the manifest has no errors")
 }
 
-/// The messages and notes of the findings about state that have at least this severity.
+/// The message and note of each `flow::state-changed` finding that has one of these severities.
 fn findings(new: &Topology, old: &Topology, severities: &[Severity]) -> Vec<String> {
     let found = against(new, old, Promise::default(), &mut |file| file).into_iter();
     let found = found.filter(|finding| finding.code == STATE_CHANGED && severities.contains(&finding.severity));
@@ -149,7 +149,7 @@ fn harmless_edits_have_no_finding() {
         &[renamed, ("bonus == 0", "rebate == 0")],
         &[("unused: 1", "unused: 2"), ("{ 41 }", "{ 42 }"), ("\"default\": 1", "\"default\": 2")],
         &[("pub fn bucket", "/// Buckets.\n#[inline]\npub fn\nbucket")],
-        // These edits apply only to later records.
+        // The remaining edits apply only to later records.
         &[("event > 7", "event > 8"), ("grace: 5s", "grace: 1s")],
         &[("map: customer", "map: customer.to_uppercase()")],
         &[("map: other }", "map: other.to_uppercase() }")],

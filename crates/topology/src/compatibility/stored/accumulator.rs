@@ -1,8 +1,11 @@
 //! Derives the contents of an aggregation's accumulator, and the schema changes that it supports.
 //!
-//! Functions that only retain values convert them as a table converts its rows. A retracted value is looked up by its
-//! bytes, which an instance of an earlier version would change by dropping a field, so its type is fixed. Hashes and
-//! ranks cannot be converted.
+//! The values that a function only retains, such as those of `last`, are converted to a new schema like the rows of a
+//! table. Two kinds of values have a fixed type:
+//!
+//! * Values that can be retracted, because they are looked up by their bytes. An instance of an earlier version would
+//!   change those bytes by dropping a new field.
+//! * Hashes and ranks, which cannot be converted.
 
 mod inputs;
 
@@ -15,7 +18,7 @@ use crate::ir::{Aggregate, Function, Outcome, Payload, Processor, StageId, Store
 use crate::rust::record;
 
 impl Topology {
-    /// `None` if no change of a schema affects the stage.
+    /// Describes the accumulator of an aggregation; `None` if no schema change can affect it.
     pub(super) fn stored_accumulator(
         &self,
         processor: &Processor,
@@ -59,7 +62,7 @@ impl Topology {
         })
     }
 
-    /// The Avro type of each value that a function stores: that of its result, or of the items of its list.
+    /// The Avro type of the values that a function stores: its result type, or the item type if the result is a list.
     fn value_type(&self, into: Payload, field: Option<&str>, outcome: &Outcome) -> Option<Type> {
         let root = self.avro_row(into)?;
         let Some(field) = field else { return Some(root) };
@@ -89,7 +92,8 @@ impl Topology {
         Definition::avro(name, &self.avro.self_contained(value))
     }
 
-    /// Whether an accumulator encodes a type as Avro does. Inside a record, every type is.
+    /// Whether an accumulator stores a value of this type in Avro's encoding. The fields of a record always use that
+    /// encoding, whatever their types.
     fn is_stored_as_avro(&self, value: &Type) -> bool {
         match value {
             Type::Boolean | Type::Int | Type::Long | Type::Float | Type::Double | Type::String => true,

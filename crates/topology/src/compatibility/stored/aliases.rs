@@ -11,8 +11,9 @@ struct Rename<'d> {
     new: &'d str,
 }
 
-/// Returns the reader's schema as JSON, with an alias on each field that the writer has renamed; `None` if there is no such field.
-/// The alias is the field's new name, which is how a store finds it in the values of a later version.
+/// Returns the reader's schema as JSON, with an alias on each field that the writer has renamed; `None` if there is no
+/// such field. The alias is the field's new name, so that an older store can read the values that a later version
+/// wrote.
 pub(super) fn with_later_names(text: &str, reader: &Document, writer: &Document) -> Option<String> {
     let mut renames = Vec::new();
     for (record, written) in records(writer) {
@@ -35,7 +36,7 @@ pub(super) fn with_later_names(text: &str, reader: &Document, writer: &Document)
     Some(schema.to_string())
 }
 
-/// The version of a named type in other schemas: by its full name, else by its simple name or an alias.
+/// Finds the type in `schemas` that corresponds to `other`: by its full name, or else by its simple name or an alias.
 pub(super) fn version_of<'s>(schemas: &'s Schemas, other: &NamedType) -> Option<&'s NamedType> {
     let all = || schemas.iter().map(|(_, own)| own);
     let is_renamed = |own: &&NamedType| own.aliases.iter().chain([&own.name]).any(|name| name.name == other.name.name);
@@ -47,7 +48,7 @@ impl Rename<'_> {
         let is_record = schema["name"].as_str().and_then(|name| name.rsplit('.').next()) == Some(self.record);
         let fields = schema.get_mut("fields").and_then(Value::as_array_mut).filter(|_| is_record);
         for field in fields.into_iter().flatten().filter(|field| field["name"] == self.old) {
-            // The writer has none of the field's other aliases.
+            // The existing aliases can be overwritten, because none of them names a field of the writer.
             field["aliases"] = Value::from([self.new]);
         }
         match schema {

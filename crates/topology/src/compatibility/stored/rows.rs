@@ -47,8 +47,9 @@ impl Topology {
         Some(StoredRows { layout, rows, can_evolve, is_retracted, accumulator: None })
     }
 
-    /// The types whose bytes a flow relies on outside the store that holds them. Without schema ids, only the same schema can read a
-    /// row in an internal topic, and a foreign-key join identifies a row by a hash.
+    /// The row types whose encoding must not change, because the flow uses their bytes outside their store. This
+    /// happens only without schema ids: a row in an internal topic can then be read only with its original schema, and
+    /// a foreign-key join identifies a row by a hash of its bytes.
     fn fixed_encodings(&self, processor: &Processor) -> Vec<Payload> {
         if self.frames_rows(processor) {
             return Vec::new();
@@ -67,7 +68,7 @@ impl Topology {
         self.named_types(&roots)
     }
 
-    /// The named types among these Avro types and their parts.
+    /// The named types that are reachable from `roots`, including the roots themselves.
     pub(crate) fn named_types(&self, roots: &[Type]) -> BTreeSet<TypeId> {
         let (mut found, mut unvisited) = (BTreeSet::new(), Vec::from_iter(roots));
         while let Some(next) = unvisited.pop() {

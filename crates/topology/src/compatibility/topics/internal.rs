@@ -14,19 +14,21 @@ struct Retention {
     kind: InternalKind,
     /// `u64::MAX` if it is unlimited.
     millis: u64,
-    /// Where the manifest sets it for this kind of topic.
+    /// The location that sets the retention for this kind of topic, if the manifest sets it.
     written: Option<Location>,
-    /// The name of the service.
+    /// The location of the service's name.
     service: Location,
 }
 
-/// Both topologies must have an environment selected. Topics that share a value are reported together.
+/// Reports the internal topics whose retention is reduced. Topics that share a setting are reported together. Both
+/// topologies must have an environment selected.
 pub(super) fn reductions(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (current, earlier) = (retentions(new), retentions(old));
     let mut found: BTreeMap<(Location, InternalKind, u64, u64), Vec<&str>> = BTreeMap::new();
     for (name, now) in &current {
         let Some(before) = earlier.get(name) else { continue };
-        // A retry topic without its own retention inherits that of the dead-letter topic, whose finding covers both.
+        // Skip a retention that neither revision sets. A retry topic can inherit a reduction from the dead-letter
+        // topic, and the finding for the dead-letter topic covers both.
         if now.millis < before.millis && (now.written.is_some() || before.written.is_some()) {
             let change = (now.written.unwrap_or(now.service), now.kind, before.millis, now.millis);
             found.entry(change).or_default().push(name.as_str().strip_prefix(new.prefix()).unwrap_or(name.as_str()));

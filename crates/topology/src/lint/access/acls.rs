@@ -71,7 +71,7 @@ fn mismatch(acl: &Acl) -> Option<(String, &'static str)> {
         let note = "A topic name has only letters, digits, `.`, `_` and `-`.".to_owned();
         return Some((note, "correct the name; for a prefix, end it with `*` and omit `pattern`"));
     }
-    // Java prints all eight groups of an IPv6 address.
+    // Brokers compare addresses as Java prints them, with all eight groups of an IPv6 address, so `::` never matches.
     let is_address = acl.host.parse::<IpAddr>().is_ok() && !acl.host.contains("::");
     if acl.host != Acl::ANY_HOST && !is_address {
         let note = "Brokers compare `host` with the client's IP address as a string.".to_owned();

@@ -40,7 +40,7 @@ impl Aggregate for {name} {{
     );
     let imported = if has_old { format!("{event}, ") } else { String::new() };
     let events = if rules.contains("events::") { ", events" } else { "" };
-    // The layer guard would take a literal path in this text for an import.
+    // `crate` is inserted at run time, because the layer guard would mistake the literal path for an import.
     let root = "crate";
     Some(format!("use {root}::{{{name}, {imported}Aggregate, Rejection{events}}};\n\n{rules}"))
 }
@@ -74,7 +74,6 @@ impl Types<'_> {
         }
     }
 
-    /// The borrowed form of a type.
     fn borrowed(&self, payload: Payload) -> String {
         match payload {
             Payload::String => "str".to_owned(),

@@ -101,14 +101,14 @@ impl Resources {
     }
 }
 
-/// The prefixes of the environments that may share a cluster; the empty one stands for those without a prefix.
+/// The prefixes of the environments that may share a cluster. An environment without a prefix gives the empty string.
 fn prefixes(topology: &Topology) -> BTreeSet<&str> {
     let external = topology.environments.iter().filter(|it| matches!(it.cluster, Cluster::External(_)));
     external.map(|environment| environment.overrides.namespace.prefix()).collect()
 }
 
-/// The suffixes by which one environment's prefix extends another's. With such a suffix, an environment can name the
-/// resources of the other.
+/// The strings by which one environment's prefix extends another's, such as `eu.` for `qa.` and `qa.eu.`. The name
+/// `eu.orders` in the first environment is then the topic `orders` of the second. Always includes the empty string.
 fn prefix_extensions(topology: &Topology) -> BTreeSet<&str> {
     let (prefixes, mut found) = (prefixes(topology), BTreeSet::from([""]));
     for own in &prefixes {
@@ -117,7 +117,7 @@ fn prefix_extensions(topology: &Topology) -> BTreeSet<&str> {
     found
 }
 
-/// A topic as the object of an ACL. No file owns an external one.
+/// A topic as the target of an ACL. No file owns an external topic.
 fn granted_topic(topology: &Topology, id: TopicId) -> Target {
     let target = Target::topic(topology, id);
     if topology[id].external.is_none() {
@@ -130,7 +130,8 @@ fn is_wildcard(right: &Right) -> bool {
     right.pattern == Pattern::Literal && right.name == "*"
 }
 
-/// `was` copies the records of the old topic. Another rule reports an old topic that is still declared.
+/// Checks for a `was` that names a topic of another file, whose records it would copy. If that topic is still declared,
+/// another rule reports it.
 fn renames(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for topic in &topology.topics {
@@ -145,7 +146,8 @@ fn renames(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
-/// The name of an unprefixed topic can equal the prefixed name of another topic in some environment.
+/// Checks for a topic whose declared or previous name equals the prefixed name of another file's topic in some
+/// environment.
 fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for prefix in prefixes(topology).into_iter().chain(prefix_extensions(topology)).filter(|prefix| !prefix.is_empty())
@@ -172,8 +174,8 @@ fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
-/// Checks for a group in which another service commits its offsets. Another rule reports two services with the same
-/// consumer group.
+/// Checks for a service whose consumer group is used by another service for something else, such as an outbox. Another
+/// rule reports two services with the same consumer group.
 fn groups(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for service in &topology.services {
@@ -188,7 +190,8 @@ fn groups(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
-/// The prefix that a service gets for its own transactional ids can cover those of another, which lets it fence that service.
+/// Checks for a service whose prefixed ACL for transactional ids also covers the ids of another service, which it could
+/// then fence.
 fn transactional_ids(checker: &mut Checker<'_>, resources: &Resources, need: &Need) {
     if need.right.resource != Resource::TransactionalId || need.right.pattern != Pattern::Prefixed {
         return;
@@ -199,13 +202,14 @@ fn transactional_ids(checker: &mut Checker<'_>, resources: &Resources, need: &Ne
     }
 }
 
-/// An ACL of a grant or of `access.acls`.
+/// Checks an ACL that comes from a grant or from `access.acls`.
 fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (location, verb): (Location, &str)) {
     if location.file == checker.topology.root_file() {
         return;
     }
     let effect = Effect::new(Action::Grant, verb, location);
-    // A client that may use a topic needs its own group or transactional id, which no file declares.
+    // A client that may use a topic needs its own group or transactional id, so an ACL for one that no file declares is
+    // not a crossing.
     let is_for_client = verb != DENIES
         && matches!(right.resource, Resource::Group | Resource::TransactionalId)
         && matches!(right.operation, Operation::Read | Operation::Write | Operation::Describe);
@@ -225,7 +229,8 @@ fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (locatio
     }
 }
 
-/// An external service that chooses its own principal is equivalent to a grant.
+/// Checks the topics that external services read. If an included file chooses the principal of such a service, that is
+/// equivalent to a grant.
 fn external_readers(checker: &mut Checker<'_>) {
     let topology = checker.topology;
     for (id, service) in topology.services().filter(|(_, service)| service.is_external()) {
@@ -250,8 +255,8 @@ fn written_principal<'t>(
     overridden.or(topology[id].principal.as_ref())
 }
 
-/// A team that runs a service as a principal, or sets that principal's password, gets all its ACLs. A team that sets
-/// its quota can stall its clients.
+/// Checks the uses of other files' principals. A team that runs a service as a principal, or sets its password, gets
+/// all ACLs of the principal. A team that sets its quota can stall the principal's clients.
 fn principals(checker: &mut Checker<'_>, access: &Access) {
     let topology = checker.topology;
     let mut users: BTreeMap<String, Target> = BTreeMap::new();

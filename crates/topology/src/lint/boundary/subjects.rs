@@ -1,7 +1,7 @@
 //! Finds where an included file decides how a subject of another file is registered.
 //!
-//! Topics share a subject through the strategy `record`, or through a common import. The subject then has the settings of only one
-//! schema, and is not registered at all if an external topic uses it.
+//! Topics share a subject through the strategy `record`, or through a common import. A shared subject gets the settings
+//! of only one of the schemas, and is not registered at all if an external topic uses it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,7 +68,7 @@ fn uses(topology: &Topology) -> BTreeMap<String, Vec<Use>> {
     all
 }
 
-/// The subjects that a schema file refers to, directly or not, each with its file.
+/// The subjects that a schema file references directly or transitively, each with its file.
 fn imports(topology: &Topology, file: FileId) -> BTreeSet<(&str, FileId)> {
     let (mut found, mut open) = (BTreeSet::new(), vec![file]);
     while let Some(file) = open.pop() {

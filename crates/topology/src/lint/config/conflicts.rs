@@ -1,6 +1,7 @@
 //! Finds topic settings that are valid alone, but that Kafka rejects together.
 //!
-//! These are warnings, because other brokers have other rules, and `plan` asks the brokers themselves.
+//! The findings are only warnings, because other broker implementations have different rules, and because `plan` has
+//! the brokers validate the settings.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +44,7 @@ const BOUNDS: [(&str, &str, &str); 3] = [
 struct Conflict {
     locations: [Location; 2],
     key: &'static str,
-    /// The predicate of the message.
+    /// The rest of the message, such as "exceeds `retention.ms`".
     what: String,
     why: &'static str,
     help: String,
@@ -69,7 +70,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 fn exceeded(topic: &Topic, (key, bound, why): (&'static str, &str, &'static str)) -> Option<Conflict> {
     let (own, other) = (topic.config.get(key)?, topic.config.get(bound)?);
     let (value, limit) = (own.value.trim().parse::<i64>().ok()?, other.value.trim().parse::<i64>().ok()?);
-    // -1 is unlimited; a local retention of -2 is the total retention.
+    // -1 means unlimited. A local retention of -2 means the same as the total retention, so it never exceeds it.
     (limit >= 0 && (value > limit || value == -1)).then(|| Conflict {
         locations: [own.location, other.location],
         key,

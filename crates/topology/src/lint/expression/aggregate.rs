@@ -15,9 +15,10 @@ use crate::source::{Location, Spanned};
 /// One call of an aggregate function, with its argument.
 pub(super) struct Call<'a> {
     pub(super) function: Function,
-    /// The function that has the same types.
+    /// The function whose type rules apply: `collect` for a top N, and otherwise `function` itself.
     pub(super) typed_as: Function,
-    /// The location and the reason if the function may receive no record, apart from a null argument.
+    /// The location and the label of a filter or nullable rank that can leave the function without any record. A
+    /// nullable argument is checked separately.
     pub(super) empty_by: Option<(Location, &'static str)>,
     pub(super) argument: Option<&'a Expression>,
     /// The type of the argument, if it is known.
@@ -26,7 +27,8 @@ pub(super) struct Call<'a> {
     pub(super) field: Option<&'a Spanned<String>>,
 }
 
-/// An accumulator is stored as Avro, which has no equivalent for some types of Protobuf and JSON Schema.
+/// Reports an aggregate into a Protobuf or JSON type that cannot be stored. Accumulators are stored as Avro, which has
+/// no equivalent for some of those types.
 pub(super) fn format(stage: &Stage, aggregate: &Aggregate, types: &Types<'_>) -> Option<Diagnostic> {
     let Payload::Schema(schema) = aggregate.into.value else { return None };
     let schema = Some(&types.topology[schema]).filter(|schema| schema.avro_root().is_none())?;
@@ -60,7 +62,8 @@ pub(super) fn format(stage: &Stage, aggregate: &Aggregate, types: &Types<'_>) ->
     )
 }
 
-/// A record between two sessions merges them, and only `merge` defines how to combine the results of a `fold`.
+/// Reports a `fold` over session windows without `merge`. A record between two sessions merges the sessions, and only
+/// `merge` defines how to combine their results.
 pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>) -> Option<Diagnostic> {
     let window = window.filter(|window| matches!(window.shape, WindowShape::Session(_)))?;
     let Outcome::Function { function: Function::Fold, argument: Some(argument), merge: None, .. } = outcome else {
@@ -78,8 +81,8 @@ pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>
     )
 }
 
-/// The location and the reason if a function may receive no record. `rank` is the second argument of `max_by` or
-/// `min_by`.
+/// The location and the label of a filter or nullable rank that can leave a function without any record. `rank` is the
+/// second argument of `max_by` or `min_by`.
 pub(super) fn may_be_empty(
     outcome: &Outcome,
     rank: Option<&(&Expression, Inferred)>,
@@ -111,8 +114,8 @@ pub(super) fn check(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types
     finding.or_else(|| wrong_argument(call, &expected, types)).or_else(|| without_value(call, stage, into, types))
 }
 
-/// Some functions have no result until they receive a value: while their argument is null, or while their input of a
-/// cogroup has had no record.
+/// Reports a result that is not nullable, although its function may have no value. A function such as `max` has no
+/// value while all its arguments are null or filtered out, or while its input in a cogroup has had no record.
 fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_>) -> Option<Diagnostic> {
     let (rust_type, declared) = match (call.field, into) {
         (Some(field), Payload::Schema(schema)) => target(field, schema, types)?,
@@ -155,7 +158,8 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
     )
 }
 
-/// A union of null and several other types has no encoding outside of its record.
+/// Reports a result type that is a union of null and several other types. Such a union can be encoded only as a field
+/// of a record.
 fn unstorable(expected: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
     match expected {
         RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner) => unstorable(inner, types, place),
@@ -258,7 +262,8 @@ fn has_order(rust: &RustType, types: &Types<'_>) -> bool {
     }
 }
 
-/// Whether a type has floating-point numbers outside of a record, where they have no `Hash`.
+/// Whether a type is, or is a container of, `f32` or `f64`, which do not implement `Hash`. The fields of records are
+/// not examined.
 fn has_floats(inferred: &Inferred) -> bool {
     match inferred {
         Inferred::Rust(RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner)) => {

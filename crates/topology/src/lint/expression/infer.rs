@@ -1,7 +1,7 @@
 //! Infers the type of an expression in simple cases.
 //!
-//! References are not distinguished from their targets, nor `&str` from `String`: the only question is whether two
-//! types certainly differ. Anything unknown is left to the compiler.
+//! The inference only has to decide whether two types certainly differ, so it treats `&T` like `T`, and `&str` like
+//! `String`. Anything unknown is left to the compiler.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +44,8 @@ pub(super) fn fits(inferred: &Inferred, expected: &RustType) -> Option<bool> {
         Inferred::Nothing => Some(option.is_some()),
         Inferred::Something(inner) => match (option, inner) {
             (None, _) => Some(false),
-            // Inside an `Option`, `&str` and `String` cannot be distinguished here.
+            // `Some(&str)` and `Some(String)` are inferred as the same type, so a match with `Option<String>` cannot be
+            // decided.
             (Some(RustType::String), _) | (_, None) => None,
             (Some(expected), Some(inner)) => fits(inner, expected),
         },
@@ -87,7 +88,8 @@ fn same(inferred: &RustType, expected: &RustType) -> Option<bool> {
         | (R::Vec(inferred), R::Vec(expected))
         | (R::Boxed(inferred), R::Boxed(expected))
         | (R::Map(inferred), R::Map(expected)) => same(inferred, expected),
-        // A box is not distinguished from its content.
+        // Inference does not track boxes, so a box and its content type may or may not match. Only a mismatch is
+        // certain.
         (R::Boxed(boxed), other) | (other, R::Boxed(boxed)) => same(boxed, other).filter(|is_same| !is_same),
         _ => Some(inferred == expected),
     }
@@ -106,18 +108,18 @@ pub(super) fn agree(left: &Inferred, right: &Inferred) -> Option<bool> {
     }
 }
 
-/// Whether a type comes from the codec, and may therefore be comparable with other types.
+/// Whether a type comes from the `codec` crate, and may therefore implement comparisons with other types.
 fn is_open(rust: &RustType) -> bool {
     matches!(rust, RustType::Logical(_) | RustType::Bytes | RustType::Unit)
 }
 
 impl Inferred {
-    /// Whether it is an `Option`.
+    /// Whether the type is an `Option`.
     pub(super) fn is_nullable(&self) -> bool {
         matches!(self, Self::Nothing | Self::Something(_) | Self::Rust(RustType::Option(..)))
     }
 
-    /// The type inside an `Option`, if it is known.
+    /// The type without its `Option`, if it has one; `None` if the inner type is unknown.
     pub(super) fn not_null(&self) -> Option<Self> {
         match self {
             Self::Nothing => None,
@@ -127,7 +129,7 @@ impl Inferred {
         }
     }
 
-    /// The type for messages, in backticks.
+    /// Describes the type for a message.
     pub(super) fn describe(&self, types: &Types<'_>) -> String {
         match self {
             Self::Integer => "an integer".to_owned(),
@@ -140,7 +142,7 @@ impl Inferred {
         }
     }
 
-    /// A help text that converts an expression of this type to the expected type.
+    /// The help text for converting the expression `text` from this type to `expected`, whose Rust name is `name`.
     pub(super) fn conversion(&self, text: &str, expected: &RustType, name: &str) -> Option<String> {
         let is_literal = text.bytes().all(|byte| byte.is_ascii_digit());
         Some(match (self, expected) {
@@ -162,7 +164,6 @@ impl Inferred {
     }
 }
 
-/// Infers types within one expression.
 pub(super) struct Infer<'s> {
     pub(super) scope: &'s Scope<'s>,
     /// The names that the expression itself binds. They shadow the names of the scope.
@@ -170,7 +171,6 @@ pub(super) struct Infer<'s> {
 }
 
 impl Infer<'_> {
-    /// The type of an expression, if it can be inferred.
     pub(super) fn inferred(&self, expression: &Expr) -> Option<Inferred> {
         self.within(expression, 24)
     }
@@ -278,7 +278,8 @@ impl Infer<'_> {
             | "eq"
             | "ne"
             | "eq_ignore_ascii_case" => Some(Inferred::Rust(RustType::Bool)),
-            // No variable is an iterator, and a Protobuf message has a method for each optional field.
+            // No variable is an iterator, so this is not `Iterator::count`. It can be the getter of an optional
+            // Protobuf field named `count`.
             "count" if matches!(*call.receiver, Expr::Path(_)) => None,
             "len" | "count" => Some(Inferred::Size),
             "to_string" | "to_uppercase" | "to_lowercase" => Some(Inferred::Rust(RustType::String)),

@@ -1,4 +1,4 @@
-//! Checks the types of expressions that address a record: keys, headers, times, partitions and topic names.
+//! Checks the types of the expressions that compute a record's key, headers, event time, partition or topic.
 
 use schema::avro::{Logical, NamedKind};
 
@@ -10,7 +10,6 @@ use crate::expression::Expression;
 use crate::ir::{Payload, Stage};
 use crate::rust::RustType;
 
-/// The purpose of an expression.
 #[derive(Clone, Copy)]
 pub(super) enum Purpose {
     /// The key of a `key_by`.
@@ -91,8 +90,8 @@ fn is_key(value: &Inferred, key: Payload, types: &Types<'_>) -> bool {
     match (key, types.payload(key)) {
         (Payload::String, _) => is_displayed(value, types),
         (_, Some(expected)) => converts(value, &expected) != Some(false),
-        // Only an Avro record can be wrapped as one of several schemas. A primitive value is never a message or an
-        // object.
+        // A key with several schemas accepts only an Avro record. A Protobuf or JSON key with fields never accepts a
+        // primitive value.
         (Payload::OneOf(_), None) => matches!(value, Inferred::Rust(RustType::Named(_))),
         (_, None) => types.has_no_fields(key),
     }

@@ -220,7 +220,7 @@ macro_rules! key_by {
     };
 }
 
-/// An example manifest that filters settings, whose schema has a field `key`.
+/// An example manifest that filters a topic whose value schema has a field named `key`.
 macro_rules! settings {
     ($expression:literal) => {
         concat!(

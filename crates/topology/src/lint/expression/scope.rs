@@ -18,7 +18,6 @@ pub(super) struct Types<'t> {
     by_variant: BTreeMap<&'t str, String>,
 }
 
-/// A generated type.
 #[derive(Clone, Copy)]
 pub(super) enum Defined {
     Record(TypeId),
@@ -43,9 +42,11 @@ pub(super) struct Scope<'s> {
     pub(super) key: Payload,
     /// The record type of `event`.
     pub(super) record: Option<TypeId>,
-    /// Further names, whose types only the compiler knows: `window`, `before` and `other`, or `state` and `stage`.
+    /// Additional variables, whose types only the compiler knows: `window`, `before` and `other`, or `state` and
+    /// `stage`.
     pub(super) extra_names: &'s [&'static str],
-    /// Whether the expression covers all records of a key, so that `event` is not in scope.
+    /// Whether the expression is evaluated for all records of a key together, as in the result of an aggregate. `event`
+    /// is not in scope in such an expression.
     pub(super) covers_all_records: bool,
     /// The type of the joined record, and whether it is optional.
     pub(super) other: Option<(Payload, bool)>,
@@ -55,7 +56,7 @@ pub(super) struct Scope<'s> {
     pub(super) may_assign: bool,
     /// Whether the expression can read the headers of the consumed record.
     pub(super) has_headers: bool,
-    /// Whether it can use the event time and the window of the record.
+    /// Whether the expression can use the event time and the window of the record.
     pub(super) context: RecordContext,
     /// The processor's user-defined functions.
     pub(super) functions: Option<&'s BTreeSet<String>>,
@@ -84,7 +85,7 @@ impl<'t> Types<'t> {
         types
     }
 
-    /// The type that a path of an expression names, if it is one of the events crate.
+    /// The type of the events crate that a path in an expression names, if any.
     pub(super) fn find<'p>(&self, segments: impl Iterator<Item = &'p syn::PathSegment>) -> Option<Defined> {
         let path: Vec<String> = segments.map(|segment| segment.ident.to_string()).collect();
         self.by_path.get(&path.join("::")).copied()
@@ -125,7 +126,8 @@ impl<'s> Scope<'s> {
         self.record.map_or(&[], |record| self.types.rust.fields(record))
     }
 
-    /// Whether the type of the value, the key or the joined record is unknown. The names in scope are known regardless.
+    /// Whether the type of the value, the key or the joined record is unknown. The names in scope are known even in
+    /// that case.
     pub(super) fn is_opaque(&self) -> bool {
         let is_known = |payload| self.payload(payload).is_some();
         let is_key_known = self.covers_all_records || is_known(self.key);
@@ -143,7 +145,7 @@ impl<'s> Scope<'s> {
         }
         let (Payload::Schema(schema), false) = (self.event, self.is_optional) else { return None };
         let fields = record::fields(&topology[schema], &topology.avro)?.into_iter();
-        // For a member of a `oneof`, expressions see only the `oneof` itself.
+        // The members of a `oneof` are not variables; expressions see only the `oneof` itself.
         let seen = fields.filter(|field| field.one_of.as_ref().is_none_or(|one_of| *one_of == field.name));
         let mut named = seen.filter(|field| snake_case(&field.name) == name);
         let field = named.next()?;
@@ -151,7 +153,7 @@ impl<'s> Scope<'s> {
         Some(Variable { rust_type: field.rust_type.filter(|_| named.next().is_none()), location: field.location })
     }
 
-    /// The type of a name, if the scope has it.
+    /// The type of a variable; `None` if it is not in scope, or if its type is unknown.
     pub(super) fn name(&self, name: &str) -> Option<RustType> {
         if let Some(field) = self.field(name) {
             return field.rust_type;
@@ -168,7 +170,6 @@ impl<'s> Scope<'s> {
         }
     }
 
-    /// Whether a name is in scope.
     pub(super) fn has(&self, name: &str) -> bool {
         let is_in_scope = name == "key"
             || self.extra_names.contains(&name)

@@ -11,7 +11,7 @@ use crate::ir::{Setting, SettingKind};
 use crate::rust::RustType;
 
 impl Infer<'_> {
-    /// The type of `settings.name`, if record fields can have that type too.
+    /// The type of `settings.name`; `None` for a duration or a secret, which `RustType` cannot represent.
     pub(super) fn setting(&self, access: &ExprField) -> Option<Inferred> {
         let name = self.setting_name(access)?;
         Some(Inferred::Rust(match self.scope.settings.iter().find(|setting| *name == setting.field())?.kind {

@@ -1,6 +1,6 @@
 //! Finds fields that shadow a variable of an expression, such as a field called `key`.
 //!
-//! The name refers to the field, as it has in every release. Without this finding, a flow would silently change its
+//! The field takes precedence, as it has in every release. Without this finding, a flow would silently change its
 //! meaning when its schema gains such a field.
 
 use super::rules::HIDDEN_VARIABLE;

@@ -34,11 +34,12 @@ pub(super) fn check(
     if let (Expr::Path(path), true) = (syntax, scope.covers_all_records)
         && let Some(ident) = path.path.get_ident()
     {
-        walk.uncalled(ident);
+        walk.function_as_value(ident);
     }
     let inferred = walk.infer.inferred(syntax);
     if !expression.verbatim.as_ref().is_some_and(Verbatim::is_unbroken) {
-        // A fix would have to reproduce the folding and escapes of the YAML scalar.
+        // The expression differs from its YAML source through folding or escapes. A fix would have to reproduce those,
+        // so none is offered.
         findings[first..].iter_mut().for_each(|finding| finding.fix = None);
     }
     inferred
@@ -227,7 +228,7 @@ impl Walk<'_> {
         });
     }
 
-    /// Checks an identifier that is called. A variable is not callable, but a function can have the same name.
+    /// Reports a call of a variable, unless a function has the same name.
     fn called(&mut self, ident: &syn::Ident) {
         let (name, scope) = (ident.to_string(), self.infer.scope);
         let is_function = scope.functions.is_some_and(|functions| functions.contains(&name))
@@ -241,9 +242,9 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks an identifier that is the whole result of an aggregate. A function is not a value, but a field can have
-    /// the same name.
-    fn uncalled(&mut self, ident: &syn::Ident) {
+    /// Reports a function name that is used, without a call, as the whole result of an aggregate. The user may have
+    /// meant a field of the same name.
+    fn function_as_value(&mut self, ident: &syn::Ident) {
         let (name, scope) = (ident.to_string(), self.infer.scope);
         let is_variable = name == "key" || scope.extra_names.contains(&name.as_str());
         if !is_variable && scope.functions.is_some_and(|functions| functions.contains(&name)) {
@@ -369,7 +370,8 @@ impl Walk<'_> {
     }
 }
 
-/// The label, the note and the help for a property of records that only some stages can see.
+/// The label, the note and the help for a name that is in scope only in some stages: `header`, the event time or the
+/// window.
 fn unavailable(name: &str) -> Option<[&'static str; 3]> {
     Some(match name {
         "header" => [

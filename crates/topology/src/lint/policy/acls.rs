@@ -27,13 +27,14 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
     let mut found = Vec::new();
     let copies = copies(topology, rules);
     for (acl, location, service) in derived.chain(listed) {
-        // A service has ACLs only for its own internal topics, and needs them.
+        // The ACLs of a service are not matched against `copies`, because they cover only the service's own internal
+        // topics, which it needs.
         if !is_selected(rules, &acl, &known, if service.is_none() { copies.as_slice() } else { &[] }) {
             continue;
         }
         for constraint in &rules.constraints {
             let Constraint::Value(property, rule) = &constraint.value else { continue };
-            if (service.is_some() && *property != Property::Principal) || follows(&acl, property, rule) {
+            if (service.is_some() && *property != Property::Principal) || complies(&acl, property, rule) {
                 continue;
             }
             let exempt_as = exempt_as(topology, &acl, service);
@@ -53,7 +54,7 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
     found
 }
 
-/// The internal topics that hold records of a topic that the rules match.
+/// The internal topics that hold copies of the records of a topic that the policy's `matching` selects.
 fn copies(topology: &Topology, rules: &PolicyRules) -> Vec<TopicName> {
     let Some(names) = &rules.matching else { return Vec::new() };
     let services = topology.services().filter(|(id, _)| topology.has_service(*id));
@@ -62,7 +63,8 @@ fn copies(topology: &Topology, rules: &PolicyRules) -> Vec<TopicName> {
     topics.filter(|topic| topic.sources.iter().any(is_match)).map(|topic| topic.name).collect()
 }
 
-/// Whether the rules apply to an ACL. It is also selected if it covers a `known` name that matches, or one of the `copies`.
+/// Whether the rules apply to an ACL. `matching` selects an ACL that is a wildcard, has a matching name, is a prefix of
+/// a matching `known` name, or covers one of the `copies`.
 fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)>, copies: &[TopicName]) -> bool {
     let right = &acl.right;
     let has_operation = |operation: &Operation| right.allows(&Right { operation: *operation, ..right.clone() });
@@ -83,8 +85,8 @@ fn is_wildcard(right: &Right) -> bool {
     right.pattern == Pattern::Literal && right.name == "*"
 }
 
-/// A wildcard includes every value, so it violates a rule that excludes any.
-fn follows(acl: &Acl, property: &Property, rule: &ValueRule) -> bool {
+/// Whether an ACL complies with a rule. A wildcard includes every value, so it violates a rule that excludes any value.
+fn complies(acl: &Acl, property: &Property, rule: &ValueRule) -> bool {
     let value = value(acl, property);
     let includes_excluded = match property {
         Property::Principal => value == Acl::ANY_PRINCIPAL && !rule.excluded.is_empty(),
@@ -109,7 +111,7 @@ fn value<'a>(acl: &'a Acl, property: &Property) -> &'a str {
     }
 }
 
-/// The exemptions that would cover an ACL: of its principal, its topic or its service.
+/// The declarations whose exemption would cover an ACL: its principal, its topic and its service.
 fn exempt_as(topology: &Topology, acl: &Acl, service: Option<&ServiceName>) -> Vec<Declaration> {
     let principal = topology.exempt_principals.iter().position(|principal| principal.value == acl.principal);
     let is_one_topic = acl.right.resource == Resource::Topic && acl.right.pattern == Pattern::Literal;

@@ -1,4 +1,4 @@
-//! Applies the policies that have `boundaries: true` to the crossings of included files.
+//! Applies the policies that have `boundaries: true` to the boundary crossings of included files.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,8 @@ impl Policies {
                 let Some(violation) = violation(policy, &crossing) else { continue };
                 match self.unless_exempt((index, policy), violation) {
                     Some(finding) => found.push(finding),
-                    // A team cannot exempt itself with its own policy.
+                    // An exemption in a team's own policy does not suppress the warning, so that a team cannot exempt
+                    // itself.
                     None => is_exempt |= !teams.contains(policy.name.location.file),
                 }
             }

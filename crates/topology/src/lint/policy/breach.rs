@@ -1,6 +1,7 @@
 //! Evaluates one rule of a policy for one declaration.
 //!
-//! A value that the manifest leaves to the broker or the registry violates a bound on it, because it could be anything.
+//! If the manifest leaves a value to the broker or the registry, the value violates any bound, because it could be
+//! anything.
 
 use std::time::Duration;
 
@@ -13,11 +14,11 @@ use crate::source::Location;
 pub(super) struct Breach {
     /// The declaration, such as ``topic `orders` ``, and the location of its name.
     pub(super) subject: (String, Location),
-    /// The violation, as the predicate of a sentence.
+    /// The part of the message that follows the subject, such as "has no `owner`".
     pub(super) what: String,
-    /// The offending value.
+    /// The location of the offending value.
     pub(super) location: Location,
-    /// What the policy demands, in the imperative.
+    /// The help text that says how to comply with the policy.
     pub(super) remedy: String,
 }
 
@@ -105,7 +106,8 @@ impl Breach {
         }
     }
 
-    /// The finding. `scope` names the environments, if the policy does not apply in all.
+    /// Converts the breach to a finding. `scope` is the message suffix that names the environments, if the policy does
+    /// not apply in all of them.
     pub(super) fn finding(self, policy: &Policy, scope: &str) -> Diagnostic {
         let Self { subject: (subject, declared), what, location, remedy } = self;
         let message = format!("{subject} {what}, which violates policy `{}`{scope}", policy.name);

@@ -1,8 +1,10 @@
 //! Evaluates the topic rules of a policy for the internal topics of services.
 //!
 //! An internal topic holds copies of the records that its service reads, so `matching` selects it by its own name or by
-//! the name of a source topic. A policy without `internal` only warns about a longer retention, because earlier
-//! releases accepted such a manifest.
+//! the name of a source topic.
+//!
+//! If a policy has no `internal` key, only its maximum retention is checked. A violation is then only a warning,
+//! because earlier releases accepted such a manifest.
 
 use super::Violation;
 use super::breach::{Breach, number, range, time};
@@ -49,7 +51,7 @@ fn retention_bounds(constraint: &Constraint) -> Option<Bounds> {
 }
 
 fn is_selected(topology: &Topology, rules: &PolicyRules, topic: &InternalTopic) -> bool {
-    // The records of a repartition topic are deleted once they are processed.
+    // Repartition topics are not selected by default, because their records are deleted once they are processed.
     let has_kind =
         rules.internal.as_ref().map_or(topic.kind != InternalKind::Repartition, |it| it.contains(&topic.kind));
     let cleanup = if topic.kind == InternalKind::Changelog { "compact" } else { "delete" };
@@ -75,7 +77,7 @@ fn breach(topology: &Topology, (service, topic): (&Service, &InternalTopic), rul
         let is_within = value.is_some_and(|value| bounds.contains(value));
         (!is_within).then(|| inherited(key, value.map(number), range(bounds, number)))
     };
-    // Any other configuration cannot be set for an internal topic.
+    // Only these configs are checked, because the manifest cannot set any other for an internal topic.
     let is_derived = |key: &str| key == "min.insync.replicas" || topic.config.contains_key(key);
     let (what, location, remedy) = match rule {
         Constraint::Retention(bounds) => {
@@ -100,7 +102,7 @@ fn breach(topology: &Topology, (service, topic): (&Service, &InternalTopic), rul
     Some(Breach { subject: (subject, service.declared), what, location, remedy })
 }
 
-/// The violation of the retention bounds, and its remedy.
+/// Describes how a topic violates the retention bounds, and the remedy; `None` if the topic complies.
 fn retention(topic: &InternalTopic, bounds: Bounds) -> Option<(String, String)> {
     let millis = config(topic, "retention.ms").unwrap_or(Bounds::UNLIMITED);
     if bounds.contains(millis) {

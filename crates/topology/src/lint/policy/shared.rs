@@ -1,8 +1,8 @@
 //! Applies the policies of an environment to the other environments that share a topic with it through `prefixed:
 //! false`.
 //!
-//! The cluster has only one such topic, so the values and ACLs that any of these environments applies affect all of
-//! them.
+//! A shared topic exists only once on the cluster, so the values and ACLs that one environment applies affect all the
+//! environments that share the topic.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +10,9 @@ use super::{Violation, all_violations};
 use crate::ir::{Constraint, Declaration, Environment, Policy, Required, TopicId, Topology};
 use crate::lint::environments::{share_cluster, suffix};
 
-/// The violations of a policy that applies in none of the current environments.
+/// The violations on shared topics, for a policy that applies only to environments other than the current ones.
 pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation> {
-    // If one environment protects the topic, no environment can delete it.
+    // `protected` is not required here: if one environment protects the topic, no environment can delete it.
     let constraints = policy.topics.iter().flat_map(|rules| &rules.constraints);
     let protections = constraints.filter(|it| matches!(it.value, Constraint::Requires(Required::Protected)));
     let protections: BTreeSet<_> = protections.map(|constraint| constraint.location).collect();
@@ -23,7 +23,7 @@ pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation>
             if shared.is_empty() {
                 continue;
             }
-            // This uses the message that `other` would get, so that a value common to both environments gives one
+            // Use the same message as the check of `other`, so that a value that both environments have gives one
             // finding.
             let mut all = all_violations(topology, policy, &suffix(&[format!("`{}`", other.name)]));
             all.retain(|violation| !protections.contains(&violation.rule));
@@ -41,8 +41,8 @@ pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation>
     found
 }
 
-/// The managed topics that are unprefixed in both environments. Two environments without any prefix count as sharing
-/// nothing, because their equal `bootstrap_servers` may be a variable with different values.
+/// The managed topics that have no prefix in either environment. Two environments without any prefix are assumed to
+/// share nothing, because their equal `bootstrap_servers` may be a variable with different values.
 fn shared_topics(topology: &Topology, own: &Environment, other: &Environment) -> BTreeSet<Declaration> {
     let namespaces = [&own.overrides.namespace, &other.overrides.namespace];
     if !share_cluster(own, other) || namespaces.iter().all(|namespace| namespace.prefix.is_none()) {

@@ -50,7 +50,7 @@ fn config(topic: &Topic, key: &str) -> Found {
     value.or_else(|| (key == "cleanup.policy").then(|| ("delete".to_owned(), topic.declared)))
 }
 
-/// `None` if this kind of service does not have the property.
+/// Looks up a property of a service. The outer `Option` is `None` if this kind of service does not have the property.
 fn of_service(topology: &Topology, service: &Service, property: &Property) -> Option<Found> {
     let word = |word: &str| Some((word.to_owned(), service.declared));
     let is_stateful = service.processor().is_some_and(Processor::has_state);
@@ -78,8 +78,8 @@ fn of_service(topology: &Topology, service: &Service, property: &Property) -> Op
     })
 }
 
-/// The violations of an application setting, each with its location and the quoted names of its environments. The value
-/// may be a secret, so no message includes it.
+/// The violations of a rule for a service's setting: each location and description, with the quoted names of the
+/// environments that have it. No description includes the value, which may be a secret.
 fn settings(
     topology: &Topology,
     policy: &Policy,
@@ -109,7 +109,7 @@ fn settings(
     found
 }
 
-/// Whether a value meets all conditions of a rule. Each policy of a `cleanup.policy` must meet them.
+/// Whether a value meets all conditions of a rule. For `cleanup.policy`, every item of the list must meet them.
 pub(super) fn allows(rule: &ValueRule, property: &Property, value: &str) -> bool {
     let is_allowed = |value: &str| {
         let number = property.magnitude(value);

@@ -23,7 +23,7 @@ const OWN: &str = "topics: { audits: { value: string }, theirs: { value: string,
 const OVERRIDE: &str = "environments: { prod: { topics: { payments: { retention: 1h } } } }\n";
 const NOTE: &str = r#"{"title": "Note", "type": "object"}"#;
 
-/// The file of the team `audit` is read before that of `billing`.
+/// Loads a project with the teams `audit` and `billing`, whose files are read in that order.
 fn load(root: &str, audit: &str, more: &[(&str, &str)]) -> Loaded {
     let files = [("teams/audit/team.yaml", audit), ("teams/billing/team.yaml", BILLING)];
     test_project(&format!("{ROOT}{root}"), &[&files, more].concat())

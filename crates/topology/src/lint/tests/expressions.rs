@@ -236,7 +236,8 @@ fn a_deeply_nested_aggregate_is_rejected() {
     assert!(codes(&filter("true").replace("filter: 'true'", &deep)).contains(&"expression::too-complex"));
 }
 
-/// A topology with one stage over a topic of this key and value, beside a table with `long` keys.
+/// A topology with one stage that reads a topic with this key and value type, and with a global table that has `long`
+/// keys.
 fn stage([key, value]: [&str; 2], stage: &str) -> String {
     format!(
         "schemas: {{ order: schemas/order.avsc, setting: setting.avsc, note: titled.json }}\n\

@@ -2,7 +2,7 @@
 
 use super::codes;
 
-/// A processor in which each pair is a stream and the topic whose rows it looks up.
+/// A processor with one stream-table join for each pair of a stream and a table topic.
 fn lookups(pairs: &[(&str, &str)]) -> String {
     let joins = pairs.iter().flat_map(|(stream, table)| {
         [

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::found;
 use crate::testing::load_section;
 
-/// The help for a processor that windows the topic `middle` with these settings, while `first` writes that topic from
-/// four partitions.
+/// The help of the `flow::unordered-source` finding, if any. The stages `first` read four partitions and write the
+/// topic `middle`, which has `partitions` partitions. A second processor aggregates `middle` with `window`.
 fn help(partitions: u32, first: &str, window: &str) -> Option<String> {
     let manifest = format!(
         "topics:\n  a: {{ key: string, value: long, partitions: 4 }}\n  b: {{ key: string, value: long, partitions: 4 }}\n  \
@@ -77,7 +77,8 @@ fn a_reader_that_merges_partitions_declares_how_long_its_writer_can_be_down() {
     }
 }
 
-/// The help of each finding about order and grace periods, if `second` reads the topic `b` that `first` writes.
+/// The help of each finding about order and grace periods, for a processor `second` that reads the output of a
+/// processor `first`. Each argument has the extra keys and the stages of one processor.
 fn chained((writer_keys, writer): (&str, &str), (reader_keys, reader): (&str, &str)) -> Vec<String> {
     let manifest = format!(
         "defaults: {{ topics: {{ partitions: 4 }} }}\n\

@@ -1,4 +1,4 @@
-//! Tests of settings that brokers reject together, and of authentication to which ACLs do not apply.
+//! Tests of topic settings that conflict with each other, and of `access` in environments that authenticate with IAM.
 
 use super::{clicks, codes};
 

@@ -76,7 +76,7 @@ impl Flow {
         Self { steps, groups, sums, minimum, factor, is_wide: false, has_counter: random.below(2) == 0, style: 0 }
     }
 
-    /// Returns whether the edit is harmless.
+    /// Applies a random edit, and returns whether the edit is certainly harmless.
     fn edit(&mut self, random: &mut Rng) -> bool {
         let position = random.index(self.steps.len() + 1);
         let (has_setting, has_scale) = (self.steps.contains(&Step::AboveSetting), self.steps.contains(&Step::Scale));
@@ -170,7 +170,7 @@ processors:
         }
     }
 
-    /// The state without empty groups, and with the accumulators in the order of the names of their fields.
+    /// Normalizes the state for comparison: removes empty groups, and sorts each accumulator by field name.
     fn results(&self, mut state: State, order: &[usize]) -> State {
         state.sums.retain(|_, sums| sums.iter().any(|sum| *sum != 0));
         state.sums.values_mut().filter(|_| self.sums[order[0]].0 != "paid").for_each(|sums| sums.reverse());

@@ -24,7 +24,8 @@ fn loaded(manifest: &str) -> Topology {
     load(manifest, &str::to_owned)
 }
 
-/// Checks that `lint --against`, and also `plan` and the service, refuse an edit for this cause, and accept both flows unedited.
+/// Checks that `lint --against`, `plan` and the service all refuse an edit for this cause, and accept each of the two
+/// flows if it is unchanged.
 #[track_caller]
 fn expect_refusal(old: &str, new: &str, cause: &str) {
     let (before, after) = (loaded(old), loaded(new));

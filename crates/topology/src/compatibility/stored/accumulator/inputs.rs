@@ -1,8 +1,8 @@
-//! The input fields that an aggregate function stores only as a hash or as a rank.
+//! Describes the input fields that an aggregate function stores only as a hash or as a rank.
 //!
-//! A hash depends on the Rust type of its value: an `i32` and an `i64` have different hashes, and a symbol is hashed as its position.
-//! Only the compiler knows the type of an expression, so it is inferred from the fields that the expression reads.
-//! Changelogs record these descriptions, so they must never change.
+//! A hash depends on the Rust type of the value: an `i32` and an `i64` have different hashes, and an enum symbol is
+//! hashed as its position. Only the compiler knows the type of an expression, so this module describes the fields that
+//! the expression reads instead. Changelogs record the descriptions, so their format must never change.
 
 use std::collections::BTreeMap;
 
@@ -29,8 +29,8 @@ enum Part {
 }
 
 impl Topology {
-    /// The types of the inputs that `count_distinct` hashes. If a retraction depends on the hash, every record that
-    /// occurs in the expression is included.
+    /// The types of the input fields that `count_distinct` hashes, by path. If the aggregation `retracts`, a record
+    /// that the expression passes to a function is included too.
     pub(super) fn hashed_inputs(
         &self,
         row: Payload,
@@ -51,8 +51,8 @@ impl Topology {
         inputs
     }
 
-    /// The types of the inputs of a rank. Its bytes depend only on whether it is an integer, a floating-point number or
-    /// a string.
+    /// The types of the input fields of a rank, by path. The encoding of a rank depends only on whether the rank is an
+    /// integer, a floating-point number or a string.
     pub(super) fn ranked_inputs(&self, row: Payload, rank: &Expression) -> BTreeMap<String, String> {
         let mut inputs = BTreeMap::new();
         for (path, part, role) in self.parts(row, rank) {
@@ -66,7 +66,8 @@ impl Topology {
     fn hashed_type(&self, part: &Part, retracts: bool) -> String {
         match part {
             Part::Avro(read) => {
-                // `DistinctRows` hashes a nullable value as it hashes a required one; `CountDistinct` does not.
+                // `DistinctRows`, which supports retraction, gives a nullable value the same hash as a required value.
+                // `CountDistinct` does not.
                 let read = if retracts { not_null(read) } else { read };
                 match self.symbols(read) {
                     Some(_) => format!("enum {}", not_null(read) == read),
@@ -80,8 +81,8 @@ impl Topology {
         }
     }
 
-    /// The meaning of the numbers in a field: the symbol at each position of an enum, or the unit. Each has its own
-    /// entry, so that a symbol can be appended, and a number can be given a unit.
+    /// Describes what the numbers in a field mean: the symbol at each position of an enum, or the unit. Each symbol and
+    /// unit is a separate entry, so that appending a symbol or adding a unit changes no existing entry.
     fn meanings(&self, path: &str, part: &Part) -> Vec<(String, String)> {
         let Part::Avro(read) = part else { return Vec::new() };
         if let Some(symbols) = self.symbols(read) {
@@ -101,7 +102,7 @@ impl Topology {
         if let NamedKind::Enum { symbols, .. } = &self.avro.get(*id).kind { Some(symbols) } else { None }
     }
 
-    /// The scale of a decimal, or the kind of a time.
+    /// The unit of a logical type: the scale of a decimal, or else the name of the type, such as `TimestampMillis`.
     fn unit(&self, read: &Type) -> Option<String> {
         match not_null(read) {
             Type::Logical(Logical::Decimal { scale, .. }) => Some(format!("scale {scale}")),
@@ -136,7 +137,7 @@ impl Topology {
                 let segment = segment.trim_start_matches("r#").trim_end_matches('_');
                 match self.field(&part, segment) {
                     Some(field) => (name, part) = (format!("{name}.{segment}"), field),
-                    // For example, the number inside a timestamp.
+                    // The path continues inside a scalar, such as to the number that a timestamp wraps.
                     None if self.is_scalar(&part) => break,
                     None => return None,
                 }
