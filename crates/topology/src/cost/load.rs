@@ -99,7 +99,7 @@ const RECORD_OVERHEAD: f64 = 10.0;
 const BATCH_OVERHEAD: f64 = 61.0;
 /// The `linger.ms` of the runtime's producers, in seconds, and the maximum number of records in one of their batches.
 const LINGER: f64 = 0.005;
-const MAX_BATCH_BYTES: f64 = 10_000.0;
+const MAX_BATCH_RECORDS: f64 = 10_000.0;
 
 impl Load {
     /// The load of a system.
@@ -271,7 +271,7 @@ fn declared(topic: &Topic, groups: u32) -> TopicLoad {
 
 /// The size of a record on the network and on disk, in bytes, including its share of the batch header.
 fn wire_bytes(traffic: &Traffic, partitions: u32) -> f64 {
-    let batch = (traffic.rate * LINGER / f64::from(partitions)).clamp(1.0, MAX_BATCH_BYTES);
+    let batch = (traffic.rate * LINGER / f64::from(partitions)).clamp(1.0, MAX_BATCH_RECORDS);
     (f64::from(traffic.size.unwrap_or(Traffic::SIZE)) + RECORD_OVERHEAD) / traffic.compression + BATCH_OVERHEAD / batch
 }
 
