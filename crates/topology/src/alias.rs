@@ -3,7 +3,7 @@
 //! An old name is accepted wherever the current name is, without a warning. Messages, suggestions and lists show only
 //! the current name. `docs/reference/aliases.md` lists the same names for users.
 
-/// Manifest keys: the noun of the mapping, the old key and the current key.
+/// Renamed manifest keys: the kind of mapping that has the key, the old name and the current name.
 const KEYS: [(&str, &str, &str); 2] = [("stage", "keeps", "state"), ("processor", "state", "store")];
 
 /// The old name of the variable `state` in a `process` expression.
@@ -18,7 +18,7 @@ pub const CODES: [(&str, &str); 5] = [
     ("flow::partitions-differ", "flow::not-co-partitioned"),
 ];
 
-/// The current name of a key in a mapping that describes a `noun`, such as `stage`.
+/// The current name of a key. `noun` is the kind of mapping that has the key, such as `stage`.
 pub(crate) fn current_key<'k>(noun: &str, key: &'k str) -> &'k str {
     KEYS.iter().find(|(of, old, _)| (*of, *old) == (noun, key)).map_or(key, |(.., current)| current)
 }
@@ -28,7 +28,7 @@ pub(crate) fn is_old_key(old: &str, key: &str) -> bool {
     KEYS.iter().any(|(_, known, current)| (*known, *current) == (old, key))
 }
 
-/// The old keys of a mapping that describes a `noun`.
+/// The old key names of one kind of mapping, such as `stage`.
 pub(crate) fn old_keys(noun: &str) -> impl Iterator<Item = &'static str> {
     KEYS.iter().filter(move |(of, ..)| *of == noun).map(|(_, old, _)| *old)
 }

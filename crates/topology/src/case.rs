@@ -1,6 +1,6 @@
 //! Converts names to Rust identifiers in `snake_case` or `UpperCamelCase`.
 
-/// Words that are not identifiers unless they are written raw (Rust 2024: strict and reserved keywords).
+/// Keywords that are valid only as raw identifiers (the strict and reserved keywords of Rust 2024).
 const KEYWORDS: [&str; 48] = [
     "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "do", "dyn", "else", "enum",
     "extern", "false", "final", "fn", "for", "gen", "if", "impl", "in", "let", "loop", "macro", "match", "mod", "move",
@@ -8,7 +8,7 @@ const KEYWORDS: [&str; 48] = [
     "unsafe", "unsized", "use", "virtual", "where", "while", "yield",
 ];
 
-/// Words that cannot even be written raw.
+/// Keywords that are not valid even as raw identifiers.
 const NEVER_RAW: [&str; 4] = ["self", "Self", "super", "crate"];
 
 /// The name in `snake_case`, raw if it is a keyword: `orderId` is `order_id`, `type` is `r#type`.
@@ -21,7 +21,7 @@ pub fn snake_case(name: &str) -> String {
 pub fn upper_camel_case(name: &str) -> String {
     let mut camel = String::new();
     for word in words(name) {
-        // `V1_2` is not `V12`.
+        // Separate adjacent numbers, so that `V1_2` and `V12` stay distinct.
         if camel.ends_with(|c: char| c.is_ascii_digit()) && word.starts_with(|c: char| c.is_ascii_digit()) {
             camel.push('_');
         }

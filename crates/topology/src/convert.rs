@@ -68,20 +68,20 @@ pub struct Converted {
     pub quotas: usize,
     /// The skipped items, in source order.
     pub left_out: Vec<LeftOut>,
-    /// The values that could not be read, in the same order. Each is a lint error in the manifest.
+    /// The values that could not be read, in source order. Lint reports each of them as an error in the manifest.
     pub unresolved: Vec<LeftOut>,
 }
 
 /// An item that was skipped because it could not be converted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeftOut {
-    /// The file that contains it.
+    /// The file that contains the item.
     pub file: String,
     /// The line, from 1.
     pub line: usize,
     /// A description of the item.
     pub what: String,
-    /// The declaration that it belongs to; empty for a top-level item.
+    /// The declaration that contains the item; empty for a top-level item.
     pub of: String,
     /// Why it was skipped.
     pub why: String,
@@ -194,7 +194,7 @@ fn to_skipped(Omission { place, what, of, why }: Omission, sources: &Sources) ->
     LeftOut { file: sources.get(place.file).name.clone(), line: sources.line_column(place).line, what, of, why }
 }
 
-/// The unresolved values, both by their position in the manifest and as a list.
+/// Returns the unresolved values in two forms: as markers to write into the manifest, and as a list for the report.
 fn gaps(mut unresolved: Vec<(Slot, Omission)>, sources: &Sources) -> (Gaps, Vec<LeftOut>) {
     unresolved.sort_by_key(|(_, omission)| omission.place);
     let (mut gaps, mut list, mut seen) = (Gaps::default(), Vec::new(), BTreeSet::new());
@@ -227,7 +227,7 @@ fn decode(name: String, bytes: Vec<u8>, sources: &mut Sources) -> Result<(FileId
     }
 }
 
-/// Editors on Windows begin files with a byte order mark, which the parsers of HCL and JSON reject.
+/// Strips the byte order mark that Windows editors write, because the HCL and JSON parsers reject it.
 fn without_bom(text: String) -> String {
     text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text)
 }
@@ -237,7 +237,8 @@ fn parse(tool: Tool, file: FileId, name: &str, text: &str) -> Result<Vec<Node>, 
     if tool == Tool::Julie && paths::ends_with(name, ".properties") {
         return Ok(vec![julie::properties(file, text)]);
     }
-    // Jikkou renders a file before it parses it, so a statement takes effect even in a comment.
+    // Jikkou renders a file as a template before parsing it, so a `{% … %}` statement takes effect even in a YAML
+    // comment.
     if let Some(offset) = text.find("{%").filter(|_| tool == Tool::Jikkou) {
         return Err(vec![template(file, offset)]);
     }

@@ -34,9 +34,9 @@ use crate::diagnostic::Fix;
 use crate::load::{DirectoryEntry, Loaded, ProjectFiles, load_project};
 use crate::source::FileId;
 
-/// A loaded project, with the exact text of its files. [`Loaded::sources`] has secrets concealed.
+/// A loaded project, with the exact text of its files. In [`Loaded::sources`], by contrast, secrets are concealed.
 pub struct Project {
-    /// The result of loading it.
+    /// The result of loading the project.
     pub loaded: Loaded,
     manifest: String,
     /// Every file that was read, by its path relative to the manifest.
@@ -86,7 +86,8 @@ impl Project {
         for file in edits.iter().map(|edit| edit.location.file).collect::<BTreeSet<_>>() {
             texts.insert(self.path(file).to_owned(), self.applied(file, edits));
         }
-        // A file that is not UTF-8 must be read again, so that it is reported again.
+        // The cached text of a file that is not UTF-8 was decoded lossily. Drop it, so that the file is read again and
+        // its encoding error is still reported.
         texts.retain(|path, text| {
             !text.contains(char::REPLACEMENT_CHARACTER)
                 || files.read(path).is_ok_and(|raw| str::from_utf8(&raw).is_ok())
@@ -112,7 +113,8 @@ impl Project {
 
     fn is_manifest(&self, file: FileId) -> bool {
         let path = self.path(file);
-        // An included file that is still empty is not among `includes`.
+        // An included file that is still empty is missing from `includes`, so also accept any YAML file that is not in
+        // `files`.
         let is_yaml = Path::new(path).extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
         path == self.manifest
             || self.loaded.topology.as_ref().is_some_and(|topology| {

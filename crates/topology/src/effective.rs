@@ -121,7 +121,7 @@ impl Setting {
 }
 
 impl Builder<'_> {
-    /// A value that is written at `origin`, or else is the built-in default.
+    /// Creates a setting that is declared at `origin`. Without an origin, the setting is a built-in default.
     fn setting(&self, key: &str, value: impl Into<Json>, origin: Option<(Layer, Location)>) -> Setting {
         let line = |at: Location| format!("{}:{}", self.sources.get(at.file).name, self.sources.line_column(at).line);
         Setting {
@@ -264,7 +264,7 @@ fn location<T>(value: Option<&Spanned<T>>) -> Option<Location> {
     value.map(|value| value.location)
 }
 
-/// A topic configuration value, as a number where JSON can hold it exactly.
+/// Converts a value to a JSON number if it is an integer that JSON can represent exactly, and otherwise to a string.
 fn scalar(text: &str) -> Json {
     text.parse::<i64>().ok().filter(|number| number.unsigned_abs() < 1 << 53).map_or_else(|| text.into(), Json::from)
 }

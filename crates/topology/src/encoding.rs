@@ -10,11 +10,11 @@ use crate::source::{FileId, Location};
 pub(crate) struct EncodingError {
     /// The offset of the first invalid byte.
     offset: usize,
-    /// The encoding that a byte-order mark announces.
+    /// The encoding that the file's byte order mark indicates, if any.
     announced: Option<&'static str>,
 }
 
-/// Decodes bytes, replacing those that are not UTF-8. Also returns the position of the first such byte.
+/// Decodes bytes lossily. Also returns an error with the offset of the first invalid byte, if there is one.
 pub(crate) fn decode(bytes: Vec<u8>) -> (String, Option<EncodingError>) {
     let announced = match bytes.get(..2) {
         Some([0xff, 0xfe]) => Some("UTF-16, little endian"),

@@ -36,7 +36,7 @@ impl Expression {
         }
     }
 
-    /// The expression without whitespace, which is independent of formatting.
+    /// The text of the expression without whitespace, for comparisons that ignore formatting.
     pub fn words(&self) -> String {
         self.text.split_whitespace().collect()
     }

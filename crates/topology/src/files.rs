@@ -1,4 +1,4 @@
-//! Access to the files of a project, which the caller implements.
+//! The trait through which this crate reads the files of a project. The caller implements it.
 
 use std::io;
 

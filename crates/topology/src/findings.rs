@@ -38,12 +38,12 @@ impl Findings {
         self.is_complete = false;
     }
 
-    /// Records that the rest of a file is unread.
+    /// Records that a file was read only up to a syntax error.
     pub(crate) fn truncate(&mut self, file: FileId) {
         self.truncated.push(file);
     }
 
-    /// The files whose rest is unread.
+    /// The files that were read only up to a syntax error.
     pub(crate) fn truncated(&self) -> &[FileId] {
         &self.truncated
     }
@@ -91,7 +91,8 @@ impl Findings {
         !self.is_complete || self.uncounted > 0
     }
 
-    /// Adds a finding about a missing declaration, unless a syntax error has cut the manifest short.
+    /// Adds a finding about a missing declaration. The finding is suppressed if part of the manifest is unread, because
+    /// that part may have the declaration.
     pub(crate) fn push_absence(&mut self, finding: Diagnostic) {
         if self.is_complete && self.truncated.is_empty() {
             self.push(finding);

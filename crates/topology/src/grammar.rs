@@ -25,7 +25,7 @@ use word::Word;
 /// The keys that a kind of mapping may have.
 #[derive(Debug)]
 pub struct Shape {
-    /// What the mapping describes, such as `topic`, as messages write it before its name.
+    /// The noun that messages use for the mapping, such as `topic` in ``topic `orders` ``.
     pub noun: &'static str,
     /// Its keys.
     pub keys: &'static [Key],
@@ -97,7 +97,7 @@ pub enum MapKey {
 /// A kind of name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Symbol {
-    /// An environment. Several files may have an entry for the same one.
+    /// An environment. Several files may have an entry for the same environment.
     Environment,
     /// A schema.
     Schema,
@@ -123,14 +123,14 @@ impl Shape {
         self.keys.iter().find(|key| key.name == name)
     }
 
-    /// The old names that are still accepted, each with its key.
+    /// The old key names that are still accepted, each with the current key.
     pub fn aliases(&self) -> impl Iterator<Item = (&'static str, &'static Key)> {
         alias::old_keys(self.noun).filter_map(|old| Some((old, self.key(old)?)))
     }
 }
 
 impl Type {
-    /// The types of an [`Type::Either`], or else the type itself.
+    /// The alternatives of a [`Type::Either`]. Any other type is its own only alternative.
     pub(crate) fn alternatives(self) -> Vec<Self> {
         match self {
             Self::Either(types) => types.iter().copied().flat_map(Self::alternatives).collect(),
@@ -138,7 +138,7 @@ impl Type {
         }
     }
 
-    /// The type of the value under a key, or without a key that of a list item.
+    /// The type of the value under `key`, or the type of a list item if `key` is `None`.
     pub(crate) fn child(self, key: Option<&str>) -> Option<Self> {
         match (self, key) {
             (Self::List(inner), None) | (Self::Map(_, inner), Some(_)) => Some(*inner),

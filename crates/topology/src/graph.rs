@@ -57,7 +57,7 @@ pub struct Graph {
 /// Nodes that belong together.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Group {
-    /// Its identifier, which no node has.
+    /// Its identifier, which differs from all node identifiers.
     pub id: &'static str,
     /// The title of the box around the nodes; `None` if there is no box.
     pub title: Option<String>,
@@ -131,7 +131,8 @@ pub struct Edge {
     pub amount: String,
     /// Its kind.
     pub kind: EdgeKind,
-    /// If the edge starts at a service and carries records of only some of its inputs, those inputs. Otherwise empty.
+    /// For an edge from a processor to an output topic that depends on only some of the processor's inputs: the node
+    /// ids of those inputs. Otherwise empty.
     pub only_from: Vec<String>,
 }
 
@@ -181,7 +182,7 @@ impl Graph {
         page::write(self)
     }
 
-    /// Renders the content of that page, for embedding in a page that includes [`STYLE`] and [`SCRIPT`].
+    /// Renders the body of the [`Self::html`] page, for embedding in a page that includes [`STYLE`] and [`SCRIPT`].
     pub fn fragment(&self) -> String {
         page::fragment(self)
     }
@@ -220,7 +221,7 @@ impl Node {
         format!("{}, {mark}", self.label[1])
     }
 
-    /// Like `about`, but a topic is named as such, for formats that do not show the kind of a node.
+    /// Like `about`, but with the prefix "topic" for a topic. Used by formats that do not show the kind of a node.
     fn description(&self) -> String {
         let about = self.about();
         if self.kind == NodeKind::Topic { format!("topic, {about}") } else { about }

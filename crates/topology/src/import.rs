@@ -1,7 +1,7 @@
 //! Generates a readable manifest for an existing cluster.
 //!
-//! [`import`] is a pure function of the contents of a cluster and its registry. Anything that a manifest cannot express
-//! is skipped with a reason, if that changes nothing on the cluster. Anything else is marked as unresolved.
+//! [`import`] is a pure function of the contents of a cluster and its registry. An item that a manifest cannot express
+//! is skipped with a reason if omitting it changes nothing on the cluster, and is otherwise marked as unresolved.
 //!
 //! * `schemas`: converts subjects to schemas and their files.
 //! * `settings`: converts topic configs to manifest keys.
@@ -98,7 +98,7 @@ pub struct FoundSubject {
 pub enum Place {
     /// YAML copied from another manifest.
     Written(String),
-    /// Addresses without secrets.
+    /// An external cluster, by its addresses. Credentials are not included.
     At {
         /// The addresses of brokers.
         bootstrap_servers: Vec<String>,
@@ -131,7 +131,7 @@ pub struct Imported {
 pub struct Details {
     /// ACLs of any kind.
     pub acls: Vec<Acl>,
-    /// The topics whose settings could not be read. Each gets an entry that is a lint error.
+    /// The topics whose settings could not be read. Each gets an `!unresolved` entry, which lint reports as an error.
     pub unreadable: Vec<String>,
 }
 
@@ -210,8 +210,10 @@ pub(crate) fn import_with_gaps(
     Imported { files, left_out, unnamed }
 }
 
-/// An environment whose address must be filled in. The tag is a key of its own, because an environment with an unresolved
-/// address would be dropped, and lint would then check the topics against the embedded cluster.
+/// Writes an environment whose address the user must fill in.
+///
+/// The `!unresolved` tag is a separate key rather than the address. An environment with an unresolved address would be
+/// dropped, and lint would then check the topics against the embedded cluster.
 fn unknown_cluster(why: &str) -> String {
     let cluster = "provider: external\n      bootstrap_servers: [\"broker.invalid:9092\"]";
     format!(
@@ -263,7 +265,7 @@ fn payloads(
     ]
 }
 
-/// The most common values among the topics. A count is 0 if any topic leaves it to the brokers.
+/// The topic `defaults`: the most common values among the topics. A count is 0 if any topic uses the broker default.
 struct Defaults {
     partitions: u32,
     replication_factor: u32,

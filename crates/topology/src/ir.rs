@@ -112,11 +112,11 @@ pub struct Topology {
     pub name: Spanned<TopologyName>,
     /// The source of the runtime for generated services.
     pub runtime: RuntimeSource,
-    /// The included files, each with the `include` entry that names it in the controlling file.
+    /// The included files, each with the location of the `include` entry that names it.
     pub includes: BTreeMap<FileId, Location>,
-    /// The clusters that it can run on; never empty, the first is the default.
+    /// The environments. The list is never empty, and the first is the default.
     pub environments: Vec<Environment>,
-    /// The schemas of `schemas`.
+    /// The declarations under `schemas`.
     pub schemas: Vec<Schema>,
     /// The files of those schemas and every file that they import.
     pub files: BTreeMap<FileId, SchemaFile>,
@@ -126,7 +126,7 @@ pub struct Topology {
     pub avro_files: Vec<FileId>,
     /// The schema lists of topics whose keys or values have several schemas.
     pub choices: Vec<Choice>,
-    /// The topics of `topics`.
+    /// The declarations under `topics`.
     pub topics: Vec<Topic>,
     /// The `access` section, if there is one.
     pub access: Option<Access>,
@@ -134,24 +134,24 @@ pub struct Topology {
     pub budget: Option<Budget>,
     /// The policies.
     pub policies: Vec<Policy>,
-    /// The principals that exemptions name, each once.
+    /// The principals that policy exemptions name, without duplicates.
     pub(crate) exempt_principals: Vec<Spanned<String>>,
     /// The files, and what they may do to each other's declarations.
     pub(crate) boundaries: Arc<Boundaries>,
-    /// The findings that the manifest allows.
+    /// The lint suppressions (`allow` entries).
     pub allowances: Vec<Allowance>,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.
     pub services: Vec<Service>,
     /// The overridable values as written; see [`Topology::select`].
     pub(crate) layers: Arc<Layers>,
-    /// The parts that the errors of the manifest have affected.
+    /// The declarations that errors in the manifest have affected.
     pub(crate) damage: Arc<Damage>,
-    /// If any topics were omitted, the same manifest with `bytes` for each broken key or value type, so that their
-    /// other values can be compared with a revision.
+    /// Set if topics were omitted because of errors: a copy of this topology that keeps those topics, with `bytes` for
+    /// each broken key or value type. Their other values can then still be compared with an earlier revision.
     pub(crate) with_untyped_topics: Option<Arc<Topology>>,
-    /// The index of the selected environment, whose overrides the topics and services have.
+    /// The index of the selected environment. Its overrides have been applied to the topics and services.
     pub(crate) selected: Option<usize>,
-    /// This topology before the [`Namespace`] of that environment was applied, if one was.
+    /// This topology before the selected environment's [`Namespace`] was applied; `None` if none was applied.
     pub(crate) as_declared: Option<Arc<Topology>>,
 }
 
@@ -196,12 +196,12 @@ id! {
     ServiceId, Service, services
 }
 
-/// A finding that the manifest allows.
+/// A lint suppression: one entry of `allow`.
 #[derive(Clone, Debug)]
 pub struct Allowance {
-    /// The code of the finding: a known code that is not an error.
+    /// The lint code to suppress. It is a known code whose severity is not `error`.
     pub code: Spanned<String>,
-    /// Why it is accepted.
+    /// Why the finding is acceptable.
     pub reason: String,
     /// The declaration that contains the `allow` entry.
     pub scope: Location,
@@ -210,7 +210,7 @@ pub struct Allowance {
 /// The source of `topology-runtime` and `topology-codec` for generated services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RuntimeSource {
-    /// Their source is written into `generated/`. The default.
+    /// The crates' source is copied into `generated/`. The default.
     Vendored,
     /// A directory, relative to the manifest, that contains `runtime/` and `codec/`.
     Path(String),
@@ -220,9 +220,9 @@ pub enum RuntimeSource {
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent properties")]
 pub struct Topic {
-    /// Its name; with the prefix, if an environment is selected that gives it one.
+    /// Its name, including the selected environment's prefix if that applies to this topic.
     pub name: TopicName,
-    /// Whether the name has such a prefix.
+    /// Whether the name includes the environment's prefix.
     pub is_prefixed: bool,
     /// Whether it exists in the selected environment.
     pub exists: bool,
@@ -248,13 +248,13 @@ pub struct Topic {
     pub validate: Option<Location>,
     /// Whether it is protected from deletion, even after it is removed from the manifest. Default: false.
     pub protected: bool,
-    /// Whether values may be null (tombstones): true exactly if `cleanup.policy` holds `compact`.
+    /// Whether values may be null (tombstones), which is the case if `cleanup.policy` includes `compact`.
     pub tombstones: bool,
     /// The number of partitions. Default: 1; see [`Topic::known_partitions`].
     pub partitions: Spanned<NonZeroU32>,
     /// The number of replicas. Default: 3.
     pub replication_factor: Spanned<NonZeroU32>,
-    /// Kafka's topic configuration, keys and values as Kafka writes them, from `config`, `retention` and `cleanup`.
+    /// The topic configuration in Kafka's notation, merged from `config`, `retention` and `cleanup`.
     pub config: IndexMap<String, Spanned<String>>,
     /// The expected traffic, if declared.
     pub traffic: Option<Traffic>,
@@ -316,7 +316,7 @@ impl Topology {
         self.services.iter().enumerate().map(|(index, node)| (ServiceId(index), node))
     }
 
-    /// Every processor, with the service that it is.
+    /// Every processor, with its [`Service`].
     pub fn processors(&self) -> impl Iterator<Item = (&Service, &Processor)> {
         self.services.iter().filter_map(|service| match &service.kind {
             ServiceKind::Processor(processor) => Some((service, processor)),

@@ -27,9 +27,10 @@ pub struct Loaded {
     pub sources: Sources,
     /// The parts of the topology that could be resolved; `None` if the manifest is not a mapping.
     ///
-    /// Nodes that an error made unresolvable are omitted. The topology is complete exactly if there is no error
-    /// ([`Loaded::is_whole`]). Only then may anything be generated or applied from it, and only then are checks for
-    /// *missing* declarations (a topic without a consumer) meaningful.
+    /// Nodes that an error made unresolvable are omitted, so the topology is complete only if there is no error
+    /// ([`Loaded::is_whole`]). Nothing may be generated or applied from an incomplete topology, and checks for
+    /// *missing*
+    /// declarations, such as a topic without a consumer, are meaningless for it.
     pub topology: Option<Topology>,
     /// All findings, in source order.
     pub diagnostics: Vec<Diagnostic>,

@@ -62,8 +62,8 @@ name! {
     TopicName, kafka_name
 }
 name! {
-    /// The id of a consumer group: 1 to 249 characters from `[a-zA-Z0-9._-]`. Kafka allows more; tools that print
-    /// and match group ids do not.
+    /// The id of a consumer group: 1 to 249 characters from `[a-zA-Z0-9._-]`. Kafka allows other characters, but tools
+    /// that print and match group ids do not handle them.
     GroupId, kafka_name
 }
 
@@ -74,7 +74,7 @@ name! {
 }
 
 impl NamePrefix {
-    /// A topic's name with this prefix. `lint` reports one that is too long.
+    /// A topic's name with this prefix. The length is not checked here; `lint` reports a name that is too long.
     pub(crate) fn topic(&self, name: &TopicName) -> TopicName {
         TopicName(format!("{self}{name}").into())
     }

@@ -1,7 +1,7 @@
-//! The restrictions of managed Kafka platforms, as data. Each has the vendor's page that documents it, and a date.
-//! Undocumented restrictions are not listed.
+//! The restrictions of managed Kafka platforms, as data.
 //!
-//! This module makes no decisions; `lint` checks a manifest against it.
+//! Each restriction has a date and the URL of the vendor's page that documents it. Undocumented restrictions are not
+//! listed. `lint` checks a manifest against this data.
 
 use crate::kafka::SaslMechanism;
 
@@ -16,7 +16,7 @@ pub enum Platform {
     ConfluentCloud,
     /// Aiven for Apache Kafka.
     Aiven,
-    /// Redpanda, anywhere.
+    /// Redpanda, self-managed or hosted.
     Redpanda,
     /// Apache Kafka that Strimzi runs in Kubernetes.
     Strimzi,
@@ -53,7 +53,7 @@ pub(crate) enum Limitation {
     Settings(&'static [&'static str]),
     /// The maximum value of a setting.
     Max(&'static str, i64),
-    /// A setting has one limit on the named cluster types, and a higher limit on the others.
+    /// A setting has a lower maximum on the cluster types that `smaller` names, and a higher maximum on all others.
     MaxByType { setting: &'static str, smaller: (&'static str, i64), larger: i64 },
     /// The only allowed replication factor.
     Replicas(u32),

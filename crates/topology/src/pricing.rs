@@ -13,7 +13,7 @@ pub enum Provider {
     AwsMskServerless,
     /// Self-managed Apache Kafka on AWS.
     AwsSelfManaged,
-    /// Confluent Cloud: Basic or Standard, whichever has the cheaper eCKUs.
+    /// Confluent Cloud: the Basic or the Standard tier, whichever costs less in eCKUs (Confluent's capacity units).
     Confluent,
     /// Aiven for Apache Kafka.
     Aiven,
@@ -148,7 +148,7 @@ impl Prices {
         })
     }
 
-    /// Whether a region has prices of a provider, whose items all begin with `prefix`.
+    /// Whether a region has prices for a provider. `prefix` is the common prefix of that provider's items.
     pub(crate) fn has(&self, region: &str, prefix: &str) -> bool {
         self.0.get(region).is_some_and(|prices| prices.keys().any(|item| item.starts_with(prefix)))
     }

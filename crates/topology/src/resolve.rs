@@ -82,7 +82,8 @@ pub(crate) fn resolve(
 ) -> Option<Topology> {
     let mut topology = resolve_with((tree, included), None, project, findings)?;
     if !topology.damage.omitted_topics.is_empty() {
-        // The sources and findings of this second pass are discarded.
+        // Resolve again with `bytes` for the broken types, to fill `with_untyped_topics`. The sources and findings of
+        // this second pass are discarded.
         let mut sources = project.sources.clone();
         let mut copy = Project { sources: &mut sources, files: project.files, rules: project.rules };
         let untyped = resolve_with((tree, included), Some(Payload::Bytes), &mut copy, &mut findings.clone());
@@ -91,7 +92,8 @@ pub(crate) fn resolve(
     Some(topology)
 }
 
-/// `fallback` replaces a key or value type that cannot be resolved; without it, the topic is omitted.
+/// One pass of [`resolve`]. `fallback` replaces a key or value type that cannot be resolved. Without a fallback, a
+/// topic with such a type is omitted.
 fn resolve_with(
     (tree, included): (&Tree<'_>, &[Included<'_>]),
     fallback: Option<Payload>,

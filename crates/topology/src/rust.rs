@@ -1,8 +1,8 @@
 //! The Rust names and types of schemas.
 //!
 //! Generated code, lint and service code must agree on the name and type of each field, so all of them use this module.
-//! It is a separate pass because names are where generators break: keywords, two names that collide after case
-//! conversion, a record called `String`.
+//! Naming is a separate pass because it has many edge cases: keywords, two names that collide after case conversion, or
+//! a record called `String`.
 //!
 //! * [`ident`]: case conversion and name collisions.
 //! * [`shape`]: the Rust type of each field; unions become enums named after the field.
@@ -31,7 +31,8 @@ use traits::Traits;
 
 use crate::name::ServiceName;
 
-/// The type name of an aggregate in its generated crate, which also has the `Aggregate` trait.
+/// The type name of an aggregate in its generated crate. It avoids the names that the crate already uses, such as the
+/// `Aggregate` trait.
 pub fn aggregate(name: &ServiceName) -> String {
     let of_rules = ["Aggregate", "Option", "Rejection", "Result", "Rules", "Vec"];
     let of_library = ["Duration", "ExitCode", "OnError", "Processor", "ServiceInfo", "Start", "Then"];

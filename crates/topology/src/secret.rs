@@ -1,8 +1,10 @@
-//! Recognizes the secrets that a manifest contains although its grammar has no key for them.
+//! Finds secrets in the text of a manifest without parsing it.
 //!
-//! The resolver conceals the values that it reads as secrets. An excerpt also shows the lines around a finding, and
-//! those may have a password in a URL, a misspelt or repeated key, or any text after a syntax error. This module finds
-//! such secrets without the parser.
+//! The resolver conceals the values that it reads as secrets, but an excerpt also shows the lines around a finding.
+//! Those
+//! lines may contain secrets that the resolver never read: a password in a URL, under a misspelt or repeated key, or
+//! after
+//! a syntax error.
 
 use std::ops::Range;
 
@@ -21,14 +23,15 @@ pub(crate) struct UrlLogin<'u> {
 }
 
 impl<'u> UrlLogin<'u> {
-    /// The login of a URL, unless its secret part consists of `${VARIABLE}`s. Clients extract such a login when they
-    /// read the URL.
+    /// Finds a literal login in a URL. A login whose secret consists of `${VARIABLE}`s is not returned, because it
+    /// stays in the URL for clients to extract.
     pub(crate) fn find(url: &'u str) -> Option<Self> {
         let start = url.find("://")? + "://".len();
         let rest = &url[start..];
         let authority = rest.split(['/', '?', '#']).next()?;
         let is_port = |(_, port): (&str, &str)| literal_text(port).all(|c| c.is_ascii_digit()) || port.ends_with(']');
-        // Generated passwords contain `/`, which users rarely encode.
+        // Generated passwords often contain a `/` that users do not encode, which ends the authority early. If the text
+        // after its `:` is not a port, look for the `@` in the whole rest of the URL.
         let searched =
             if authority.rsplit('@').next()?.rsplit_once(':').is_none_or(is_port) { authority } else { rest };
         let login = &rest[..searched.rfind('@')?];
@@ -100,7 +103,8 @@ pub(crate) fn is_secret_header(name: &str, value: &str) -> bool {
     words.iter().any(|word| name.contains(word)) || contains_password(value)
 }
 
-/// Whether any part of a header's secret is written in the manifest. A scheme, as in `Bearer ${TOKEN}`, is not part of it.
+/// Whether the manifest contains any literal part of a header's secret. An authentication scheme, as in `Bearer
+/// ${TOKEN}`, does not count.
 pub(crate) fn is_written_secret(name: &str, value: &str) -> bool {
     let literal: String = literal_text(value).filter(char::is_ascii_alphanumeric).collect();
     let is_scheme = ["", "apikey", "basic", "bearer", "token"].contains(&literal.to_ascii_lowercase().as_str());
@@ -130,7 +134,8 @@ pub(crate) fn conceal_written(sources: &mut Sources, diagnostics: &[Diagnostic])
     }
 }
 
-/// Replaces a finding that names a part of a concealed secret, which YAML has read as an alias, a tag or a key.
+/// Replaces a finding whose message would reveal part of a concealed secret. That happens if YAML reads an unquoted
+/// secret as an alias, a tag or a key.
 pub(crate) fn without_secret(finding: Diagnostic, sources: &Sources) -> Diagnostic {
     let Some(place) = finding.labels.first().map(|label| label.location) else { return finding };
     let before = sources.get(place.file).text.get(..place.span.range().start).unwrap_or_default();
@@ -150,13 +155,14 @@ pub(crate) fn without_secret(finding: Diagnostic, sources: &Sources) -> Diagnost
         .help("write `\"${VARIABLE}\"`, or quote the value; if you mean an alias, define its anchor above this line")
 }
 
-/// Every string under one of the `doubtful` keys counts as a secret.
+/// The byte ranges of likely secrets in a file. Every string under one of the `doubtful` keys counts as a secret.
 fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
     let mut doubtful_indent = None;
     let (mut found, mut start, mut has_credentials) = (Vec::new(), 0, false);
     for line in text.split_inclusive('\n') {
         if line.starts_with(char::is_alphabetic) {
-            // In other sections, such keys are the names of fields, stages and topics.
+            // Only `environments` and `access` have credentials. Elsewhere, a key such as `password` names a field, a
+            // stage or a topic.
             has_credentials = line.starts_with("env") || line.starts_with("acc");
         }
         let indent = line.len() - line.trim_start().len();
@@ -173,7 +179,8 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
     found
 }
 
-/// The ranges may overlap: a comma can separate two URLs, or be part of a password.
+/// The byte ranges of the passwords in all URLs of a string. The string is scanned twice, because a comma can either
+/// separate two URLs or be part of a password, so the ranges may overlap.
 fn url_passwords(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     for separator in [' ', ','] {
@@ -188,7 +195,8 @@ fn url_passwords(text: &str) -> Vec<Range<usize>> {
     found
 }
 
-/// The scalars that follow the keys of secrets in one line, and all strings from `doubtful_from` on.
+/// The byte ranges of secret values in one line: the values of secret keys, and every string value after the offset
+/// `doubtful_from`.
 fn secret_values(line: &str, doubtful_from: usize) -> Vec<Range<usize>> {
     let (mut found, mut scanned) = (Vec::new(), 0);
     let first_brace = line.find('{').unwrap_or(line.len());

@@ -48,9 +48,9 @@ impl SettingKind {
     }
 }
 
-/// Whether a setting without `type` is inferred to be a duration: one number and one unit other than `w`.
+/// Whether a setting without `type` is inferred to be a duration: one number with one unit other than `w`.
 ///
-/// This is narrower than the duration grammar on purpose. `1w` and `1h30m` have always been inferred as strings, and
+/// This is narrower than the duration grammar on purpose. Earlier releases inferred `1w` and `1h30m` as strings, and
 /// inferring a duration now would change the type of a field in generated code.
 fn implies_duration(text: &str) -> bool {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();

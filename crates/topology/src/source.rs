@@ -19,8 +19,8 @@ pub struct Source {
     pub text: String,
     /// The offset of each line's first byte, computed on first use.
     line_starts: OnceLock<Vec<usize>>,
-    /// The number of characters before every [`STRIDE`]th byte. A line may be megabytes long and have thousands of
-    /// findings.
+    /// The number of characters before every [`STRIDE`]th byte. This keeps column lookups fast in a line that is
+    /// megabytes long and has thousands of findings.
     characters: OnceLock<Vec<usize>>,
 }
 
@@ -41,7 +41,7 @@ pub struct Location {
     pub span: Span,
 }
 
-/// A value with its source location. A default has the location of the declaration that caused it.
+/// A value with its source location. A default value has the location of the declaration that it belongs to.
 #[derive(Clone, Debug)]
 pub struct Spanned<T> {
     /// The value.
@@ -84,7 +84,8 @@ impl Sources {
         id
     }
 
-    /// Adds a file by its path relative to the manifest. Messages name it with the directory that they show for the manifest.
+    /// Adds a file by its path relative to the manifest. Its name in messages is that path, prefixed with the directory
+    /// in the manifest's name.
     pub(crate) fn add_relative(&mut self, path: &str, text: impl Into<String>) -> FileId {
         let directory = self.0.first().and_then(|manifest| manifest.name.strip_suffix(manifest.path()));
         self.add_at(format!("{}{path}", directory.unwrap_or_default()), path.to_owned(), text)
@@ -100,7 +101,7 @@ impl Sources {
         (0..).map(FileId).zip(&self.0)
     }
 
-    /// The source at a location, truncated at the end of the file.
+    /// The source text at a location; empty if the location is out of bounds.
     pub fn slice(&self, location: Location) -> &str {
         let text = &self.get(location.file).text;
         text.get(location.span.range()).unwrap_or_default()
@@ -136,7 +137,7 @@ impl Source {
         self.path.as_deref().unwrap_or(&self.name)
     }
 
-    /// The directory of [`Source::path`]; empty for that of the manifest.
+    /// The directory of [`Source::path`]; empty if it is the manifest's directory.
     pub fn directory(&self) -> &str {
         self.path().rsplit_once('/').map_or("", |(directory, _)| directory)
     }
@@ -170,7 +171,7 @@ impl Source {
         let stride = byte / STRIDE;
         match sums.get(stride) {
             Some(before) => before + count(&bytes[stride * STRIDE..byte]),
-            // The end of a file whose last stride is full.
+            // The offset is the end of a file whose length is a multiple of `STRIDE`.
             None => sums.last().map_or(0, |before| before + count(&bytes[(stride - 1) * STRIDE..byte])),
         }
     }

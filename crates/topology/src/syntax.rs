@@ -81,7 +81,7 @@ pub(crate) struct Scalar<'t> {
 pub(crate) struct Value<'t> {
     tree: &'t Tree<'t>,
     link: Link,
-    /// The key that a misspelt key is read as.
+    /// For a misspelt key, the valid key that it is read as.
     meant: Option<&'static str>,
 }
 
@@ -133,7 +133,7 @@ impl<'t> Value<'t> {
         Self { tree, link, meant: None }
     }
 
-    /// This misspelt key, with the valid key as its [`text`](Self::text).
+    /// A copy of this misspelt key whose [`text`](Self::text) is the valid key `meant`.
     pub(crate) fn read_as(self, meant: &'static str) -> Self {
         Self { meant: Some(meant), ..self }
     }
@@ -143,7 +143,7 @@ impl<'t> Value<'t> {
         Location { file: self.tree.file, span: self.node().span }
     }
 
-    /// The alias that led here, if one did.
+    /// The location of the alias through which this value was reached, if any.
     pub(crate) fn alias(self) -> Option<Location> {
         self.link.alias.map(|span| Location { file: self.tree.file, span })
     }

@@ -63,7 +63,7 @@ fn schema_file(path: &str) -> io::Result<Vec<u8>> {
         "teams/payments.yaml" | "platform/policies.yaml" => "{}",
         "broken.rs" => "pub fn is_long(text: &str) -> bool { text.len() > 10",
         "long.rs" => "pub fn is_long(text: &str) -> bool { text.len() > 10 }",
-        // The layer guard would take literal paths for imports.
+        // Split the paths, because the layer guard would mistake them for imports.
         "account.rs" => concat!("impl crate", "::Aggregate for crate", "::Account {}"),
         "broken.avsc" => r#"{"type": "record", "name": "Broken", "fields": ["#,
         "latin.avsc" => return Ok(b"{\"doc\": \"caf\xe9\"}".to_vec()),
@@ -78,7 +78,7 @@ pub(crate) fn load_manifest(text: impl Into<Vec<u8>>) -> Loaded {
     load("topology.yaml", text, &schema_file)
 }
 
-/// Loads a manifest that is given without its first two lines.
+/// Loads a manifest after prepending the `topology` and `version` lines.
 pub(crate) fn load_section(text: &str) -> Loaded {
     load_manifest(format!("topology: shop\nversion: 1\n{text}"))
 }
@@ -89,7 +89,7 @@ pub(crate) fn findings(text: impl Into<Vec<u8>>) -> String {
     render(&loaded.sources, &loaded.diagnostics)
 }
 
-/// The rendered findings of a manifest that is given without its first two lines.
+/// The rendered findings of a manifest, after prepending the `topology` and `version` lines.
 pub(crate) fn section_findings(text: &str) -> String {
     findings(format!("topology: shop\nversion: 1\n{text}"))
 }

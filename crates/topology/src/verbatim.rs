@@ -7,10 +7,10 @@ use std::ops::Range;
 
 use schema::Span;
 
-/// The positions in the file of a scalar's content, which appears there in verbatim pieces.
+/// Maps the content of a scalar to the file, as a list of pieces that appear verbatim in the file.
 ///
 /// Each piece is a start offset in the scalar and a start offset in the file. There is at least one piece, and the
-/// first starts at 0.
+/// first starts at offset 0 of the scalar.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verbatim {
     first: u32,
@@ -30,7 +30,7 @@ pub(crate) enum Quotes {
 
 impl Verbatim {
     /// Aligns `text` with its source `written`, which starts at offset `base` and excludes the enclosing quotes.
-    /// Whitespace may differ. An escape is supported only if it contains the character that it stands for.
+    /// Whitespace may differ. Returns `None` for an escape that does not contain its own character, such as `\x20`.
     pub(crate) fn find(text: &str, written: &str, base: u32, quotes: Quotes) -> Option<Self> {
         let mut pieces = Vec::new();
         if written.starts_with(text) && !(quotes == Quotes::Double && text.contains('\\')) {

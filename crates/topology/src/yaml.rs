@@ -73,7 +73,7 @@ impl Yaml {
     }
 
     pub(crate) fn unresolved(why: &str) -> Self {
-        // YAML limits a key to 1,024 characters, and escapes lengthen the string.
+        // The reason may be written as a key, which YAML limits to 1,024 characters. Leave room for escapes.
         const MAX_CHARS: usize = 400;
         Self::Unresolved(why.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_CHARS).collect())
     }
@@ -123,7 +123,8 @@ pub(crate) enum Style {
     /// Block style. Strings are quoted as needed for every parser, including those of YAML 1.1, which do not read `no`
     /// and `12:30` as strings.
     Export,
-    /// Flow style where it fits. A key of a manifest determines the type of its value, so numeric strings need no quotes.
+    /// Flow style where it fits. Numeric strings need no quotes, because in a manifest the key determines the type of a
+    /// value.
     Manifest,
 }
 

@@ -10,11 +10,11 @@ use super::node::Part;
 use crate::access::{Acl, Operation, Pattern, Resource, Right};
 use crate::source::Location;
 
-/// One ACL as a file declares it. Tools use Kafka's words, in various cases and with or without separators.
+/// One ACL as a file declares it. Tools use Kafka's keywords, but differ in letter case and separators.
 #[derive(Clone, Debug)]
 pub(super) struct Rule {
     pub(super) place: Location,
-    /// The declaration that contains it, for messages.
+    /// The declaration that contains the ACL, for messages.
     pub(super) of: String,
     pub(super) principal: Part,
     pub(super) permission: Part,
@@ -123,7 +123,7 @@ pub(super) fn to_bindings(draft: &mut Draft) -> Vec<Acl> {
     bindings.into_iter().collect()
 }
 
-/// Whether a part is the given Kafka keyword.
+/// Whether a field of a rule is the given Kafka keyword, ignoring case, `_` and `-`.
 pub(super) fn is(part: &Part, word: &str) -> bool {
     part.as_ref().is_ok_and(|text| normalized(text).eq(normalized(word)))
 }
@@ -142,9 +142,7 @@ fn verbatim(part: &Part, noun: &str) -> Part {
 fn parse_keyword<T: Copy>(part: &Part, words: &[(&str, T)], noun: &str) -> Result<T, String> {
     let text = part.as_ref().map_err(String::clone)?;
     let found = words.iter().find(|(word, _)| is(part, word));
-    found
-        .map(|(_, parse_keyword)| *parse_keyword)
-        .ok_or_else(|| format!("Kafka stores no ACL with the {noun} `{text}`"))
+    found.map(|(_, value)| *value).ok_or_else(|| format!("Kafka stores no ACL with the {noun} `{text}`"))
 }
 
 fn normalized(text: &str) -> impl Iterator<Item = char> {

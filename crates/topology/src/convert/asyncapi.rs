@@ -75,13 +75,13 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         document.end(NO_EQUIVALENT, draft);
     }
     for (topic, place) in places {
-        choose_counts(&topic, place, draft);
+        apply_default_counts(&topic, place, draft);
     }
 }
 
-/// An AsyncAPI document does not provision topics, so it may omit partition and replica counts. The manifest's defaults
-/// then apply, with a note.
-fn choose_counts(topic: &str, place: Location, draft: &mut Draft) {
+/// Fills in the manifest's default partition and replica counts where the document omits them, and reports each
+/// default. Omitting them is valid, because an AsyncAPI document does not provision topics.
+fn apply_default_counts(topic: &str, place: Location, draft: &mut Draft) {
     let Some(found) = draft.found.topics.get_mut(topic) else { return };
     let counts = [("partitions", &mut found.partitions, 1), ("replicas", &mut found.replication_factor, 3)];
     let mut chosen = Vec::new();
@@ -91,7 +91,7 @@ fn choose_counts(topic: &str, place: Location, draft: &mut Draft) {
     }
     for (noun, default) in chosen {
         let why = format!("the document does not specify it; the manifest uses {default}");
-        draft.skip(place, &format!("the number of {noun}"), &kafka_of(topic), &why);
+        draft.skip(place, &format!("the number of {noun}"), &describe_topic(topic), &why);
     }
 }
 
@@ -119,12 +119,12 @@ impl Application<'_> {
         node
     }
 
-    /// Resolves the `$ref` of a channel and that of its bindings.
+    /// Resolves the `$ref`s in a channel, down to the topic configuration in its Kafka bindings.
     fn with_bindings(&self, channel: Node) -> Node {
         self.follow_along(channel, &BINDINGS)
     }
 
-    /// Follows the `$ref` of a node, and that of each node on a path from it.
+    /// Resolves the `$ref` of `node` and of each descendant along `path`.
     fn follow_along(&self, node: Node, path: &[&str]) -> Node {
         let mut node = self.follow(node);
         if let (Kind::Map(entries), [first, rest @ ..]) = (&mut node.kind, path) {
@@ -171,7 +171,8 @@ impl Application<'_> {
         topic.doc = topic.doc.take().or(doc.map(|doc| line(&doc)));
         for (node, action) in operations {
             let Some(node) = node else { continue };
-            let mut operation = Section::of(format!("the operation of {}", kafka_of(&name)), self.follow(node), draft);
+            let mut operation =
+                Section::of(format!("the operation of {}", describe_topic(&name)), self.follow(node), draft);
             if let Some(message) = operation.take("message") {
                 match message.get("oneOf") {
                     Some(several) => messages.extend(several.clone().into_items()),
@@ -227,7 +228,7 @@ impl Application<'_> {
     }
 }
 
-fn kafka_of(topic: &str) -> String {
+fn describe_topic(topic: &str) -> String {
     format!("topic `{topic}`")
 }
 

@@ -51,7 +51,7 @@ pub(super) struct Draft {
     pub(super) omissions: Vec<Omission>,
     pub(super) unresolved: Vec<(Slot, Omission)>,
     pub(super) schemas: Vec<DeclaredSubject>,
-    /// The topic names, by their form in metrics, where `.` becomes `_`.
+    /// The topic names, keyed by their spelling in Kafka's metrics, where `.` becomes `_`. Used to detect collisions.
     topics: BTreeMap<String, String>,
     /// For each key that assigns resources to a cluster, the cluster names seen so far.
     clusters: BTreeMap<&'static str, BTreeSet<String>>,
@@ -87,7 +87,7 @@ pub(super) enum Text {
     Written(String),
     /// A path relative to the directory of the declaring file.
     File(String),
-    /// Not known, for this reason.
+    /// The text is unknown, for the given reason.
     Unknown(String),
 }
 
@@ -109,8 +109,8 @@ impl Draft {
         self.unresolved.push((slot, Omission { place, what, of, why }));
     }
 
-    /// Records the cluster that `key` assigns a resource to. Merging two clusters would give each the ACLs of the
-    /// other.
+    /// Records that `key` assigns a resource to the cluster `name`. A second cluster is reported as unresolved, because
+    /// a single manifest would give each cluster the ACLs of the other.
     pub(super) fn cluster(&mut self, place: Location, key: &'static str, name: &str) {
         let known = self.clusters.entry(key).or_default();
         let other = known.first().cloned();
@@ -148,7 +148,8 @@ impl Draft {
         })
     }
 
-    /// `merge` combines a second declaration with the first, and returns whether they agree.
+    /// Adds a topic. If the topic is already declared, `merge` combines the two declarations and returns whether they
+    /// agree.
     fn add(&mut self, topic: &Declared, merge: fn(&mut FoundTopic, FoundTopic) -> bool) -> Option<&mut FoundTopic> {
         if !self.admits(topic) {
             return None;
@@ -182,7 +183,7 @@ impl Draft {
         if let Err(error) = service.name.parse::<ServiceName>() {
             return self.skip(place, &of, "", &format!("its name {error}"));
         }
-        // Every project has crates with these names.
+        // Every generated project already has crates with these names, so a service cannot use them.
         if ["events", "runtime", "codec"].contains(&service.name.as_str()) {
             service.name += "-service";
         }
@@ -219,7 +220,7 @@ impl Draft {
         known == *name
     }
 
-    /// A number of partitions or replicas; 0 if it is left to the brokers or unresolved.
+    /// Parses a partition or replica count. Returns 0 if the count is the broker default or is unresolved.
     fn count(&mut self, topic: &Declared, key: &'static str, node: Option<&Node>, max: i64) -> u32 {
         let Some(node) = node else { return 0 };
         let count = node.part().and_then(|text| match whole(&text) {

@@ -33,7 +33,7 @@ struct Shared {
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     let mut shared = Shared::default();
     let mut resources = Vec::new();
-    let all: Vec<Resource> = documents.into_iter().flat_map(|document| single(document, draft)).collect();
+    let all: Vec<Resource> = documents.into_iter().flat_map(|document| resources_of(document, draft)).collect();
     for resource in all {
         match resource.kind.as_str() {
             _ if resource.action == Action::Ignored => {
@@ -58,10 +58,11 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     for resource in &deleted {
         draft.skip(resource.section.place, &resource.section.of, "", "it is annotated with `jikkou.io/delete`");
     }
-    // Another file may still declare what one file deletes. An authorization deletes only the ACLs that it lists.
+    // A deletion in one file overrides a declaration of the same resource in another. Deleting an authorization removes
+    // only the ACLs that it lists.
     let (revoked, deleted): (Vec<_>, Vec<_>) = deleted.into_iter().partition(|one| one.kind == AUTHORIZATION);
     resources.retain(|one| !deleted.iter().any(|gone| gone.kind == one.kind && gone.identity == one.identity));
-    // Regular expressions in ACLs are matched against all topics, so these come first.
+    // Convert topics first, because regular expressions in ACLs are matched against all topics.
     resources.sort_by_key(|resource| resource.kind != "KafkaTopic");
     for resource in resources {
         match resource.kind.as_str() {
@@ -120,7 +121,7 @@ impl Resource {
 }
 
 /// The resources of a document, which may be a list of them.
-fn single(document: Node, draft: &mut Draft) -> Vec<Resource> {
+fn resources_of(document: Node, draft: &mut Draft) -> Vec<Resource> {
     let kind = document.get("kind").and_then(Node::as_text).unwrap_or_default().to_owned();
     let Some(one) = kind.strip_suffix("List") else { return vec![resource(kind, document, draft)] };
     let action = Action::of(&document);
@@ -226,8 +227,10 @@ fn acl(mut rule: Section, principal: &str, draft: &mut Draft) -> Vec<Rule> {
     operations.into_iter().map(|operation| Rule { operation, ..one.clone() }).collect()
 }
 
-/// Jikkou expands a regular expression to a literal ACL for each matching topic on the cluster. Only the topics of
-/// these files are known here, so the result may allow less than Jikkou does. It must not deny less.
+/// Expands an ACL with a regular expression to a literal ACL for each matching topic.
+///
+/// Jikkou matches all topics of the cluster, but only the topics in these files are known here. Allowing less than
+/// Jikkou is safe. Denying less is not, so a denial is also marked as unresolved.
 fn matching(rule: &Rule, draft: &mut Draft) -> Vec<Rule> {
     if rule.resource.is_ok() && !acls::is(&rule.resource, "topic") {
         draft.skip(rule.place, &rule.phrase(), &rule.of, "Jikkou applies `MATCH` only to topics");
@@ -251,26 +254,26 @@ fn user(resource: Resource, draft: &mut Draft) {
     let (name, mut spec) = resource.spec(draft);
     let mut credentials = Credentials::new();
     for node in spec.items("authentications") {
-        let mut way = Section::of(spec.of.clone(), node, draft);
-        let word = way.text("type", draft).unwrap_or_default().to_lowercase();
+        let mut login = Section::of(spec.of.clone(), node, draft);
+        let word = login.text("type", draft).unwrap_or_default().to_lowercase();
         let known = [ScramMechanism::Sha256, ScramMechanism::Sha512].into_iter();
         match known.into_iter().find(|mechanism| mechanism.as_str() == word.replace('_', "-")) {
             Some(mechanism) => {
-                let iterations = way.or("iterations", ITERATIONS).ok();
+                let iterations = login.or("iterations", ITERATIONS).ok();
                 match iterations.and_then(|count| whole(&count)?.try_into().ok()) {
                     Some(iterations) => drop(credentials.insert(mechanism, iterations)),
-                    None => draft.unresolved(way.place, "`iterations`", &way.of, "it is not an integer"),
+                    None => draft.unresolved(login.place, "`iterations`", &login.of, "it is not an integer"),
                 }
             }
             None => draft.skip(
-                way.place,
+                login.place,
                 "the authentication",
-                &way.of,
+                &login.of,
                 "a manifest supports only users with passwords (SCRAM)",
             ),
         }
-        way.skip("password", "a manifest refers to a password by its environment variable", draft);
-        way.end(UNKNOWN, draft);
+        login.skip("password", "a manifest refers to a password by its environment variable", draft);
+        login.end(UNKNOWN, draft);
     }
     spec.end(UNKNOWN, draft);
     if !credentials.is_empty() {

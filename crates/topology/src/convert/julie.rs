@@ -76,7 +76,7 @@ impl Shared {
         file.end(UNKNOWN, draft);
     }
 
-    /// Keeps the ACLs that JulieOps creates with these properties.
+    /// Drops the ACLs that JulieOps would not create with the configured properties.
     fn select_acls(&self, draft: &mut Draft) {
         for mut rule in std::mem::take(&mut draft.acls) {
             if self.properties.get(PROVIDER).ends_with("RBACProvider") {

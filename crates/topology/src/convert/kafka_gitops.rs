@@ -36,7 +36,7 @@ pub(super) fn included(documents: &[Node]) -> Vec<(Location, String)> {
 /// The settings that change which ACLs are derived.
 #[derive(Clone, Copy)]
 struct Options {
-    /// Whether `Describe` is allowed beside `Read` and `Write`.
+    /// Whether `Describe` is granted along with `Read` and `Write`.
     describes: bool,
     /// Whether principals are service accounts of Confluent Cloud.
     is_cloud: bool,
@@ -50,7 +50,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         describes: setting(&["services", "acls", "describeTopicEnabled"]).is_some_and(|node| node.is_true()),
         is_cloud: setting(&["ccloud", "enabled"]).is_some_and(|node| node.is_true()),
     };
-    // A later file replaces the entries of the same name.
+    // An entry replaces the entry with the same name from an earlier file.
     let mut sections: [BTreeMap<String, Node>; 4] = Default::default();
     for document in documents {
         let mut file = Section::of("the state", document, draft);
@@ -164,7 +164,7 @@ fn connect(name: &str, service: &mut Section, holder: (&Grantee, Options), draft
     }
 }
 
-/// Allows what `produces` and `consumes` list, and returns whether anything is consumed.
+/// Grants access to the topics under `produces` and `consumes`. Returns whether any topic is consumed.
 fn topics(section: &mut Section, (grantee, options): (&Grantee, Options), draft: &mut Draft) -> bool {
     let (produced, consumed) = (section.parts("produces"), section.parts("consumes"));
     let consumes = !consumed.is_empty();

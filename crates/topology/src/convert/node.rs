@@ -21,7 +21,8 @@ pub(super) enum Kind {
     Null,
     Word {
         text: String,
-        /// Whether it is unquoted, so that `true` and `12` are not strings.
+        /// Whether the scalar is unquoted. An unquoted `true` or `12` converts to a JSON boolean or number, not to a
+        /// string.
         is_plain: bool,
     },
     List(Vec<Node>),
@@ -36,7 +37,7 @@ pub(super) type Part = Result<String, String>;
 /// The settings of a topic: the location, name and value of each.
 pub(super) type Settings = Vec<(Location, String, Node)>;
 
-/// The entry of [`Settings`] that represents settings whose names are unknown.
+/// A placeholder entry of [`Settings`], for settings whose names could not be read.
 pub(super) fn unknown_settings(place: Location, why: String) -> (Location, String, Node) {
     (place, crate::import::OTHER_SETTINGS.to_owned(), Node { place, kind: Kind::Unknown(why) })
 }
@@ -82,7 +83,7 @@ impl Node {
         self.as_text().map(str::to_owned).ok_or_else(|| self.mismatch("a string"))
     }
 
-    /// Whether it is `true`, in any case.
+    /// Whether the value is `true`, ignoring case.
     pub(super) fn is_true(&self) -> bool {
         self.as_text().is_some_and(|text| text.eq_ignore_ascii_case("true"))
     }
@@ -92,7 +93,7 @@ impl Node {
         path.iter().try_fold(self, |node, key| node.get(key))
     }
 
-    /// The value of a key, if it is a mapping that has it.
+    /// The value under `key`, if this node is a mapping with that key.
     pub(super) fn get(&self, key: &str) -> Option<&Self> {
         match &self.kind {
             Kind::Map(entries) => entries.iter().find(|(known, _)| known.text == key).map(|(_, value)| value),
@@ -157,44 +158,44 @@ impl Section {
         Some(self.entries.remove(position).1).filter(|node| !matches!(node.kind, Kind::Null))
     }
 
-    /// Gives a key the tool's default if it is absent.
+    /// Sets an absent key to the tool's default.
     pub(super) fn fill(&mut self, key: &str, value: &str) {
         let node = self.take(key).unwrap_or_else(|| Node::word(self.place, value));
         self.entries.push((Key { place: node.place, text: key.to_owned() }, node));
     }
 
-    /// The string of a key; any other value is unresolved.
+    /// Consumes a key and returns its string value. A value of another type is marked as unresolved.
     pub(super) fn text(&mut self, key: &str, draft: &mut Draft) -> Option<String> {
         let node = self.take(key)?;
         node.part().map_err(|why| draft.unresolved(node.place, &format!("`{key}`"), &self.of, &why)).ok()
     }
 
-    /// The string of a key, if the key is there.
+    /// Consumes a key and returns its string value, or `None` if the key is absent.
     pub(super) fn optional(&mut self, key: &str) -> Option<Part> {
         Some(self.take(key)?.part().map_err(|why| format!("`{key}`: {why}")))
     }
 
-    /// The string of a key that the tool requires.
+    /// Consumes a key and returns its string value, or an error if the key is absent.
     pub(super) fn required(&mut self, key: &str) -> Part {
         self.optional(key).unwrap_or_else(|| Err(format!("`{key}` is missing")))
     }
 
-    /// The string of a key, or the tool's default if the key is absent.
+    /// Consumes a key and returns its string value, or the tool's default if the key is absent.
     pub(super) fn or(&mut self, key: &str, default: &str) -> Part {
         self.optional(key).unwrap_or_else(|| Ok(default.to_owned()))
     }
 
-    /// The strings of a key that has a list, or one string.
+    /// Consumes a key whose value is a string or a list of strings.
     pub(super) fn parts(&mut self, key: &str) -> Vec<Part> {
         self.items(key).iter().map(|node| node.part().map_err(|why| format!("an item of `{key}`: {why}"))).collect()
     }
 
-    /// The items of a key; a single value is a list of one.
+    /// Consumes a key and returns its list items. A single value counts as a list of one.
     pub(super) fn items(&mut self, key: &str) -> Vec<Node> {
         self.take(key).map(Node::into_items).unwrap_or_default()
     }
 
-    /// The value of a key that is `true` or `false`, in any case; absent is `false`.
+    /// Consumes a boolean key, ignoring the case of its value. An absent key is `false`.
     pub(super) fn flag(&mut self, key: &str, draft: &mut Draft) -> bool {
         let Some(node) = self.take(key) else { return false };
         let word = node.as_text().unwrap_or_default().to_ascii_lowercase();
@@ -204,7 +205,7 @@ impl Section {
         ["true", "yes", "on"].contains(&word.as_str())
     }
 
-    /// The settings of a topic under a key.
+    /// Consumes a key whose value is a mapping of topic settings.
     pub(super) fn settings(&mut self, key: &str) -> Settings {
         match self.take(key) {
             None => Vec::new(),
@@ -215,7 +216,7 @@ impl Section {
         }
     }
 
-    /// A nested mapping that describes the same declaration.
+    /// Consumes a key whose value is a nested mapping of the same declaration.
     pub(super) fn inner(&mut self, key: &str, draft: &mut Draft) -> Self {
         let node = self.take(key).unwrap_or(Node { place: self.place, kind: Kind::Null });
         Self::of(self.of.clone(), node, draft)
@@ -231,7 +232,7 @@ impl Section {
         }
     }
 
-    /// Finishes an ACL. An unconsumed key may be a misspelled restriction, so it is an error.
+    /// Finishes the mapping of an ACL. An unconsumed key is an error, because it may be a misspelled restriction.
     pub(super) fn end_strictly(self) -> Result<(), String> {
         self.entries.first().map_or(Ok(()), |(key, _)| Err(format!("it has the unknown key `{}`", key.text)))
     }

@@ -1,6 +1,6 @@
 //! Parses integers as other programs print them: `2.0`, or `2.592e+09` from Helm.
 
-/// The integer that a decimal text denotes exactly, if there is one.
+/// Parses a decimal number. Returns `None` unless it is exactly an integer.
 pub(super) fn whole(text: &str) -> Option<i64> {
     let text = text.trim();
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));

@@ -27,7 +27,7 @@ pub(super) fn beside(file: &str, path: &str) -> String {
     join(&directory(file), path)
 }
 
-/// Whether a file name has this lower-case ending, in any case.
+/// Whether a file name ends with `ending`, ignoring case. `ending` must be in lower case.
 pub(super) fn ends_with(name: &str, ending: &str) -> bool {
     name.to_ascii_lowercase().ends_with(ending)
 }

@@ -4,7 +4,7 @@ use super::draft::Draft;
 use super::node::Section;
 use crate::ir::{Clients, Limits, Quota, Trait, Usage};
 
-/// The quota names of some tools. Other tools use Kafka's names.
+/// The camel-case quota names that some tools use. The other tools use Kafka's names.
 const USAGES: [(&str, Usage); 4] = [
     ("producerByteRate", Usage::ProducerByteRate),
     ("consumerByteRate", Usage::ConsumerByteRate),

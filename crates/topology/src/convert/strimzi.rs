@@ -65,8 +65,8 @@ impl Resource {
         if let Some(label) = document.at(&["metadata", "labels", "strimzi.io/cluster"]) {
             draft.cluster(label.place, "strimzi.io/cluster", label.as_text().unwrap_or_default());
         }
-        // Each operator of a cluster watches one namespace, and the topic and user operators may watch different
-        // namespaces.
+        // The namespace identifies the cluster too, because each Strimzi operator watches one namespace. Topics and
+        // users are checked separately, because their operators may watch different namespaces.
         if let Some(namespace) = document.at(&["metadata", "namespace"]) {
             let is_user = document.get("kind").and_then(Node::as_text) == Some("KafkaUser");
             let key = if is_user { "KafkaUser.metadata.namespace" } else { "KafkaTopic.metadata.namespace" };

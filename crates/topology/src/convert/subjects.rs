@@ -71,7 +71,7 @@ pub(super) fn text(path: &str, read: ReadFile<'_>) -> Part {
     }
 }
 
-/// The position at which the manifest would name the schema of a subject.
+/// Where the manifest marks the unreadable schema of a subject: at the key or value of its topic, if it has a topic.
 fn slot(subject: &str, draft: &Draft) -> Slot {
     match subject.rsplit_once('-').filter(|(topic, _)| draft.found.topics.contains_key(*topic)) {
         Some((topic, "key")) => Slot::Field(topic.to_owned(), "key"),

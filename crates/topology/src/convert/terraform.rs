@@ -47,15 +47,16 @@ enum Input {
 }
 
 struct Variables {
-    /// Terraform reads `terraform.tfvars`, then `*.auto.tfvars` by name, then the files that it is given, in order.
+    /// The sort key for Terraform's load order: `terraform.tfvars`, then `*.auto.tfvars` by name, then explicitly
+    /// passed files in the given order.
     precedence: (u8, String),
-    /// The root module that loads the file automatically. A file that must be passed explicitly applies to every root
-    /// module.
+    /// The directory of the root module that loads the file automatically. `None` for an explicitly passed file, which
+    /// applies to every root module.
     directory: Option<String>,
     values: BTreeMap<String, Value>,
 }
 
-/// Reads all files. Each directory is a module, and one that no other module calls is a root module.
+/// Reads all files. Each directory is a module, and a module that no other module calls is a root module.
 pub(super) fn read(
     texts: &[(FileId, String)],
     sources: &Sources,
@@ -140,7 +141,8 @@ fn parse(file: FileId, name: &str, text: &str) -> Result<Input, Box<Diagnostic>>
 }
 
 fn parse_json(name: &str, text: &str) -> Result<Input, Box<Diagnostic>> {
-    // These findings have no label: a state is one line that holds passwords, which must not be printed.
+    // These findings have no label, because a label prints its source line, and a state file can be a single line that
+    // contains passwords.
     let help = "import the output of `terraform show -json` for the state or for a saved plan";
     let document: serde_json::Value = serde_json::from_str(text).map_err(|error| {
         Diagnostic::error("import::syntax", format!("`{name}` is not valid JSON: {error}")).help(help)

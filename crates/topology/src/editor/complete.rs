@@ -85,7 +85,7 @@ impl Completer<'_> {
         let cursor = self.cursor;
         let owner = if cursor.is_key { cursor.parent() } else { cursor.node };
         let types = cursor.types(owner);
-        // A word on its own line is a key or a value, and so is the first word of a list item.
+        // A lone word on a line or at the start of a list item can still become either a key or a value.
         let is_mapping = types.iter().any(|of| matches!(of, Type::Mapping(_) | Type::Map(..)));
         let is_item = cursor.outline.key(cursor.node).is_none();
         let is_one_word = cursor.before().chars().all(|c| is_name(c) || matches!(c, '"' | '\''));
@@ -131,7 +131,7 @@ impl Completer<'_> {
         }
     }
 
-    /// For a cluster, the shape of its provider.
+    /// Narrows the shape of a cluster to the keys of its `provider`. Any other shape is returned unchanged.
     fn narrowed(&self, shape: &'static Shape, mapping: usize) -> &'static Shape {
         let provider = self.cursor.outline.get(mapping, "provider").filter(|_| shape.noun == CLUSTER.noun);
         PROVIDERS.iter().find(|(name, _)| Some(*name) == provider).map_or(shape, |(_, shape)| shape)

@@ -23,7 +23,7 @@ pub(super) struct Cursor<'t> {
 }
 
 impl Project {
-    /// Calls `query` with the cursor at an offset, unless that is in a comment or not in a manifest file.
+    /// Calls `query` with the cursor at an offset. Returns `None` in a comment and outside manifest files.
     pub(super) fn at_cursor<R>(
         &self,
         (file, offset): (FileId, usize),
@@ -75,7 +75,8 @@ impl Cursor<'_> {
         })
     }
 
-    /// The node of the stage that contains the cursor, and the stage's key under which the cursor is.
+    /// The node of the stage that contains the cursor, and the key of that stage, such as `filter`, that contains the
+    /// cursor.
     pub(super) fn stage(&self) -> Option<(usize, Option<&str>)> {
         let path = self.outline.path(self.node);
         let key = |depth: usize| self.outline.key(*path.get(depth)?);

@@ -21,11 +21,11 @@ use crate::syntax::{self, Kind, Tree, Value};
 /// The names of a project.
 #[derive(Default)]
 pub(crate) struct Index<'t> {
-    /// A name that aliases repeat occurs once for each use, with the same location.
+    /// A name in an anchored YAML node occurs once for each use of the node, always with the same location.
     pub(crate) occurrences: Vec<Occurrence<'t>>,
     /// The topic prefixes of grants and ACLs.
     pub(super) prefixes: Vec<(&'t str, Location)>,
-    /// The topics of sinks whose `choose` computes a name, each with the location of that expression.
+    /// The topics of sinks whose `choose` expression computes the topic name, each with the location of the expression.
     pub(super) computed: Vec<(&'t str, Location)>,
     /// The processor that is being read.
     processor: &'t str,
@@ -44,9 +44,9 @@ pub(crate) struct Name<'t> {
 #[derive(Clone, Copy)]
 pub(crate) struct Occurrence<'t> {
     pub(crate) name: Name<'t>,
-    /// The name without quotes.
+    /// The location of the name, without quotes.
     pub(super) location: Location,
-    /// The scalar that contains it.
+    /// The YAML scalar that contains the name.
     pub(super) scalar: Location,
     pub(crate) role: Role<'t>,
 }
@@ -80,7 +80,7 @@ impl<'t> Index<'t> {
         index
     }
 
-    /// The name at an offset, or just before it.
+    /// The name that contains an offset or ends at it.
     pub(super) fn at(&self, file: FileId, offset: usize) -> Option<Occurrence<'t>> {
         self.occurrences.iter().copied().find(|occurrence| touches(occurrence.location, file, offset))
     }
@@ -127,7 +127,7 @@ impl<'t> Index<'t> {
         }
     }
 
-    /// Reads the names that the grammar describes as text or as expressions.
+    /// Indexes the names that the grammar does not mark as references, because they are inside strings or expressions.
     fn read_embedded_names(&mut self, mapping: Value<'t>, shape: &Shape) {
         let items = |key| items(mapping, key);
         if shape.noun == STAGE.noun {
@@ -227,7 +227,8 @@ fn expression(value: Value<'_>) -> Option<(Expression, Expr)> {
     Some((expression, syntax))
 }
 
-/// Collects the string literals that an expression can evaluate to. Returns whether it can evaluate to nothing else.
+/// Collects the string literals that an expression can evaluate to. Returns `false` if it can also evaluate to another
+/// value.
 fn results(syntax: &Expr, literals: &mut Vec<(String, Range<usize>)>) -> bool {
     let of_block = |block: &syn::Block, literals: &mut _| match &block.stmts[..] {
         [Stmt::Expr(only, None)] => results(only, literals),

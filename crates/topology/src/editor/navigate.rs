@@ -7,7 +7,7 @@ use super::index::{Index, Occurrence, Role, touches};
 use crate::source::{FileId, Location};
 
 impl Project {
-    /// Where the name at an offset is declared, or the start of the files that a path or a pattern names.
+    /// The declaration of the name at an offset. For a path or a glob pattern, the start of each file that it names.
     pub fn definitions(&self, file: FileId, offset: usize) -> Vec<Location> {
         let named = self.named_files().into_iter().filter(|(_, path)| touches(*path, file, offset));
         let files: Vec<_> = named.map(|(file, _)| Location { file, span: Span::new(0, 0) }).collect();

@@ -1,7 +1,10 @@
-//! Recovers the structure of YAML that may not parse, because someone is typing in it.
+//! Recovers the structure of YAML that may not parse, because the user is still typing.
 //!
-//! Indentation is trusted over punctuation: an unclosed bracket or quote ends at the next line that is not indented deeper than
-//! its key, and a word without a colon is a key. Aliases and escapes are not resolved, so nothing is edited from an outline.
+//! Indentation takes precedence over punctuation: an unclosed bracket or quote ends at the next line that is not
+//! indented
+//! deeper than its key, and a word without a colon is a key. Aliases and escapes are not resolved, so an outline must
+//! not
+//! be used to compute edits.
 
 use std::ops::Range;
 
@@ -83,7 +86,7 @@ impl<'t> Outline<'t> {
         }
         let mut is_item = false;
         while self.byte(at) == b'-' && self.is_separator(at + 1) {
-            // A list may have the indentation of its key.
+            // A list may be indented no deeper than its key, so a key in the same column stays open.
             let column = at - start;
             while open
                 .pop_if(|(own, node)| *own > column || (*own == column && self.nodes[*node].key.is_none()))
@@ -108,7 +111,8 @@ impl<'t> Outline<'t> {
         self.block_value(self.skip_spaces(key_end) + 1, Some((column, node)))
     }
 
-    /// Reads a value of `owner`, which is a column and a node, or the file. Returns its end.
+    /// Reads a value and returns its end. `owner` is the column and node of its key or list item, or `None` at the top
+    /// level.
     fn block_value(&mut self, at: usize, owner: Option<(usize, usize)>) -> usize {
         let mut at = self.skip_spaces(at);
         if self.byte(at) == b'&' {
@@ -159,7 +163,8 @@ impl<'t> Outline<'t> {
         end
     }
 
-    /// The end of a scalar: its closing quote, a comment, or one of `stops`. A colon stops it only before a space.
+    /// The end of a scalar: its closing quote, a comment, or one of `stops`. A colon counts only if whitespace follows
+    /// it.
     fn scalar_end(&self, Range { start, end }: Range<usize>, stops: &[u8]) -> usize {
         let quote = self.byte(start);
         if !matches!(quote, b'"' | b'\'') {
@@ -181,7 +186,8 @@ impl<'t> Outline<'t> {
         end
     }
 
-    /// The end of the last line, from that of `at`, that belongs to a key in `column`.
+    /// The end of the value that starts at `at`, including the following lines that are indented deeper than its key's
+    /// `column`.
     fn block_end(&self, at: usize, column: usize) -> usize {
         let mut end = self.line_end(at);
         while end < self.text.len() {

@@ -1,6 +1,7 @@
 //! Renames a topic, a schema, a service or a stage in all files.
 //!
-//! A rename is complete or it is refused. The edited project is loaded and checked before the edits are returned.
+//! A rename that cannot update every reference is refused. The edited project is loaded and checked before the edits
+//! are returned.
 
 use std::collections::BTreeMap;
 
@@ -24,14 +25,14 @@ pub struct RenameError(String);
 type Trees<'t> = [(Tree<'t>, bool)];
 
 impl Project {
-    /// The location of the name at an offset, and that name, if it can be renamed.
+    /// The location and text of the name at an offset, if that name can be renamed.
     pub fn prepare_rename(&self, file: FileId, offset: usize) -> Result<(Location, String), RenameError> {
         let trees = self.trees();
         let (location, name) = self.renamed(&Index::of(&trees), file, offset)?;
         Ok((location, name.text.to_owned()))
     }
 
-    /// The edits that give the name at an offset a new name. They do not overlap.
+    /// The edits that rename the name at an offset to `new`. The edits do not overlap.
     pub fn rename(
         &self,
         (file, offset): (FileId, usize),
@@ -94,7 +95,8 @@ impl Project {
         })
     }
 
-    /// Refuses if a topic is also named by something that cannot be edited: a computed name, or a prefix.
+    /// Refuses to rename a topic if a `choose` expression computes its name, or if the new name changes which ACL
+    /// prefixes match it.
     fn check_topic_patterns(&self, index: &Index<'_>, old: Name<'_>, new: Name<'_>) -> Result<(), RenameError> {
         let (Symbol::Topic, old, new) = (old.symbol, old.text, new.text) else { return Ok(()) };
         if let Some((_, choice)) = index.computed.iter().find(|(topic, _)| *topic == old) {
@@ -119,7 +121,8 @@ impl Project {
         old: Name<'t>,
         new: Name<'_>,
     ) -> Result<Vec<Fix>, RenameError> {
-        // Counts the uses of each location as this name. An alias may also use the same location for something else.
+        // A YAML alias can reuse a scalar for another purpose, which an edit would change too. To detect that, compare
+        // the scalar's uses as this name with all its uses.
         let mut places = BTreeMap::new();
         for occurrence in index.of_name(old) {
             places.entry(occurrence.location).or_insert((occurrence, 0)).1 += 1;
@@ -168,7 +171,8 @@ impl Project {
         Err(RenameError("`was` cannot be updated in this declaration; rename it by hand".to_owned()))
     }
 
-    /// Refuses if the default principal of a service changes while the manifest names it, as in an ACL or a quota.
+    /// Refuses a rename that changes the default principal of a service while `access` names that principal, such as in
+    /// an ACL or a quota.
     fn check_principal(
         &self,
         trees: &Trees<'_>,

@@ -28,7 +28,7 @@ pub(super) struct Flow<'c> {
     outlines: &'c [&'c Outline<'c>],
     topology: Cow<'c, Topology>,
     stage: usize,
-    /// The key of the stage under which the cursor is.
+    /// The key of the stage that contains the cursor, such as `filter`.
     operation: &'c str,
 }
 
@@ -41,7 +41,8 @@ impl<'c> Flow<'c> {
     ) -> Option<Self> {
         let (stage, operation) = cursor.stage()?;
         let topology = if project.loaded.diagnostics.iter().any(|finding| finding.code.starts_with("yaml::")) {
-            // A syntax error hides the rest of the file, which may declare or include schemas.
+            // A syntax error hides the rest of the file, which may declare or include schemas. Reload the project
+            // without `processors`, the section that is being edited.
             Cow::Owned(project.edited(&[without_processors(project, file)?], files).ok()?.loaded.topology?)
         } else {
             Cow::Borrowed(project.loaded.topology.as_ref()?)
@@ -59,7 +60,8 @@ impl<'c> Flow<'c> {
         fields.into_iter().map(item).collect()
     }
 
-    /// The names that can be written at the cursor: after a `.`, the fields of what precedes it.
+    /// The names that can be written at the cursor. After a `.`, these are the fields of the preceding variable or
+    /// field.
     pub(super) fn variables(&self) -> Vec<Completion> {
         let before = self.cursor.before();
         let chain = &before[before.trim_end_matches(|c| is_identifier(c) || matches!(c, '.' | '#')).len()..];
@@ -106,7 +108,7 @@ impl<'c> Flow<'c> {
         names
     }
 
-    /// The fields of the record that `path` leads to from a schema. Only Avro has nested types here.
+    /// The fields of the nested record at `path` in a schema. Nested records are supported only for Avro.
     fn fields(&self, schema: Option<&Schema>, path: &[&str]) -> Vec<Completion> {
         let Some(schema) = schema else { return Vec::new() };
         let Some(root) = schema.avro_root() else {
@@ -126,7 +128,7 @@ impl<'c> Flow<'c> {
         fields.map(|field| CompletionKind::Field.item(&field.ident, doc(&field.rust_type))).collect()
     }
 
-    /// The stage whose output the expression sees.
+    /// The stage whose output is the input of the expression at the cursor.
     fn input(&self) -> Option<usize> {
         let receiver = self.cursor.before().trim_start_matches(['"', '\'']).split('.').next()?;
         let member = self.members().find(|name| name.replace('-', "_") == receiver);
@@ -139,7 +141,7 @@ impl<'c> Flow<'c> {
     /// The schema of the keys or values that a stage emits.
     fn output(&self, mut stage: usize, side: Side) -> Option<&Schema> {
         let outline = &self.cursor.outline;
-        // The flow may have a cycle.
+        // Take at most one step per stage, because the flow may have a cycle.
         for _ in outline.children(outline.nodes[stage].parent) {
             if let Some(topic) = SOURCES.iter().find_map(|key| outline.get(stage, key)) {
                 return self.of_topic(topic, side);
@@ -151,7 +153,7 @@ impl<'c> Flow<'c> {
                 _ => {}
             }
             let input = self.sibling(INPUTS.iter().find_map(|key| outline.get(stage, key))?)?;
-            // Late records are those of the input of the stage that dropped them.
+            // `late: X` receives the records that `X` drops, so it has the type of the input of `X`.
             stage = match outline.child(stage, "late") {
                 Some(_) => self.sibling(INPUTS.iter().find_map(|key| outline.get(input, key))?)?,
                 None => input,

@@ -9,9 +9,11 @@ use crate::diagnostic::Fix;
 use crate::source::Location;
 use crate::syntax::Value;
 
-/// The edit, if one is needed, and the value of `was` afterwards. `None` if other declarations share the mapping.
+/// Returns the edit to `was`, if any, and the value of `was` after the rename. Returns `None` if other declarations
+/// share the mapping through an anchor or alias.
 ///
-/// An existing `was` stays, because it names the topic, group or state that exists in the cluster.
+/// An existing `was` is kept, because it names the topic, group or state that exists in the cluster. It is removed only
+/// if the rename restores that name.
 pub(super) fn edit<'t>(
     text: &str,
     (key, mapping): (Location, Value<'t>),
@@ -51,7 +53,7 @@ fn new_line(text: &str, key_end: usize, old: &str) -> Option<(Range<usize>, Stri
     Some((at..at, format!("{indentation}was: {old}{newline}")))
 }
 
-/// The bytes to remove with an entry: its comma, and its line if nothing else is on it.
+/// The byte range that removes an entry, including its comma, and its whole line if the entry is alone on it.
 fn removal(text: &str, Range { start, end }: Range<usize>) -> Range<usize> {
     let (before, after) = (text[..start].trim_end_matches(' '), text[end..].trim_start_matches(' '));
     let after = match (before.strip_suffix(','), after.strip_prefix(',')) {

@@ -1,7 +1,7 @@
-//! Limits the size of an expression.
+//! Limits the size and nesting of an expression, to prevent a stack overflow.
 //!
-//! The parser recurses, and so does everything that later walks the tree or drops it. Only brackets, operators and
-//! keywords cause nesting, so they are counted first in the tokens, which are read without recursion.
+//! Parsing, visiting and dropping a syntax tree are all recursive. Only brackets, operators and keywords cause nesting,
+//! so they are counted before parsing, in the token stream, which is built without recursion.
 
 use proc_macro2::{TokenStream, TokenTree};
 
@@ -13,8 +13,8 @@ const MAX_BYTES: usize = 10_000;
 const MAX_BRACKETS: usize = 64;
 /// The nesting limit for operators and keywords.
 const MAX_OPERATORS: usize = 200;
-/// The weight of a `<`, in operators. As the start of a type list, it makes the parser recurse far deeper than any
-/// operator.
+/// The number of operators that one `<` counts as. A `<` can open generic arguments, for which the parser recurses far
+/// deeper than for any operator.
 const ANGLE_WEIGHT: usize = 8;
 
 impl Expression {
@@ -47,8 +47,8 @@ fn bracket_depth(text: &str) -> usize {
     deepest
 }
 
-/// The nesting depth of operators and keywords. A comma or a semicolon resets the count, except after a `<`, whose list
-/// is not a group in the token stream.
+/// The nesting depth of operators and keywords. A comma or a semicolon resets the count, except after a `<`: the token
+/// stream does not group generic arguments, so the comma may be inside them.
 fn nesting(tokens: TokenStream) -> usize {
     const NESTING: [&str; 16] = [
         "as", "async", "await", "box", "break", "const", "else", "for", "if", "let", "loop", "match", "move", "return",

@@ -1,10 +1,10 @@
-//! Finds the variables and fields that an expression reads, as paths such as `event.customer.id`, and how its type
-//! depends on their types.
+//! Finds the variables and fields that an expression reads, as paths such as `event.customer.id`, and how the type of
+//! each path affects the type of the result.
 
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, Member};
 
-/// The methods that return their receiver or its content.
+/// The methods that return their receiver, or the value inside it, unchanged.
 const TRANSPARENT: [&str; 11] = [
     "as_deref",
     "as_ref",
@@ -29,16 +29,16 @@ pub(crate) struct Path {
 /// How an expression uses a path. The variants are ordered from the most to the least influence on the result type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Role {
-    /// The result contains its value.
+    /// The result contains the path's value.
     #[default]
     Value,
-    /// It is an operand, or is used in a method call. A number usually keeps its type.
+    /// The value is an operand, or is used in a method call. A numeric result usually has the value's type.
     Operand,
-    /// It is passed to a function, which declares its own result.
+    /// The value is passed to a function, which declares its own return type.
     Argument,
-    /// It is cast, which gives the position of the symbol of an enum.
+    /// The value is cast. For an enum, the cast yields the index of the symbol.
     Cast,
-    /// It is compared or formatted.
+    /// The value is compared or formatted.
     Converted,
 }
 
@@ -48,7 +48,7 @@ struct Finder {
     role: Role,
 }
 
-/// The longest paths in an expression. The arguments of macros are not parsed.
+/// The paths in an expression, without their prefixes: `a.b` does not also yield `a`. Macro arguments are not parsed.
 pub(crate) fn paths(expression: &Expr) -> Vec<Path> {
     let mut finder = Finder::default();
     finder.visit_expr(expression);
@@ -65,7 +65,7 @@ fn segments(expression: &Expr) -> Option<Vec<String>> {
     }
 }
 
-/// The role of the parts of an expression.
+/// The role that an expression gives to its subexpressions.
 fn role_within(expression: &Expr) -> Role {
     use BinOp::{Eq, Ge, Gt, Le, Lt, Ne};
     match expression {
@@ -73,7 +73,7 @@ fn role_within(expression: &Expr) -> Role {
         Expr::Binary(syn::ExprBinary { op: Eq(_) | Ne(_) | Lt(_) | Le(_) | Gt(_) | Ge(_), .. }) => Role::Converted,
         Expr::MethodCall(call) if call.method == "to_string" => Role::Converted,
         Expr::MethodCall(call) if TRANSPARENT.iter().any(|name| call.method == name) => Role::Value,
-        // Such as `Some(x)` and `Reverse(x)`.
+        // A constructor, such as `Some(x)` or `Reverse(x)`, wraps its argument.
         Expr::Call(call) if is_constructor(&call.func) => Role::Value,
         Expr::Call(_) => Role::Argument,
         Expr::Paren(_) | Expr::Reference(_) | Expr::Tuple(_) | Expr::Array(_) | Expr::Unary(_) => Role::Value,

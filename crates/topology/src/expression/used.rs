@@ -35,8 +35,8 @@ impl Used {
         self.bound.contains(name)
     }
 
-    /// The arguments of a macro are tokens, not expressions, so every identifier that does not follow a dot counts as
-    /// used.
+    /// Collects the names in macro arguments. These are unparsed tokens, so every identifier that does not follow a dot
+    /// counts as used.
     fn tokens(&mut self, tokens: TokenStream) {
         let mut follows_dot = false;
         for token in tokens {
@@ -53,7 +53,7 @@ impl Used {
         }
     }
 
-    /// `{name}`, `{name:>width$}` and `{:.precision$}` in a string literal.
+    /// Collects the names that a format string captures, as in `{name}`, `{name:>width$}` and `{:.precision$}`.
     fn format_string(&mut self, literal: &str) {
         for piece in literal.split('{').skip(1) {
             let Some((inside, _)) = piece.split_once('}') else { continue };

@@ -1,7 +1,7 @@
-//! Decides by which name a `process` expression refers to its state.
+//! Determines the name of the state variable in a `process` expression.
 //!
-//! The variable is `state`, and was `kept` in 0.1. An expression of that release may use the name `state` for a local
-//! variable or a function, so the variable cannot have both names at once: each expression gets the name that it uses.
+//! The variable is `state`, and was `kept` in 0.1. An expression written for 0.1 may use `state` as the name of a local
+//! variable or a function, so generated code cannot bind both names. It binds the name that the expression uses.
 
 use std::collections::BTreeSet;
 
@@ -112,7 +112,7 @@ impl<'ast> Visit<'ast> for FreeNames {
         self.scoped(|this| visit::visit_block(this, block));
     }
 
-    // An item cannot see the variables around it.
+    // A nested item, such as a `fn`, cannot capture the enclosing variables, so skip it.
     fn visit_item(&mut self, _: &'ast Item) {}
 }
 

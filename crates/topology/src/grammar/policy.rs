@@ -24,7 +24,7 @@ macro_rules! words {
     };
 }
 
-/// How an ACL can match names.
+/// The values of a policy's `pattern`: the ways in which an ACL can match resource names.
 pub(crate) const PATTERN_WORDS: [&str; 3] = ["literal", "prefixed", "wildcard"];
 
 pub(crate) const POLICY: Shape = Shape {

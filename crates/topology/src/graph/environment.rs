@@ -17,7 +17,7 @@ fn embedded(cluster: &EmbeddedCluster) -> (String, Vec<Node>) {
     ("embedded Kafka cluster, one process".to_owned(), nodes)
 }
 
-/// One node for each broker, up to a limit beyond which more nodes add no information.
+/// One node for each broker, up to `MAX_DRAWN`. A single further node summarizes the rest.
 fn brokers(count: u32, about: impl Fn(u32) -> String) -> Vec<Node> {
     const MAX_DRAWN: u32 = 16;
     let broker = |number| node(format!("broker_{number}"), NodeKind::Broker, format!("broker {number}"), about(number));

@@ -43,8 +43,8 @@ fn stage_edges(topology: &Topology, processor: &Processor) -> Vec<Edge> {
         if let Some(topic) = stage.operation.source() {
             edges.push(edge(topic_id(topic.value), stage_id(id), values(topology, topic.value), EdgeKind::Records));
         }
-        let is_apart = |input: StageId| repartitions.get(&input).is_some_and(|readers| readers.contains(&id));
-        let inputs = stage.inputs.iter().map(|input| input.value).filter(|input| !is_apart(*input));
+        let is_repartitioned = |input: StageId| repartitions.get(&input).is_some_and(|readers| readers.contains(&id));
+        let inputs = stage.inputs.iter().map(|input| input.value).filter(|input| !is_repartitioned(*input));
         edges.extend(inputs.map(|input| edge(stage_id(input), stage_id(id), String::new(), EdgeKind::Records)));
         for topic in stage.operation.sinks() {
             edges.push(edge(stage_id(id), topic_id(topic.value), values(topology, topic.value), EdgeKind::Records));

@@ -1,4 +1,4 @@
-//! Draws the principals of grants, which read and write topics like services do.
+//! Adds the principals of grants to a diagram. Like services, they read and write topics.
 
 use std::collections::BTreeSet;
 

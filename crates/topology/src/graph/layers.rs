@@ -16,7 +16,7 @@ const DUMMY_HEIGHT: i64 = 6;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Item {
     pub(super) height: i64,
-    /// The lowest layer that the item may be in.
+    /// The leftmost layer that the item may be in.
     pub(super) first_layer: usize,
 }
 
@@ -118,7 +118,8 @@ fn ranks(count: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     let mut ready: VecDeque<usize> = (0..count).filter(|item| waits_for[*item] == 0).collect();
     for rank in 0..count {
         let next = ready.pop_front().or_else(|| {
-            // A cycle is best broken at the item with the fewest unranked predecessors.
+            // No item is ready, so break a cycle. Prefer an item that has a ranked predecessor, and then the item with
+            // the fewest unranked predecessors.
             let left = (0..count).filter(|item| ranks[*item].is_none());
             left.min_by_key(|item| (waits_for[*item] == all[*item], waits_for[*item]))
         });
@@ -134,7 +135,7 @@ fn ranks(count: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     ranks.into_iter().map(Option::unwrap_or_default).collect()
 }
 
-/// The layer of each item, which comes after the layers of its predecessors. An item with more outgoing than incoming
+/// Assigns each item to a layer after those of its predecessors. An item with at least as many outgoing as incoming
 /// edges is placed as close to its successors as possible.
 fn layers(items: &[Item], chains: &[Chain]) -> Vec<usize> {
     let steps: BTreeSet<(usize, usize)> = chains.iter().flat_map(Chain::steps).collect();

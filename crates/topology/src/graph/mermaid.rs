@@ -24,9 +24,9 @@ pub(super) fn write(graph: &Graph) -> String {
 }
 
 /// Applies a style class to the nodes that match a predicate.
-fn classify(out: &mut String, graph: &Graph, class: &str, style: &str, is_of_it: impl Fn(&Node) -> bool) {
+fn classify(out: &mut String, graph: &Graph, class: &str, style: &str, is_member: impl Fn(&Node) -> bool) {
     let nodes = graph.groups.iter().flat_map(|group| &group.nodes);
-    let ids: Vec<&str> = nodes.filter(|node| is_of_it(node)).map(|node| node.id.as_str()).collect();
+    let ids: Vec<&str> = nodes.filter(|node| is_member(node)).map(|node| node.id.as_str()).collect();
     if !ids.is_empty() {
         line(out, format_args!("  classDef {class} {style}\n  class {} {class}", ids.join(",")));
     }

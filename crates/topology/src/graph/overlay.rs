@@ -28,7 +28,7 @@ pub struct Overlay {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NodeOverlay {
-    /// The URL that the node links to. Without one, a click selects the node's lineage.
+    /// The URL that the node links to. Without a link, a click highlights the node's lineage.
     pub link: Option<String>,
     /// Its health, shown as a colour and an icon.
     pub health: Health,
@@ -80,12 +80,12 @@ impl Overlay {
         self.edges.entry((from.to_owned(), to.to_owned())).or_default()
     }
 
-    /// The entry for a node; empty if there is none.
+    /// The entry for a node, or an empty entry if the node has none.
     pub fn of_node(&self, node: &Node) -> NodeOverlay {
         self.nodes.get(&node.id).cloned().unwrap_or_default()
     }
 
-    /// The entry for an edge; the edge's own amount if there is none.
+    /// The entry for an edge. If the edge has none, an entry with only its [`Edge::amount`].
     pub fn of_edge(&self, edge: &Edge) -> EdgeOverlay {
         let entry = self.edges.get(&(edge.from.clone(), edge.to.clone())).cloned();
         entry.unwrap_or_else(|| EdgeOverlay { amount: edge.amount.clone(), ..EdgeOverlay::default() })

@@ -60,7 +60,7 @@ pub(super) fn diagram(graph: &Graph, overlay: &Overlay) -> String {
     )
 }
 
-/// Names the colours that the diagram uses.
+/// Renders the legend, with only the node kinds that the diagram contains.
 fn legend(graph: &Graph, overlay: &Overlay) -> String {
     let kinds: BTreeSet<&str> = graph.nodes().map(|node| svg::kind(node, &overlay.of_node(node))).collect();
     let entry = |kind: &str| format!("<span data-kind=\"{kind}\">{}</span>", kind.replace('-', " "));

@@ -22,7 +22,7 @@ const MARGIN: i64 = 14;
 const GAP: i64 = 18;
 /// The distance between two layers, which grows with the number of edges between them.
 const LAYER_GAP: std::ops::RangeInclusive<i64> = 44..=170;
-/// Unconnected blocks wrap at the width of the connected ones, but not before this width.
+/// Rows of unconnected blocks wrap at the width of the connected diagram, or at this width if it is larger.
 const MIN_ROW_WIDTH: i64 = 900;
 /// Fonts whose widths `text_width` estimates well.
 const FONTS: &str = "-apple-system, BlinkMacSystemFont, 'Segoe UI', Roboto, Helvetica, Arial, sans-serif";
@@ -71,7 +71,7 @@ fn document(title: &str, body: &str, (width, height): (i64, i64), embedding: Emb
             );
             ("img", 100, backdrop)
         }
-        // A page shrinks the diagram to fit, so this is the largest size at which it is first shown.
+        // A page only ever shrinks the diagram to fit, so 120 % is the largest initial zoom.
         Embedding::Page => ("group", 120, String::new()),
     };
     format!(
@@ -100,7 +100,7 @@ impl<'g> Blocks<'g> {
             .filter(|edge| edge.kind == EdgeKind::Records)
             .flat_map(|edge| [edge.from.as_str(), edge.to.as_str()])
             .collect();
-        // A group is laid out as one block unless records flow through its nodes.
+        // A group is laid out as one block, unless a record edge starts or ends at one of its nodes.
         let is_whole =
             |group: &Group| group.title.is_some() && !group.nodes.iter().any(|node| flow.contains(node.id.as_str()));
         let mut blocks = Vec::new();
@@ -111,9 +111,7 @@ impl<'g> Blocks<'g> {
                 places.extend(group.nodes.iter().map(|node| (node.id.as_str(), blocks.len())));
                 blocks.push(Block::group(group, overlay));
             } else {
-                places.extend(
-                    group.nodes.iter().zip(blocks.len()..).map(|(node, embedding)| (node.id.as_str(), embedding)),
-                );
+                places.extend(group.nodes.iter().zip(blocks.len()..).map(|(node, index)| (node.id.as_str(), index)));
                 blocks.extend(group.nodes.iter().map(|node| Block::node(node, overlay)));
             }
         }
@@ -124,7 +122,7 @@ impl<'g> Blocks<'g> {
         let connected: BTreeSet<usize> = edges.iter().flat_map(|(_, ends)| *ends).collect();
         let numbers: BTreeMap<usize, usize> = connected.iter().copied().zip(0..).collect();
         let (flowing, apart): (Vec<_>, Vec<_>) =
-            blocks.into_iter().enumerate().partition(|(embedding, _)| connected.contains(embedding));
+            blocks.into_iter().enumerate().partition(|(index, _)| connected.contains(index));
         let [flowing, apart] =
             [flowing, apart].map(|blocks| blocks.into_iter().map(|(_, block)| block).collect::<Vec<_>>());
         let edges = edges.into_iter().map(|(edge, ends)| (edge, ends.map(|end| numbers[&end]))).collect();
@@ -132,7 +130,7 @@ impl<'g> Blocks<'g> {
     }
 }
 
-/// The left and the right side of each layer.
+/// The left and right x coordinates of each layer.
 fn columns(blocks: &[Block<'_>], layout: &Layout, min_gap: i64) -> Vec<(i64, i64)> {
     let count = layout.slots.iter().map(|slot| slot.layer + 1).max().unwrap_or_default();
     let (mut widths, mut arrivals) = (vec![0; count], vec![0; count]);

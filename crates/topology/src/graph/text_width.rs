@@ -5,7 +5,7 @@
 
 use unicode_width::UnicodeWidthChar;
 
-/// The maximum width of a line, unless it has only one character.
+/// The maximum width of a line. Only a line of a single character can exceed it.
 const MAX_WIDTH: i64 = 230;
 /// The maximum number of lines, which fits the longest topic name. Longer text is truncated.
 const MAX_LINES: usize = 9;

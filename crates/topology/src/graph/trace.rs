@@ -142,7 +142,8 @@ fn schema_id(id: SchemaId) -> String {
     format!("schema_{}", id.index() + 1)
 }
 
-/// Adds a schema and the schemas that reference it, each with edges to its users. Returns the topics among those users.
+/// Adds a schema and the schemas that reference it, with edges to the topics and processors that use them. Returns
+/// those topics.
 fn add_schema(graph: &mut Graph, topology: &Topology, changed: SchemaId) -> Vec<TopicId> {
     let source = topology[changed].source;
     let refers = |schema: &Schema| schema.document_files.iter().skip(1).any(|file| *file == source);

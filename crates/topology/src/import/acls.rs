@@ -15,7 +15,7 @@ pub(super) fn entries(acls: &BTreeSet<Acl>, topics: &BTreeSet<&str>) -> [Vec<Yam
     let mut listed = Vec::new();
     for acl in acls {
         let held = granted.entry(&acl.principal).or_default();
-        // A grant that an earlier one covers would be reported by `access::already-held`.
+        // Grants must not overlap, because `access::already-held` would report the redundant one.
         if fits_a_grant(acl, topics) && !held.iter().any(|held| held.allows(&acl.right) || acl.right.allows(held)) {
             held.push(&acl.right);
         } else {
@@ -39,7 +39,7 @@ fn fits_a_grant(acl: &Acl, topics: &BTreeSet<&str>) -> bool {
     fits && acl.is_plain() && acl.principal.parse::<PrincipalName>().is_ok()
 }
 
-/// The grants of a principal: one, and another for each further group.
+/// The grants of a principal. A grant has at most one group, so each further group gets a separate grant.
 fn grants(principal: &str, rights: &[&Right]) -> Vec<Yaml> {
     let names = |resource, operation| {
         let rights = rights.iter().filter(|right| (right.resource, right.operation) == (resource, operation));
@@ -57,18 +57,18 @@ fn grants(principal: &str, rights: &[&Right]) -> Vec<Yaml> {
     [Yaml::Map(first)].into_iter().chain(others).collect()
 }
 
-/// What the bindings of one entry of `acls` share, besides their operations.
+/// The fields that all bindings of one `acls` entry share, apart from their operations.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Entry<'a> {
     principal: &'a str,
     is_denial: bool,
     host: &'a str,
     resource: Resource,
-    /// Set where the shorthand with `*` cannot express the name.
+    /// The explicit pattern type, if the `prefix*` shorthand cannot express the name.
     pattern: Option<Pattern>,
 }
 
-/// One entry for all names on which a principal has the same operations.
+/// Groups bindings into `acls` entries. Resources on which a principal has the same operations share an entry.
 fn grouped(acls: &[&Acl]) -> Vec<Yaml> {
     let mut operations: BTreeMap<(Entry<'_>, String), Vec<Operation>> = BTreeMap::new();
     for Acl { principal, right, host, is_denial } in acls {

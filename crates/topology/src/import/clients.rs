@@ -12,7 +12,7 @@ use crate::yaml::Yaml;
 /// The ACLs, users and quotas of a cluster.
 #[derive(Clone, Debug, Default)]
 pub struct FoundAccess {
-    /// What each principal is allowed from every host. Other ACLs are in [`Details`](super::Details).
+    /// The `Allow` ACLs for any host, by principal. All other ACLs are in [`Details`](super::Details).
     pub rights: BTreeMap<String, Vec<Right>>,
     /// The SCRAM users.
     pub users: BTreeMap<String, Credentials>,
@@ -87,7 +87,7 @@ fn variable(user: &str, taken: &mut BTreeSet<String>) -> String {
     format!("${{{name}}}")
 }
 
-/// `None` if a manifest cannot express the quota.
+/// The manifest entry of a quota, or `None` if a manifest cannot express the quota.
 fn quota(found: &Quota) -> Option<Yaml> {
     let mut fields = Vec::new();
     for (kind, name) in &found.clients.0 {

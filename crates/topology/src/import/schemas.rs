@@ -14,13 +14,13 @@ use crate::yaml::Yaml;
 /// The subjects that have been added to the manifest so far.
 pub(super) struct Schemas<'a> {
     subjects: &'a BTreeMap<String, FoundSubject>,
-    /// The name of the schema of each subject.
+    /// The manifest's schema name for each subject; empty if the subject cannot be declared.
     names: BTreeMap<&'a str, String>,
     /// The subjects that have an entry, by their schema text.
     written: BTreeMap<&'a str, Vec<&'a str>>,
     /// The names of the entries.
     taken: BTreeSet<String>,
-    /// The subjects that are included only because other subjects reference them.
+    /// The subjects that other subjects reference.
     referred: BTreeSet<&'a str>,
     pub(super) entries: Vec<(String, Yaml)>,
     pub(super) files: BTreeMap<String, String>,
@@ -54,7 +54,7 @@ impl<'a> Schemas<'a> {
         self.subjects.contains_key(subject)
     }
 
-    /// The subjects that match no topic name and are not referenced.
+    /// The subjects that no topic uses and no other subject references.
     pub(super) fn unused(&self) -> impl Iterator<Item = &'a str> {
         let subjects = self.subjects.keys().map(String::as_str);
         subjects.filter(|name| !self.names.contains_key(name) && !self.referred.contains(name))
@@ -127,7 +127,7 @@ impl<'a> Schemas<'a> {
         Ok(name)
     }
 
-    /// Writes a referenced schema to the path at which its import resolves.
+    /// Writes a referenced Protobuf or JSON schema, and its own references, to the paths that their imports name.
     fn imported(&mut self, name: &'a str) -> Result<(), String> {
         let is_path = !name.contains([':', '\\']) && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
         let found = self.subjects.get(name).filter(|_| is_path);

@@ -1,4 +1,4 @@
-//! Writes known services as producers and consumers, and allows the findings that missing services cause.
+//! Writes known services as producers and consumers, and suppresses the findings that missing services would cause.
 
 use super::{Found, FoundService};
 use crate::yaml::Yaml;
@@ -33,7 +33,8 @@ pub(super) fn entries(services: &[FoundService]) -> [Vec<(String, Yaml)>; 2] {
     [producers, consumers].map(|services| services.into_iter().map(FoundService::entry).collect())
 }
 
-/// The codes to allow because the services of some topics are not in the manifest, each with the reason.
+/// The lint codes to suppress, each with its reason, because the producers or consumers of some topics are not in the
+/// manifest.
 pub(super) fn allowances(found: &Found) -> Vec<(&'static str, &'static str)> {
     let has = |topic: &str, topics: fn(&FoundService) -> &Vec<String>| {
         found.services.iter().any(|service| topics(service).iter().any(|known| known == topic))

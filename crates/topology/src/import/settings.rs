@@ -5,7 +5,8 @@ use crate::yaml::Yaml;
 const UNITS: [(i64, &str); 5] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s"), (1, "ms")];
 const SIZES: [(i64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
 
-/// A longer duration effectively means forever, and is more readable in Kafka's notation.
+/// The longest duration that is written with units. A longer one effectively means forever, and is more readable as
+/// Kafka's plain number.
 const MAX_FORMATTED_MS: i64 = 3_660 * 86_400_000;
 
 /// The manifest key and value of a setting, and whether the key is outside `config`.
@@ -44,7 +45,7 @@ fn duration(milliseconds: &str) -> String {
     }
 }
 
-/// Formats a size in the largest unit that divides it, or else unchanged.
+/// Formats a size in the largest unit that divides it exactly. If no unit does, returns the text unchanged.
 pub(super) fn size(bytes: &str) -> String {
     let number = bytes.parse::<i64>().ok().filter(|number| *number > 0);
     let fits = number.and_then(|number| SIZES.iter().find(|(size, _)| number % size == 0).map(|unit| (number, unit)));

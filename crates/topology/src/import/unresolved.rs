@@ -17,18 +17,19 @@ pub(crate) struct Gaps {
     pub(crate) topics: BTreeMap<String, TopicGaps>,
     /// Entries of `access.acls`.
     pub(crate) acls: Vec<String>,
-    /// Declarations that have no name or place in the manifest.
+    /// Unresolved items that have no position in the manifest. They are listed at its end.
     pub(crate) others: Vec<String>,
     /// Why the topics need an external cluster, whose address the files do not give.
     pub(crate) cluster: Option<String>,
 }
 
-/// The unresolved values of a topic. A count of 0 in its `FoundTopic` that is not listed here is left to the brokers.
+/// The unresolved values of a topic. If a count in its `FoundTopic` is 0 but is not listed here, the topic uses the
+/// broker default.
 #[derive(Debug, Default)]
 pub(crate) struct TopicGaps {
-    /// By the key of the topic in the manifest.
+    /// The unresolved fields, by manifest key.
     pub(crate) fields: BTreeMap<&'static str, String>,
-    /// By the name of the Kafka setting.
+    /// The unresolved settings, by Kafka config name.
     pub(crate) settings: BTreeMap<String, String>,
 }
 

@@ -12,7 +12,7 @@ pub struct Access {
     pub declared: Location,
     /// The grants to principals other than services.
     pub grants: Vec<Grant>,
-    /// The ACLs that are written out, one for each operation, name and host of an entry.
+    /// The explicit ACLs of `acls`. An entry expands to one ACL for each combination of operation, name and host.
     pub acls: Vec<Spanned<Acl>>,
     /// The SCRAM users.
     pub users: Vec<User>,
@@ -69,8 +69,8 @@ impl Topology {
         self.access.iter().flat_map(|access| &access.grants)
     }
 
-    /// The name of a producer's outbox on the cluster: its transactional id, and the group that stores its progress. A
-    /// renamed producer keeps the old name, so that it relays pending records.
+    /// The name of a producer's outbox, which is used as its transactional id and as the group that stores its
+    /// progress. A renamed producer keeps the old name, so that it still relays pending records.
     pub fn outbox_name(&self, service: &Service) -> String {
         let called = service.was.as_ref().map_or(&service.name, |was| &was.value);
         format!("{}-{called}.outbox", self.prefixed_name())

@@ -51,7 +51,7 @@ pub enum Outcome {
         /// How `max_by` and `min_by` order the records.
         ranking: Option<Box<Ranking>>,
     },
-    /// A Rust expression over `key` and `window`, which all records have in common.
+    /// A Rust expression over `key` and `window`, which has the same value for all records of a group.
     Shared(Expression),
 }
 
@@ -87,9 +87,9 @@ pub enum Function {
     CountDistinct,
     /// A custom expression over each record and the previous result.
     Fold,
-    /// The value of the record with the smallest rank, or a list of the first few.
+    /// The value of the record with the smallest rank, or a list of the N smallest.
     MinBy,
-    /// The value of the record with the largest rank, or a list of the first few.
+    /// The value of the record with the largest rank, or a list of the N largest.
     MaxBy,
 }
 
@@ -168,8 +168,8 @@ impl Function {
         matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect | Self::MinBy | Self::MaxBy)
     }
 
-    /// Whether the function supports retraction by storing all its values. It stores them only where a retraction can
-    /// change its result.
+    /// Whether the function can support retraction by storing every input value. The values are stored only in flows
+    /// where a retraction can change the result.
     pub fn retracts_with_all_values(self) -> bool {
         matches!(self, Self::Min | Self::Max | Self::CountDistinct)
     }
@@ -202,13 +202,13 @@ impl Outcome {
         }
     }
 
-    /// The function whose argument and result have the same types: `collect` for a top N.
+    /// The function to use for type checking. A top N is typed like `collect`, because its result is a list.
     pub fn typed_as(&self) -> Option<Function> {
         let Self::Function { function, .. } = self else { return None };
         Some(if self.limit().is_some() { Function::Collect } else { *function })
     }
 
-    /// Its `filter` and its ranking, ignoring whitespace; empty if it has neither.
+    /// Its `filter`, ranking and limit as text that ignores formatting; empty if it has none of them.
     pub fn selection(&self) -> String {
         let Self::Function { filter, ranking, .. } = self else { return String::new() };
         let filter = filter.iter().map(|filter| format!(" filter {}", filter.words()));

@@ -111,7 +111,7 @@ pub enum AuthVariableKind {
 }
 
 impl AuthVariable {
-    /// Whether the variable is a secret only because part of its value in the manifest is a password.
+    /// Whether the variable is an endpoint, command or header list that is secret only because it embeds a credential.
     pub fn is_partly_secret(&self) -> bool {
         self.kind == AuthVariableKind::Secret
             && ["_ENDPOINT", "_COMMAND", "_HEADERS"].iter().any(|suffix| self.name.ends_with(suffix))
@@ -147,7 +147,8 @@ impl Authentication {
         variables.list
     }
 
-    /// The variable of the registry's headers with `<secret>` in place of credentials, if any header carries them.
+    /// The variable with the registry's headers, in which `<secret>` replaces each credential. `None` if no header has
+    /// a credential.
     pub fn redacted_headers(&self) -> Option<AuthVariable> {
         let headers = &self.registry.extensions;
         let location = headers.iter().find(|(name, value)| is_secret_header(name, value.written()))?.1.location();

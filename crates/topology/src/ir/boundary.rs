@@ -17,12 +17,12 @@ pub(crate) struct Boundaries {
     pub(crate) delegations: Vec<Delegation>,
 }
 
-/// Permission for some files to affect what they do not declare.
+/// A permission for some files to affect resources that they do not declare.
 #[derive(Debug)]
 pub(crate) struct Delegation {
     pub(crate) to: BTreeSet<FileId>,
     pub(crate) actions: Vec<Action>,
-    /// What it covers; `None` for everything, including resources that no file declares.
+    /// The resources that it covers; `None` for all resources, including those that no file declares.
     pub(crate) scope: Option<DelegatedScope>,
     /// The indexes of the environments in which it applies; `None` for all.
     pub(crate) environments: Option<BTreeSet<usize>>,
@@ -52,12 +52,12 @@ impl Topology {
         self.name.location.file
     }
 
-    /// A file, followed by the files above it in the tree of includes.
+    /// A file, followed by the file that includes it, and so on up to the root manifest.
     pub(crate) fn controllers(&self, file: FileId) -> impl Iterator<Item = FileId> {
         successors(Some(file), |file| self.includes.get(file).map(|entry| entry.file))
     }
 
-    /// Whether `file` is `other`, or is above it in the tree of includes.
+    /// Whether `file` is `other`, or includes `other` directly or indirectly.
     pub(crate) fn controls(&self, file: FileId, other: FileId) -> bool {
         self.controllers(other).any(|controller| controller == file)
     }

@@ -22,24 +22,26 @@ pub enum ChangelogMode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Updates {
-    /// The table or aggregate whose rows change. For a join, the origin of its `from` side.
+    /// The table or aggregate stage that produces the rows. For a join, the origin of its `from` input.
     pub origin: StageId,
     /// What identifies a row.
     pub row_key: RowKey,
-    /// The stage downstream of which the previous version of a row is unknown. `None` if every update can be retracted.
+    /// The first stage that loses the previous version of a row, so that later stages cannot retract it. `None` if
+    /// every update can be retracted.
     pub retractions_lost_in: Option<StageId>,
     /// How the removal of a row appears to a stage that reads only new values.
     pub deletion: Deletion,
     /// Whether the current row of a key can be computed from state stores, as a join requires.
     pub is_queryable: bool,
-    /// Whether the rows come from `table` and `to_table` stages alone, through filters, maps, joins and `key_by`.
-    /// A stage that cannot retract such rows is an error; for other updates it is a warning.
+    /// Whether the rows come only from `table` and `to_table` stages, through filters, maps, joins and `key_by`. Lint
+    /// reports a stage that cannot retract its input as an error for such rows, and as a warning for other updates.
     pub is_table: bool,
-    /// The size of the tumbling window that contains the event times of all versions of a row.
+    /// If the rows come from a tumbling window, its size. The event times of all versions of a row lie within one such
+    /// window.
     pub period: Option<Duration>,
-    /// The offset of that window.
+    /// The offset of that tumbling window.
     pub offset: Duration,
-    /// The name of its time zone.
+    /// The name of that tumbling window's time zone.
     pub time_zone: Option<&'static str>,
 }
 
@@ -50,9 +52,9 @@ pub enum RowKey {
     Key,
     /// The record key and a window.
     Window,
-    /// Nothing: a `merge` can emit one row per input for a key.
+    /// No unique key: a `merge` can emit one row per input for the same key.
     Merged,
-    /// Nothing: after `key_by` or `flat_map`, any number of rows share a key.
+    /// No unique key: after `key_by` or `flat_map`, any number of rows can share a key.
     Regrouped,
 }
 
@@ -63,7 +65,7 @@ pub enum Deletion {
     Never,
     /// The removal is not visible, because other rows can have the same key.
     Hidden,
-    /// As a tombstone.
+    /// The removal appears as a tombstone.
     Tombstone,
 }
 
@@ -113,7 +115,8 @@ impl Updates {
         Self { retractions_lost_in: self.retractions_lost_in.or(Some(stage)), ..self.derived() }
     }
 
-    /// Whether all versions of a row fall into the same windows, so that each window can retract what it has counted.
+    /// Whether all versions of a row fall into the same windows of a downstream aggregation. A window can retract only
+    /// a version that it has counted.
     pub fn stay_within(self, window: &Window) -> bool {
         let (Some(period), WindowShape::Regular { size, every }) = (self.period, window.shape) else { return false };
         let is_aligned = match (self.time_zone, &window.time_zone) {
@@ -147,7 +150,7 @@ impl Processor {
         updates.is_table || (fits && aggregate.results.iter().any(retracts))
     }
 
-    /// `modes` must have the modes of all upstream stages.
+    /// The properties of a stage's output, or `None` if it is append-only. `modes` must cover all upstream stages.
     fn updates(&self, id: StageId, modes: &[ChangelogMode]) -> Option<Updates> {
         let stage = self.stage(id);
         let input = || modes[stage.inputs.first()?.value.0].updates();
@@ -188,8 +191,8 @@ impl Processor {
         }
     }
 
-    /// The new key of an aggregate's row is often still unique, for example if it contains the window, so deletions are
-    /// forwarded.
+    /// The updates after a `key_by`. Deletions of an aggregate's rows are still forwarded, because their new key is
+    /// often unique too, for example if it contains the window. Other deletions are hidden.
     fn rekeyed(&self, input: Updates) -> Updates {
         let deletion = match (&self.stage(input.origin).operation, input.deletion) {
             (Operation::Aggregate(_), Deletion::Never) if self.merges_sessions(input) => Deletion::Tombstone,
@@ -199,7 +202,7 @@ impl Processor {
         Updates { row_key: RowKey::Regrouped, deletion, is_queryable: false, ..input }
     }
 
-    /// Whether the rows are sessions, which a record can merge into one.
+    /// Whether the rows come from session windows, in which a new record can merge two rows into one.
     pub fn merges_sessions(&self, updates: Updates) -> bool {
         matches!(
             &self.stage(updates.origin).operation,
@@ -209,13 +212,14 @@ impl Processor {
 
     fn joined(&self, id: StageId, join: &Join, left: Updates, (other, right): (StageId, ChangelogMode)) -> Updates {
         let has_history = |id: &StageId| matches!(self.stage(*id).operation, Operation::Table { history: Some(_), .. });
-        // An aggregate that is joined with a versioned table gets the row that was valid at the time of each update.
+        // Joining an aggregate with a versioned table is a temporal join: each update sees the row that was valid at
+        // its time.
         let is_temporal = || !left.is_table && join.on.is_none() && self.stores_of(other).iter().any(has_history);
         match right.updates() {
             Some(right) if left.is_queryable && right.is_queryable && !join.is_global && !is_temporal() => {
                 Updates { deletion: Deletion::Tombstone, is_table: left.is_table && right.is_table, ..left }
             }
-            // A lookup forwards the deletions of its input, unless it buffers records.
+            // A lookup join forwards the deletions of its input, unless a grace period makes it buffer records.
             _ if join.grace.is_none() => left.without_retractions(id),
             _ => Updates { deletion: Deletion::Never, ..left.without_retractions(id) },
         }
@@ -237,7 +241,7 @@ fn aggregated(id: StageId, aggregate: &Aggregate) -> Option<Updates> {
     })
 }
 
-/// A row that no longer passes a filter is deleted.
+/// The updates after a filter, which deletes a row when the row stops matching.
 fn filtered(input: Updates) -> Updates {
     match (input.retractions_lost_in, input.deletion) {
         (None, Deletion::Never) => Updates { deletion: Deletion::Tombstone, ..input },

@@ -1,7 +1,8 @@
-//! Decides which stages can see the event time and the window of a record in their expressions.
+//! Decides which stages can use the event time and the window of a record in their expressions.
 //!
-//! A retraction evaluates an expression again for the previous version of a row, and must get the same result. A value that the row does not
-//! store is therefore available only if nothing is retracted, or if it is the same for all versions.
+//! To retract a row, a stage evaluates its expression again for the previous version, and must get the same result as
+//! before. Rows store neither their time nor their window. Each is therefore available only if nothing is retracted, or
+//! if it is the same for all versions of a row.
 
 use super::{ChangelogMode, Emit, Join, Operation, Processor, StageId, WindowShape};
 
@@ -30,7 +31,8 @@ impl Processor {
     /// The context of each stage.
     pub fn record_contexts(&self) -> Vec<RecordContext> {
         let modes = self.changelog_modes();
-        // These filters also run ahead of the flow, to select the records for the external call.
+        // A filter upstream of an `enrich` stage gets no event time, because it also runs ahead of the flow to select
+        // the records for the external call.
         let runs_ahead = |id: StageId| {
             self.enrichers().any(|(enrich, _)| self.upstream(self.stage(enrich)).any(|(upstream, _)| upstream == id))
         };
@@ -41,7 +43,7 @@ impl Processor {
                 Operation::Join(_) => &stage.inputs[..1],
                 _ => &stage.inputs[..],
             };
-            // A session grows, so the window of its previous result is unknown.
+            // An open session grows, so the window of its previous result is unknown.
             let is_fixed = self.windows_before(stage).is_some_and(|(_, window)| {
                 window.emit == Emit::Final || !matches!(window.shape, WindowShape::Session(_))
             });

@@ -28,8 +28,8 @@ pub struct Schema {
     pub kind: SchemaKind,
     /// The parsed schema, with all its references.
     pub document: Arc<schema::Document>,
-    /// The files of the document: the schema, then its references. The list is shorter if a part of the document
-    /// differs from its file, so that positions in it cannot be mapped.
+    /// The source files of the document: the schema's file, then those of its references. Empty if Avro types were
+    /// inlined into the document, because its positions then match no file.
     pub document_files: Vec<FileId>,
     /// The registry settings of its subjects.
     pub settings: Settings,
@@ -50,8 +50,8 @@ pub enum SchemaKind {
     Protobuf {
         /// The full name of the message.
         message: String,
-        /// The message indexes that precede the payload of a record: the position among the file's messages, then
-        /// within each enclosing message.
+        /// The message indexes that precede the payload in the wire format: the index among the file's top-level
+        /// messages, followed by the index at each level of nesting.
         indexes: Vec<u32>,
     },
     /// JSON Schema.
@@ -61,7 +61,7 @@ pub enum SchemaKind {
     },
 }
 
-/// A schema file: one of `schemas`, or one that such a file imports.
+/// A schema file that `schemas` declares, or that another schema file imports.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SchemaFile {
     /// The path, relative to the manifest.
@@ -138,7 +138,7 @@ pub enum Side {
     Value,
 }
 
-/// The schemas of a key or value that can have any one of several.
+/// The alternatives of a key or value that can have one of several schemas.
 #[derive(Clone, Debug)]
 pub struct Choice {
     /// At least two distinct schemas, each with the location of its name.
@@ -154,13 +154,13 @@ pub struct Subject {
     pub format: Format,
     /// The schema to register.
     pub text: Arc<str>,
-    /// The references: each name with its subject. Those subjects precede this one.
+    /// The references: each name with its subject. [`Topology::subjects`] lists those subjects before this one.
     pub references: Vec<(String, String)>,
     /// The source file of the schema.
     pub file: FileId,
-    /// The schema of the manifest, unless the file is only imported.
+    /// The schema's declaration in the manifest; `None` if the file is only imported.
     pub schema: Option<SchemaId>,
-    /// The location that causes the subject: in a topic, or an import.
+    /// The location of the declaration or import that needs the subject.
     pub location: Location,
 }
 
@@ -174,8 +174,8 @@ impl Topology {
         }
     }
 
-    /// The name of the subject of a schema as the key or value of a topic; `None` if the strategy needs the name of the
-    /// record and it has none.
+    /// The subject for a schema that is used as the key or value of a topic. `None` if the topic's strategy needs a
+    /// record name and the schema has none.
     pub fn subject_name(&self, topic: &Topic, side: Side, schema: SchemaId) -> Option<String> {
         let record = || self.record_name(schema);
         match topic.strategy(side) {
@@ -208,7 +208,8 @@ impl Topology {
         found.list
     }
 
-    /// The subjects of the external topics and those that they reference, in dependency order. Their owners register them.
+    /// The subjects of the external topics, and the subjects that they reference, in dependency order. The owners of
+    /// those topics register them.
     pub fn external_subjects(&self) -> Vec<Subject> {
         Subjects::of(self, self.existing_topics().filter(|topic| topic.external.is_some())).list
     }
@@ -216,9 +217,10 @@ impl Topology {
     /// For each key schema of an internal topic, the subject that pins the schema id with which its keys are
     /// partitioned.
     ///
-    /// The name depends only on the group and the record, so co-partitioned topics share it, and it survives the
-    /// renaming of a stage. There are none for a topic that is co-partitioned with a declared one, whose producers use
-    /// the current id.
+    /// The subject name depends only on the group and the record name. Co-partitioned topics therefore share the
+    /// subject,
+    /// and it survives the renaming of a stage. The list is empty if the topic is co-partitioned with a declared topic,
+    /// because the producers of that topic use the current schema id.
     pub fn partitioning_subjects(&self, service: &Service, topic: &FlowTopic) -> Vec<(SchemaId, String)> {
         let Some(processor) = service.processor() else { return Vec::new() };
         let follows_declared =
@@ -234,8 +236,8 @@ impl Topology {
         self.schemas_of(topic.key).into_iter().map(subject).collect()
     }
 
-    /// The declared topics of a sub-topology whose keys have one of the schemas of `key`. Their producers determine the
-    /// partitions of such keys.
+    /// The declared input topics of a sub-topology that share a key schema with `key`. Their producers determine how
+    /// such keys are partitioned.
     pub fn sources_keyed_by(&self, part: &Part, key: Payload) -> Vec<&Topic> {
         let schemas = self.schemas_of(key);
         let topics = part.inputs.iter().filter_map(|input| match input {
@@ -261,7 +263,8 @@ impl Topology {
     pub fn registered_text(&self, schema: SchemaId) -> Arc<str> {
         let schema = &self[schema];
         match (&schema.kind, self.files.get(&schema.source)) {
-            // Explicit `references` in the manifest keep the types in separate subjects. A registry cannot parse IDL.
+            // Register an Avro schema with its types inlined, unless the manifest declares `references`, which keep the
+            // types in separate subjects. IDL is always inlined as JSON, because a registry cannot parse IDL.
             (SchemaKind::Avro { root }, file)
                 if file.is_none_or(|file| {
                     file.references.is_empty() || Notation::of_path(&file.path) != Notation::Json
@@ -284,7 +287,7 @@ struct Subjects<'t> {
     topology: &'t Topology,
     list: Vec<Subject>,
     names: BTreeSet<String>,
-    /// The text of each schema, which thousands of subjects may share.
+    /// Caches the text of each schema, because thousands of subjects may share one schema.
     texts: BTreeMap<SchemaId, Arc<str>>,
 }
 
@@ -369,7 +372,8 @@ impl Schema {
         }
     }
 
-    /// Maps a position in the document to its source location, if that part is unchanged from its file.
+    /// Maps a position in the document to its source location. `None` if the document was not parsed directly from a
+    /// file.
     pub fn location(&self, place: schema::Place) -> Option<Location> {
         self.document_files.get(place.file).map(|file| Location { file: *file, span: place.span })
     }

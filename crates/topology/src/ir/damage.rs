@@ -21,14 +21,14 @@ const ABSENCES: [&str; 8] = [
     crate::rule::STARTS_OVER,
 ];
 
-/// The parts of a topology that differ from what its manifest was meant to declare.
+/// The parts of a topology that differ from what the manifest's author intended, because of errors.
 #[derive(Debug, Default)]
 pub(crate) struct Damage {
     /// Whether a file or a section could not be read, so that anything may be missing.
     pub(crate) is_total: bool,
     /// The files that were read only up to a syntax error.
     pub(crate) truncated: BTreeSet<FileId>,
-    /// Whether a declaration, or a reference to one, is omitted.
+    /// Whether a declaration, or a reference to a declaration, was omitted.
     pub(crate) lacks_references: bool,
     /// Whether an environment has an error outside its overrides.
     pub(crate) has_broken_environment: bool,
@@ -40,7 +40,7 @@ pub(crate) struct Damage {
     pub(crate) default_keys: BTreeSet<String>,
     /// The broken keys of each declaration, by the location of its name.
     pub(crate) broken_keys: BTreeMap<Location, BTreeSet<String>>,
-    /// The end of each affected declaration, by its start. They do not overlap.
+    /// The byte ranges of the affected declarations, as a map from start to end. The ranges do not overlap.
     extents: BTreeMap<(FileId, u32), u32>,
 }
 
@@ -61,7 +61,7 @@ impl Damage {
         last.is_some_and(|((file, _), end)| *file == location.file && location.span.start < *end)
     }
 
-    /// Whether the values that a topic has for these keys are those of the manifest, in every environment.
+    /// Whether a topic's values for `keys` are free of errors in every environment.
     pub(crate) fn is_intact(&self, topic: &Topic, keys: &[&str]) -> bool {
         let own = self.topic_keys.get(topic.name.as_str());
         let is_broken = |key: &&str| self.default_keys.contains(*key) || own.is_some_and(|own| own.contains(*key));
@@ -84,8 +84,8 @@ impl Damage {
                 .any(|label| self.covers(label.location) || self.truncated.contains(&label.location.file))
     }
 
-    /// Whether a finding of `lint` is withheld. Errors concern values that the manifest has, so they are reported,
-    /// except for some policy violations.
+    /// Whether a finding of `lint` is withheld. An error is about a value that the manifest really contains, so it is
+    /// reported, unless it is a policy violation that a broken key may have caused.
     pub(crate) fn withholds(&self, finding: &Diagnostic) -> bool {
         if finding.severity < Severity::Error {
             return self.affects(finding);
@@ -93,9 +93,11 @@ impl Damage {
         finding.code == crate::rule::POLICY_VIOLATION && self.may_cause(finding)
     }
 
-    /// Whether a broken key may have caused a policy violation, because the key selects the policy or was meant to set
-    /// the value. The violation for an unset value points at the name of the declaration, or at the default of a
-    /// service setting.
+    /// Whether a broken key may have caused a policy violation: the key either decides which policies apply, or was
+    /// meant to set the value that violates the policy.
+    ///
+    /// Broken keys are looked up by the violation's labels. For an unset value, a label points at the name of the
+    /// declaration, or at the default of a service setting.
     fn may_cause(&self, violation: &Diagnostic) -> bool {
         let mentions = |text: &str| violation.message.contains(text);
         let is_unknown = |declared: Location| {

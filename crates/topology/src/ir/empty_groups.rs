@@ -3,7 +3,8 @@
 use super::{ChangelogMode, Deletion, Operation, Processor, Stage, StageId};
 
 impl Processor {
-    /// Whether a stage is an aggregation that can retract the last row of a group. `modes` needs those of its upstream stages.
+    /// Whether a stage is an aggregation that can retract the last row of a group. `modes` must cover all upstream
+    /// stages.
     pub fn groups_can_become_empty(&self, stage: StageId, modes: &[ChangelogMode]) -> bool {
         let input = self.stage(stage).inputs.first().filter(|_| self.applies_retractions(stage, modes));
         let Some((input, updates)) = input.and_then(|input| Some((input.value, modes[input.value.0].updates()?)))
@@ -12,7 +13,8 @@ impl Processor {
         };
         let (origin, path) = (self.stage(updates.origin), || self.path_to_origin(input, updates));
         let keeps_keys = path().all(is_one_to_one) || path().all(|stage| stage.keeps_rows_of(origin));
-        // An aggregation over table rows also retracts a result that is out of range.
+        // The last condition covers an upstream aggregation over table rows, which also retracts a result that is out
+        // of range.
         updates.deletion != Deletion::Never
             || !keeps_keys
             || self.merges_sessions(updates)
@@ -20,7 +22,7 @@ impl Processor {
     }
 }
 
-/// Whether a stage has one row for each row of its input, with the same key.
+/// Whether a stage emits exactly one row for each input row, with the same key.
 fn is_one_to_one(stage: &Stage) -> bool {
     matches!(stage.operation, Operation::Map { .. } | Operation::Peek { .. } | Operation::Suppress { .. })
 }

@@ -24,13 +24,13 @@ pub struct Environment {
     pub cluster: Cluster,
     /// The schema registry.
     pub registry: Registry,
-    /// The client certificates and tokens for both.
+    /// The client certificates and tokens for the cluster and the registry.
     pub authentication: Authentication,
     /// The defaults for the workloads of the Kubernetes export.
     pub kubernetes: KubernetesSettings,
-    /// The values that it gives to the settings of services.
+    /// The values of service settings in this environment.
     pub settings: Vec<EnvironmentSetting>,
-    /// The values of topics and services that differ in it.
+    /// The topic and service values that this environment overrides.
     pub overrides: Arc<Overrides>,
 }
 

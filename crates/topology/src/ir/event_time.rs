@@ -1,7 +1,9 @@
-//! Derives how event time moves through a flow: which stages follow a watermark, and which internal topics carry one.
+//! Derives how event time moves through a flow: which stages follow a watermark, and which internal topics carry
+//! watermarks.
 //!
-//! Records are ordered only where a result depends on it. An internal topic carries watermarks if it is upstream of a
-//! stage whose result depends on event time or on record order, so a word count has no overhead.
+//! Records are ordered only where a result depends on their order. An internal topic carries watermarks only if it is
+//! upstream of a stage whose result depends on event time or on record order, so a flow such as a word count has no
+//! overhead.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -46,9 +48,9 @@ pub struct Watermark {
 pub struct Shuffle {
     /// The topic.
     pub role: FlowRole,
-    /// One entry for each kind of task that writes it.
+    /// The dependencies of each kind of task that writes the topic.
     pub writers: Vec<Dependencies>,
-    /// Whether a downstream stage has a clock.
+    /// Whether a downstream stage has a clock; see [`Operation::has_clock`].
     pub is_timed: bool,
 }
 
@@ -61,14 +63,13 @@ pub struct EventTime {
     pub shuffles: Vec<Shuffle>,
     /// The stream-table joins.
     pub lookups: Vec<StageId>,
-    /// The inputs that update a looked-up table, in the order in which their records with equal event times are
-    /// processed.
+    /// The inputs that update looked-up tables. Records with equal event times are processed in the order of this list.
     pub tables: Vec<InputTopic>,
-    /// The lookups that miss a row with the same event time as their record, because another lookup needs the opposite
-    /// order.
+    /// The lookups that miss a row whose event time equals that of their record. This happens if another lookup needs
+    /// the same inputs in the opposite order.
     pub mutual_lookups: Vec<StageId>,
-    /// The inputs that are merged by event time with only some other inputs of their sub-topology, each with those
-    /// inputs.
+    /// Each input that waits for only some inputs of its sub-topology when records are merged by event time, with the
+    /// inputs that it waits for. An input that is not listed waits for all of them.
     pub waits: Vec<(InputTopic, Vec<InputTopic>)>,
     /// The lookups whose records and rows cannot be merged by event time, because one side is computed from the other's input.
     pub unordered_lookups: Vec<StageId>,
@@ -131,7 +132,7 @@ struct Graph<'a> {
     parts: Vec<Part>,
     /// The dependencies of each stage's input.
     dependencies: Vec<Dependencies>,
-    /// For each stage, the inputs whose order decides its result.
+    /// For each stage, the inputs whose relative order affects its result.
     merged: Vec<Vec<InputTopic>>,
 }
 
@@ -166,10 +167,12 @@ impl<'a> Graph<'a> {
             && !self.modes[stage.0].is_queryable()
     }
 
-    /// Pairs of inputs of a lookup, in which the first input has the rows that the records of the second must find.
+    /// The ordering constraints of a lookup, as (table input, stream input) pairs. At equal event times the table input
+    /// must be processed first, so that the record finds the row.
     fn precedences(&self, lookup: StageId) -> Vec<(InputTopic, InputTopic)> {
         let (stream, table) = (self.through(lookup, 0), self.through(lookup, 1));
-        // The watermark emits a final window before any record of that time.
+        // A table that is fed by a final window needs no constraint: the watermark emits the window's result before any
+        // record of that time is processed.
         let is_window = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Aggregate(_));
         let firsts = table.inputs.iter().filter(|_| !table.after.iter().any(is_window));
         let pairs = firsts.flat_map(|first| stream.inputs.iter().map(|then| (*first, *then)));
@@ -202,7 +205,8 @@ impl<'a> Graph<'a> {
             Operation::Aggregate(Aggregate { results: Results::Fields(fields), .. }) => {
                 fields.iter().any(|(_, outcome)| is_ordered(outcome))
             }
-            // The last result of an aggregate is the same for any order of its records.
+            // A table that stores an aggregate's results is not order-dependent, because the last result is the same
+            // for any record order.
             Operation::Table { topic: None, .. } => {
                 let from = self.processor.mapped_from(stage).map(|(_, from)| &from.operation);
                 !matches!(from, Some(Operation::Aggregate(_)))
@@ -211,7 +215,7 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// The dependencies of one input of a stage.
+    /// The dependencies of a stage's input at `position`.
     fn through(&self, stage: StageId, position: usize) -> Dependencies {
         let Some(from) = self.processor.stage(stage).inputs.get(position).map(|input| input.value) else {
             return Dependencies::default();
@@ -244,20 +248,21 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// A foreign-key join converges in any order, so only its responses count.
+    /// The inputs whose relative order affects a stage's result. For a foreign-key join this is only its response
+    /// topic, because the join converges in any order.
     fn find_merged(&self, id: StageId) -> Vec<InputTopic> {
         let stage = self.processor.stage(id);
         if stage.operation.refers() || stage.inputs.is_empty() {
             return self.dependencies(id).inputs.into_iter().take(1).collect();
         }
         let side = |(position, from): (usize, StageId)| {
-            let is_apart = self.repartitions.get(&from).is_some_and(|readers| readers.contains(&id));
-            if is_apart { self.through(id, position).inputs } else { self.merged_at(from) }
+            let is_repartitioned = self.repartitions.get(&from).is_some_and(|readers| readers.contains(&id));
+            if is_repartitioned { self.through(id, position).inputs } else { self.merged_at(from) }
         };
         unique(stage.inputs.iter().map(|input| input.value).enumerate().flat_map(side))
     }
 
-    /// The kinds of tasks that write an internal topic.
+    /// The dependencies of each kind of task that writes an internal topic.
     fn writers(&self, role: FlowRole) -> Vec<Dependencies> {
         let stage = role.stage();
         let dependencies = match role {
@@ -296,7 +301,7 @@ impl<'a> Graph<'a> {
         shuffles
     }
 
-    /// The sets of inputs that meet at a stage, directly or through others.
+    /// Partitions the inputs into groups. Two inputs are in one group if a stage merges them, directly or transitively.
     fn groups(&self) -> Vec<Vec<InputTopic>> {
         let responses = self.stages().filter(|stage| self.processor.stage(*stage).operation.refers()).map(|stage| {
             let table = self.processor.stage(stage).inputs.get(1).map(|table| self.merged_at(table.value));
@@ -311,8 +316,8 @@ impl<'a> Graph<'a> {
         groups
     }
 
-    /// Each input waits for the inputs that it is merged with. The exception is feedback: a shuffle that cannot advance
-    /// until the waiting input does.
+    /// Computes [`EventTime::waits`]. An input waits for the other inputs of its group, except for feedback shuffles.
+    /// Such a shuffle cannot advance until the waiting input does, so waiting would deadlock.
     fn waits(&self, shuffles: &[Shuffle]) -> Vec<(InputTopic, Vec<InputTopic>)> {
         if shuffles.is_empty() {
             return Vec::new();

@@ -23,10 +23,10 @@ pub struct FailureTopic {
     pub name: TopicName,
     /// Its role.
     pub role: FailureRole,
-    /// The highest partition count of the service's topics. A dead-letter topic has one, so that it is ordered by
-    /// failure.
+    /// For a retry topic, the highest partition count of the service's input topics. A dead-letter topic has one
+    /// partition, so that its records are in the order in which they failed.
     pub partitions: NonZeroU32,
-    /// The highest replication factor of the service's topics.
+    /// The highest replication factor of the service's input topics.
     pub replication_factor: NonZeroU32,
     /// Kafka's topic configuration.
     pub config: IndexMap<String, String>,
@@ -62,7 +62,8 @@ impl Topology {
             return retention.value.clone();
         }
         let FailureRole::Retry(delay) = role else { return DEAD_LETTER_RETENTION.as_millis().to_string() };
-        // Replayed dead letters are not retained for longer than the dead letters themselves.
+        // The retry topic without a delay holds replayed dead letters, so it must not retain them longer than the
+        // dead-letter topic does.
         let dead_letters = self.internal_retention(service, InternalKind::DeadLetter).filter(|_| delay.is_zero());
         let limit = dead_letters.and_then(|retention| retention.value.parse().ok()).unwrap_or(u128::MAX);
         (DAY * 7 + delay).as_millis().min(limit).to_string()
@@ -70,8 +71,8 @@ impl Topology {
 }
 
 impl Reading {
-    /// The names of the retry topics, then of the dead-letter topic. A name that is too long is omitted; `lint` reports
-    /// it.
+    /// The names of the retry topics, followed by that of the dead-letter topic. A name that is too long is omitted,
+    /// and `lint` reports it.
     pub fn failure_names(&self) -> Vec<(TopicName, FailureRole)> {
         let named = |role: FailureRole| Some((format!("{}{}", self.group, role.suffix()).parse().ok()?, role));
         self.failure_roles().filter_map(named).collect()
@@ -84,9 +85,9 @@ impl Reading {
 
     fn failure_roles(&self) -> impl Iterator<Item = FailureRole> {
         let has_dead_letters = self.on_error.then == Then::DeadLetter;
-        let sent_by_hand = has_dead_letters.then_some(FailureRole::Retry(Duration::ZERO));
+        let replays = has_dead_letters.then_some(FailureRole::Retry(Duration::ZERO));
         let delays = self.on_error.retry_topics.iter().copied().map(FailureRole::Retry);
-        sent_by_hand.into_iter().chain(delays).chain(has_dead_letters.then_some(FailureRole::DeadLetters))
+        replays.into_iter().chain(delays).chain(has_dead_letters.then_some(FailureRole::DeadLetters))
     }
 }
 

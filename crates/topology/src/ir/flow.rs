@@ -101,7 +101,7 @@ pub enum Operation {
     },
     /// Buffers updates, and emits only the last value of each key per interval.
     Suppress {
-        /// The interval in event time, from the first buffered record.
+        /// The interval, measured in event time from the first buffered record.
         wait: Duration,
     },
     /// Aggregates the records of each key, from one stage or from several (`cogroup`).
@@ -133,7 +133,7 @@ pub enum Operation {
 /// The destination of a sink.
 #[derive(Clone, Debug)]
 pub struct Sink {
-    /// The target topics, of which each record goes to one; not empty.
+    /// The target topics; never empty. Each record goes to one of them.
     pub topics: Vec<Spanned<TopicId>>,
     /// The expression for the name of a record's topic; `None` if there is only one topic, or if the type of a record selects it.
     pub choice: Option<Expression>,
@@ -214,14 +214,14 @@ pub enum JoinKind {
 pub struct Within {
     /// How much earlier than the first input's record the other record can be.
     pub before: Duration,
-    /// How much later it can be.
+    /// How much later than the first input's record the other record can be.
     pub after: Duration,
     /// The grace period for out-of-order records.
     pub grace: Duration,
 }
 
 impl Stage {
-    /// The name from which the names of its state store and internal topics are derived.
+    /// The base name of its state store and internal topics: `was` if the stage was renamed, and otherwise its name.
     pub fn origin(&self) -> &StageName {
         self.was.as_ref().map_or(&self.name, |was| &was.value)
     }
@@ -270,11 +270,11 @@ impl Operation {
         matches!(self, Self::Late | Self::Else)
     }
 
-    /// Whether it has an effect even if no stage reads it.
+    /// Whether it has an effect even if no other stage reads its output.
     pub fn is_an_end(&self) -> bool {
         match self {
             Self::Sink(_) | Self::Peek { .. } => true,
-            // Their state has no effect except on their output.
+            // These stages are stateful, but their state affects only their output.
             Self::Dedupe { .. } | Self::Suppress { .. } => false,
             _ => self.has_state(),
         }
@@ -339,7 +339,7 @@ impl Operation {
         }
     }
 
-    /// The fields that it maps one by one, and the type that has them.
+    /// For a field-by-field mapping or aggregation, the field names and the type that they belong to.
     pub fn fields(&self) -> Option<(Vec<&str>, Payload)> {
         match self {
             Self::Map { mapping: Mapping::Fields(fields), into }

@@ -19,7 +19,7 @@ pub(crate) enum InternalKind {
     Changelog,
 }
 
-/// The `retention.ms` that one layer sets for each kind of internal topic. That of changelogs cannot be set.
+/// The `retention.ms` that one layer sets for each kind of internal topic. The retention of changelogs cannot be set.
 pub(crate) type InternalRetention = BTreeMap<InternalKind, Spanned<String>>;
 
 /// A retry, dead-letter, repartition or changelog topic.

@@ -5,7 +5,7 @@ use std::fmt;
 use super::MemorySize;
 use crate::source::Spanned;
 
-/// The values under `kubernetes` of a service or an environment. `None` is a value that is not declared.
+/// The values under `kubernetes` of a service or an environment. A field is `None` if it is not declared.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct KubernetesSettings {
@@ -52,7 +52,7 @@ pub enum TaintEffect {
     NoSchedule,
     /// They are scheduled elsewhere if possible.
     PreferNoSchedule,
-    /// They are evicted too.
+    /// They are not scheduled on the node, and running pods are evicted.
     NoExecute,
 }
 
@@ -62,15 +62,15 @@ pub enum TaintEffect {
 pub struct SpreadConstraint {
     /// The node label.
     pub topology_key: String,
-    /// The largest difference between the pod counts of two values, from 1.
+    /// The maximum difference in pod count between any two values of the label; at least 1.
     pub max_skew: u32,
     /// Whether a pod stays pending rather than exceed the skew.
     pub is_required: bool,
 }
 
 impl KubernetesSettings {
-    /// Overrides these values with more specific ones, each of which replaces a whole value. An inherited replica bound
-    /// that contradicts a specific bound is set to that bound.
+    /// Overrides these values with those of `other`. Lists are replaced, not merged. If an inherited replica bound
+    /// contradicts the opposite bound in `other`, it is clamped to that bound.
     pub fn overridden_by(self, other: &Self) -> Self {
         let other = other.clone();
         let is_below = |min: &Spanned<u32>| other.max_replicas.as_ref().is_none_or(|max| min.value <= max.value);

@@ -1,8 +1,9 @@
 //! The values that differ by environment, and how they combine.
 //!
-//! The topics and services of a [`Topology`] have the effective values of one environment, or of none. The values as written are
-//! kept beside them, so that [`Topology::select`] can switch to another environment. Ids are the same in all environments,
-//! except those of services where an environment lacks one; see [`Namespace`].
+//! The topics and services of a [`Topology`] hold the effective values of the selected environment, if any. The values
+//! as written are stored separately, so that [`Topology::select`] can switch to another environment. Ids are the same
+//! in
+//! all environments, except that service ids shift in an environment that lacks a service; see [`Namespace`].
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -84,9 +85,9 @@ pub struct Overrides {
 pub(crate) struct Layers {
     pub(crate) defaults: TopicSettings,
     pub(crate) internal_retention: InternalRetention,
-    /// One for each topic.
+    /// The declared settings of each topic, indexed by [`TopicId`].
     pub(crate) topics: Vec<TopicSettings>,
-    /// One for each service.
+    /// The declared values of each service, indexed by [`ServiceId`].
     pub(crate) services: Vec<ServiceSettings>,
 }
 
@@ -107,7 +108,7 @@ impl Overrides {
 }
 
 impl Layers {
-    /// The layers of a topic, in order of precedence.
+    /// The layers of a topic, from the lowest precedence to the highest.
     pub(crate) fn of_topic<'l>(&'l self, id: TopicId, overrides: &'l Overrides) -> Vec<(Layer, &'l TopicSettings)> {
         let mut layers = vec![(Layer::Defaults, &self.defaults), (Layer::EnvironmentDefaults, &overrides.defaults)];
         layers.extend(self.topics.get(id.0).map(|own| (Layer::Declaration, own)));
@@ -117,8 +118,8 @@ impl Layers {
 }
 
 impl Topology {
-    /// Gives topics and services the effective values of an environment, and the names that they have on its cluster; with `None`,
-    /// those without any override.
+    /// Selects an environment: topics and services get its effective values, and the names that they have on its
+    /// cluster. `None` restores the values without overrides.
     pub fn select(&mut self, environment: Option<&str>) {
         if !self.has_selected(environment) {
             self.select_values(environment);
@@ -130,7 +131,8 @@ impl Topology {
         self.overriding(environment) == self.selected && self.namespace().is_some() == self.as_declared.is_some()
     }
 
-    /// As [`Topology::select`], but with the declared names and all services, as findings about the manifest need them.
+    /// Like [`Topology::select`], but keeps the declared names and all services, which findings about the manifest
+    /// need.
     pub(crate) fn select_values(&mut self, environment: Option<&str>) {
         if let Some(declared) = self.as_declared.take() {
             *self = Arc::unwrap_or_clone(declared);
@@ -162,8 +164,8 @@ impl Topology {
         topology
     }
 
-    /// The topics and services of the selected environment, with their declared names. As after [`Topology::select`],
-    /// the ids of services can differ.
+    /// This topology with only the topics and services of the selected environment, but with their declared names.
+    /// Service ids can shift, as they do after [`Topology::select`].
     pub(crate) fn without_prefix(&self) -> Cow<'_, Self> {
         let declared = self.as_declared();
         let lacks_any = |index: &usize| {
@@ -186,7 +188,7 @@ impl Topology {
         self.environments.iter().enumerate().filter(has_values)
     }
 
-    /// One environment for each distinct set of values: each that has overrides, and the first that has none.
+    /// One environment for each distinct set of values: every environment with overrides, and the first one without.
     pub(crate) fn distinct_environments(&self) -> impl Iterator<Item = &Environment> {
         let plain = self.environments.iter().find(|environment| environment.overrides.is_empty());
         plain.into_iter().chain(self.environments.iter().filter(|environment| !environment.overrides.is_empty()))
@@ -209,7 +211,7 @@ impl Topic {
     /// The configuration that the clients of a topic depend on.
     pub const CLIENT_CONFIG: [&str; 2] = ["cleanup.policy", "max.message.bytes"];
 
-    /// Sets the effective values from layers in order of precedence.
+    /// Sets the effective values from layers, of which later ones take precedence.
     ///
     /// Defaults do not apply to an external topic, except for the replication settings, which the internal topics of
     /// its readers inherit.
@@ -246,7 +248,7 @@ fn is_compacting(policy: &str) -> bool {
 }
 
 impl Service {
-    /// Sets the effective values from layers in order of precedence.
+    /// Sets the effective values from layers, of which later ones take precedence.
     pub(crate) fn configure(&mut self, layers: &[&ServiceSettings]) {
         self.workload = layers.iter().fold(Workload::default(), |all, own| all.overridden_by(&own.workload));
         self.internal_retention = layers.iter().flat_map(|own| own.internal_retention.clone()).collect();

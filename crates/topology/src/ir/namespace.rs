@@ -1,9 +1,10 @@
 //! Determines which declarations exist in an environment, and their names on its cluster.
 //!
-//! This is the only place where a declared name becomes a name on the cluster. [`Topology::select`] applies it, so
-//! plans, ACLs, exports and operations need no code of their own. Internal topics, transactional ids and most subjects
-//! follow, because they are derived from the names of topics and groups. Generated code has the declared names; its
-//! runtime applies the same rule to them, using [`Topology::prefix_variables`].
+//! This is the only place where a declared name becomes a name on the cluster. [`Topology::select`] applies the
+//! namespace, so plans, ACLs, exports and operations need no prefix handling of their own. Internal topics,
+//! transactional ids and most subjects get the prefix too, because their names are derived from those of topics and
+//! groups. Generated code contains the declared names, and the runtime prefixes them by the same rule, using
+//! [`Topology::prefix_variables`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,19 +19,22 @@ use crate::source::{Location, Spanned};
 pub struct Namespace {
     /// The prefix of its topics, groups, subjects and transactional ids.
     pub prefix: Option<Spanned<NamePrefix>>,
-    /// The topics for which it sets `prefixed`.
+    /// The value of `prefixed` for each topic whose override sets it.
     pub(crate) prefixed: BTreeMap<TopicId, bool>,
-    /// The topics that it lacks, each with the location of its `environments`.
+    /// The topics that do not exist in the environment, each with the location of its `environments` key.
     pub(crate) absent_topics: BTreeMap<TopicId, Location>,
-    /// The services that it lacks, each with the location of its `environments`.
+    /// The services that do not exist in the environment, each with the location of its `environments` key.
     pub(crate) absent_services: BTreeMap<ServiceId, Location>,
 }
 
 impl Namespace {
-    /// The variable that holds the prefix. An earlier runtime reads this name as an unknown librdkafka property and
-    /// refuses to start. It would ignore any other name, and use the topics of another environment.
+    /// The environment variable that holds the prefix.
+    ///
+    /// The name starts with `TOPOLOGY_KAFKA_` on purpose. A runtime that predates prefixes takes it for an unknown
+    /// librdkafka property and refuses to start. That runtime would ignore a variable with any other name, and use the
+    /// topics of another environment.
     pub const PREFIX_VARIABLE: &str = "TOPOLOGY_KAFKA_PREFIX";
-    /// The variable with the topics that have no prefix, separated by commas.
+    /// The environment variable that lists the topics without the prefix, separated by commas.
     pub const UNPREFIXED_VARIABLE: &str = "TOPOLOGY_UNPREFIXED_TOPICS";
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -54,18 +58,19 @@ impl Topology {
         self.as_declared.as_deref().unwrap_or(self)
     }
 
-    /// The prefix that its names have; empty if there is none.
+    /// The prefix that has been applied to the names in this topology; empty if there is none.
     pub fn prefix(&self) -> &str {
         self.namespace().filter(|_| self.as_declared.is_some()).map_or("", Namespace::prefix)
     }
 
-    /// Its name with the prefix. It owns resources under this name, so environments with different prefixes are as separate as
-    /// two manifests.
+    /// The topology's name with the prefix. Ownership of resources is recorded under this name, so environments with
+    /// different prefixes are as separate as two manifests.
     pub fn prefixed_name(&self) -> String {
         format!("{}{}", self.prefix(), self.name.value)
     }
 
-    /// The variables from which a generated service derives the same names. There are none without a prefix.
+    /// The environment variables from which a generated service derives its names on the cluster. Empty without a
+    /// prefix.
     pub fn prefix_variables(&self) -> Vec<(&'static str, String)> {
         if self.prefix().is_empty() {
             return Vec::new();
@@ -87,7 +92,8 @@ impl Topology {
         self.known_group(id).unwrap_or_else(|| id.to_owned())
     }
 
-    /// The selected environment's name for a topic, if `name` is that topic's name with another prefix or without one.
+    /// If `name` is a known topic with another environment's prefix or with no prefix, that topic's name in the
+    /// selected environment.
     pub fn own_topic_for(&self, name: &str) -> Option<String> {
         self.own_name_for(name, Self::known_topic)
     }
@@ -114,7 +120,7 @@ impl Topology {
         declared.services.iter().any(is_internal).then(|| format!("{}{name}", self.prefix()))
     }
 
-    /// The name on the cluster of the group of a service or of its outbox.
+    /// The name on the cluster of a service's consumer group, or of the group of a producer's outbox.
     fn known_group(&self, id: &str) -> Option<String> {
         let declared = self.as_declared();
         let has_it = |service: &Service| match service.group() {
@@ -137,7 +143,8 @@ impl Topology {
         if topic.is_prefixed { self.prefix() } else { "" }
     }
 
-    /// The subject of a schema that `referrer` references by `name`. It has the prefix if `referrer` does.
+    /// The subject of a schema that the subject `referrer` references by `name`. The result is prefixed if `referrer`
+    /// is.
     pub(super) fn referenced_subject(&self, referrer: &str, name: &str) -> String {
         format!("{}{name}", if referrer.starts_with(self.prefix()) { self.prefix() } else { "" })
     }
@@ -186,7 +193,8 @@ impl Topology {
         }
     }
 
-    /// A literal denial for each declared topic that a denial matches without the prefix, but not with it.
+    /// The denials that prefixing would lose. If a denial matches a declared topic before prefixing but not after, the
+    /// result has a literal denial for that topic.
     fn lost_denials(&self) -> Vec<Spanned<Acl>> {
         let declared = self.as_declared();
         let (Some(written), Some(access)) = (&declared.access, &self.access) else { return Vec::new() };
@@ -207,7 +215,7 @@ impl Topology {
         lost
     }
 
-    /// Confines grants and ACLs to the names with the prefix, except where they name a topic that has none.
+    /// Adds the prefix to the resource names of grants and ACLs, except for the names of unprefixed topics.
     fn prefix_access(&mut self, prefix: &NamePrefix) {
         let Some(access) = &mut self.access else { return };
         for grant in &mut access.grants {
@@ -237,7 +245,7 @@ impl Topology {
     }
 }
 
-/// The name of a topic, and that of its `was`.
+/// The name of a topic, followed by its previous name (`was`), if any.
 fn names_of(topic: &Topic) -> impl Iterator<Item = &TopicName> {
     [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
 }

@@ -39,9 +39,9 @@ pub struct Policy {
 /// The rules of a policy for one kind of declaration.
 #[derive(Clone, Debug, Default)]
 pub struct PolicyRules {
-    /// The names to which they apply; `None` for all.
+    /// The rules apply only to names that match this expression; `None` for all names.
     pub matching: Option<Spanned<Regex>>,
-    /// The policy that a topic's `cleanup.policy` must include for them to apply; `None` for any.
+    /// The rules apply only to topics whose `cleanup.policy` includes this value; `None` for all topics.
     pub cleanup: Option<&'static str>,
     /// The kinds of internal topic to which the rules also apply; `None` if the policy does not specify them.
     pub(crate) internal: Option<Vec<InternalKind>>,

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::{Operation, Service, Start, TopicId, Topology};
 
 impl Topology {
-    /// The compacted output topics of a processor, except those that another service also writes.
+    /// The compacted output topics that a rebuild covers: those that no other service writes.
     pub fn rebuilt_tables(&self, service: &Service) -> Vec<&str> {
         let own = self.output_tables(service).into_iter().filter(|topic| !self.has_other_writer(service, *topic));
         own.map(|topic| self[topic].name.as_str()).collect()
     }
 
-    /// The reasons in the manifest why the rebuilt state of a processor may differ from its current state.
+    /// Warnings about declarations that can make the rebuilt state of a processor differ from its current state.
     pub fn rebuild_warnings(&self, service: &Service) -> BTreeSet<String> {
         let stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
         let sources = stages.filter_map(|stage| {

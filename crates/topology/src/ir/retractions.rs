@@ -1,8 +1,11 @@
 //! Decides which stages emit retractions.
 //!
-//! An aggregate can always retract its previous result, but that costs a second evaluation of every stage downstream and a
-//! larger record in repartition topics. Retractions are therefore emitted only where they change a result: upstream of an
-//! aggregate or a join that applies them, and of a filter whose deletions reach a compacted topic or a table.
+//! An aggregate can always retract its previous result, but that costs a second evaluation of every downstream stage
+//! and
+//! larger records in repartition topics. Retractions are therefore emitted only where they change a result:
+//!
+//! * upstream of an aggregate or a join that applies them;
+//! * upstream of a filter whose deletions reach a compacted topic or a table.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +32,7 @@ impl Retractions {
         self.consumes[stage.0]
     }
 
-    /// Whether a tombstone that reaches a stage ends in a compacted topic or a table.
+    /// Whether a tombstone that reaches a stage is eventually written to a compacted topic or a table.
     pub fn stores_deletions(&self, stage: StageId) -> bool {
         self.stores_deletions[stage.0]
     }
@@ -48,7 +51,8 @@ impl Topology {
                     _ if updates.is_table => true,
                     Operation::Join(_) => true,
                     Operation::Filter { .. } | Operation::Else | Operation::KeyBy { .. } | Operation::Merge => deletes,
-                    // An aggregate drops the tombstones of its input, but can delete a group.
+                    // An aggregate drops the tombstones of its input, but emits one when it deletes a group. Check
+                    // whether a reader stores that deletion.
                     Operation::Aggregate(_) => {
                         let reads = |reader: &Stage| reader.inputs.iter().any(|input| input.value.0 == index);
                         let mut readers = processor.flow.iter().zip(&stores_deletions);
@@ -70,7 +74,8 @@ impl Topology {
                 emits[input.value.0] = true;
             }
         }
-        // A filter and its `else` split the same update.
+        // A filter and its `else` split the same update, so the `else` needs retractions exactly if the filter emits
+        // them.
         for (index, stage) in processor.flow.iter().enumerate() {
             if let (Operation::Else, Some(filter)) = (&stage.operation, stage.inputs.first()) {
                 (emits[index], consumes[index]) = (emits[filter.value.0], emits[filter.value.0]);
@@ -103,7 +108,8 @@ impl Topology {
 }
 
 impl Processor {
-    /// The nearest stages whose rows determine those of a stage: the stage itself, unless it is computed from its inputs alone.
+    /// The stages that store the rows of `stage`. That is `stage` itself unless it is a view ([`Stage::is_view`]), and
+    /// otherwise the nearest upstream stages that are not views.
     pub fn stores_of(&self, stage: StageId) -> BTreeSet<StageId> {
         let mut stages = self.walk_back(stage, Stage::is_view);
         stages.retain(|stage| !self.stage(*stage).is_view());
@@ -112,7 +118,8 @@ impl Processor {
 }
 
 impl Stage {
-    /// Whether, for updating inputs, the stage's rows for a key are a function of its inputs' rows for that key.
+    /// Whether the stage is a view of updating inputs: its rows for a key can be computed from its inputs' rows for
+    /// that key.
     pub fn is_view(&self) -> bool {
         self.operation.chooses()
             || matches!(

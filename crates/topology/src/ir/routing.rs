@@ -9,7 +9,7 @@ impl Topology {
         left.kind == right.kind && (matches!(left.kind, SchemaKind::Avro { .. }) || left.source == right.source)
     }
 
-    /// The topics of a sink whose values can have a schema.
+    /// The topics of a sink that accept values of the given schema.
     pub fn topics_with(&self, sink: &Sink, schema: SchemaId) -> Vec<TopicId> {
         let has_it = |topic: &TopicId| {
             self.schemas_of(self[*topic].value.value).into_iter().any(|own| self.is_same_record(own, schema))

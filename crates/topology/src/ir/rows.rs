@@ -1,8 +1,10 @@
-//! Derives from the changelog modes which stages emit tables, and which stages depend on their rows.
+//! Derives from the changelog modes which stages emit tables, and which stages need the previous versions of table
+//! rows.
 
 use super::{ChangelogMode, Operation, Processor, RowKey, Sink, Stage, StageId};
 
-/// Whether the output of a stage is a declared table. [`ChangelogMode`] also describes the updates of aggregates.
+/// Whether the output of a stage is a table that comes from `table` or `to_table`. Unlike [`ChangelogMode`], it treats
+/// the updates of aggregates as plain records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Gives {
     /// A stream, or the updates of an aggregate.
@@ -48,8 +50,8 @@ impl Processor {
         self.applies_retractions(stage, &self.changelog_modes())
     }
 
-    /// Whether a stage reads the previous versions of the rows of a declared table.
-    /// [`Retractions::are_consumed_by`](super::Retractions::are_consumed_by) covers all updates.
+    /// Whether a stage reads the previous versions of a declared table's rows. To include the updates of aggregates,
+    /// use [`Retractions::are_consumed_by`](super::Retractions::are_consumed_by).
     pub fn follows_rows(&self, stage: StageId, gives: &[Gives]) -> bool {
         let Stage { operation, inputs, .. } = self.stage(stage);
         match operation {

@@ -1,7 +1,9 @@
 //! The order in which stages receive a record, which never depends on the order of the manifest.
 //!
-//! The canonical order follows from the shape of the flow and the names of its last stages. Two rules override it: a table is
-//! updated before a record of the same origin looks it up, and a join or merge sees a change before another of its inputs changes.
+//! The canonical order follows from the shape of the flow and the names of its terminal stages. Two rules override it:
+//!
+//! * If one record both updates a table and looks it up, the table is updated first.
+//! * If one change reaches several inputs of a join or merge, that stage sees the change before any of its inputs does.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +13,7 @@ use super::{ChangelogMode, Join, Operation, Processor, Stage, StageId};
 #[derive(Clone, Debug)]
 pub struct Schedule<'p> {
     processor: &'p Processor,
-    /// The position of each stage in the canonical order, in which it follows its inputs.
+    /// The position of each stage in the canonical order. Every stage comes after its inputs.
     ranks: Vec<usize>,
     /// The joins that look up a table.
     lookups: Vec<StageId>,
@@ -80,11 +82,13 @@ impl Schedule<'_> {
         self.ranks[stage.0]
     }
 
-    /// The stages whose changes a join or merge of updates reads instead of those of its inputs; empty for other
-    /// stages.
+    /// For a join or merge of updates, the upstream stages whose changes it reads directly, bypassing its inputs. Empty
+    /// for other stages.
     ///
-    /// In a diamond, one change reaches several inputs. If they were processed one after the other, each would see the
-    /// others in an inconsistent state. The stage therefore computes its old and new rows in one step, from the change
+    /// In a diamond, one change reaches several inputs of a stage. If the stage processed its inputs one after the
+    /// other,
+    /// it would see them in an inconsistent state. It therefore computes its old and new rows in one step, from the
+    /// change
     /// at the top of the diamond.
     pub fn subscriptions(&self, stage: StageId) -> &BTreeSet<StageId> {
         &self.subscriptions[stage.0]
@@ -104,7 +108,8 @@ impl Schedule<'_> {
         for first in 0..receivers.len() {
             let left: Vec<StageId> = receivers[first..].iter().map(&stage).collect();
             let is_free = |one: &StageId, rules: &[Precedence]| !rules.iter().any(|rule| rule.delays(*one, &left));
-            // Lookups can wait for each other. Subscribers cannot: each one delays only stages upstream of itself.
+            // The rules of lookups can form a cycle, so ignore them if no stage is free. The rules of subscribers
+            // cannot, because a subscriber delays only stages upstream of itself.
             let free = left.iter().position(|one| is_free(one, &subscribers) && is_free(one, &tables));
             let free = free.or_else(|| left.iter().position(|one| is_free(one, &subscribers)));
             receivers[first..=first + free.unwrap_or_default()].rotate_right(1);
@@ -133,14 +138,14 @@ impl Schedule<'_> {
     }
 }
 
-/// Stages that receive a record before others.
+/// An ordering rule: the stages in `first` receive a record before the stages in `then`.
 struct Precedence {
     first: BTreeSet<StageId>,
     then: BTreeSet<StageId>,
 }
 
 impl Precedence {
-    /// Whether a stage has to wait for one of the others.
+    /// Whether this rule makes `stage` wait for one of `others`.
     fn delays(&self, stage: StageId, others: &[StageId]) -> bool {
         self.then.contains(&stage) && others.iter().any(|other| *other != stage && self.first.contains(other))
     }

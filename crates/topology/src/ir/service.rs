@@ -29,7 +29,7 @@ pub struct Service {
     pub principal: Option<Spanned<PrincipalName>>,
     /// The number of instances. Default: 1.
     pub instances: NonZeroU32,
-    /// The location of the number of instances; that of the name for the default.
+    /// The location of `instances`, or of the service's name if `instances` is not declared.
     pub instances_location: Location,
     /// The retention that it sets for its internal topics, without `defaults`.
     pub(crate) internal_retention: InternalRetention,
@@ -61,7 +61,7 @@ pub enum Implementation {
 pub struct Command {
     /// The program and its arguments; not empty. The location is that of the program.
     pub words: Spanned<Vec<String>>,
-    /// The working directory, relative to the manifest: that of the file that declares the service.
+    /// The working directory, relative to the manifest. It is the directory of the file that declares the service.
     pub directory: String,
     /// The HTTP path at which it reports readiness, if it does.
     pub ready: Option<String>,
@@ -128,7 +128,7 @@ pub struct Processor {
     pub standby: Option<Location>,
     /// The idle timeout, after which stream time advances without records. Default: none.
     pub idle: Option<Spanned<Duration>>,
-    /// How long a record may reach Kafka after records with the same event time in other partitions, if declared.
+    /// How much later a record may reach Kafka than records with the same event time in other partitions, if declared.
     pub max_producer_delay: Option<Duration>,
     /// How far ahead of the wall clock a record may be and still advance a watermark, if declared.
     pub max_clock_skew: Option<Duration>,
@@ -154,12 +154,12 @@ pub struct Functions {
     pub declared: Location,
     /// The functions that it exports.
     pub names: BTreeSet<String>,
-    /// The types for which it implements `Aggregate`. `None` if there may be implementations that cannot be seen: in
-    /// another file, from a macro, or under another name.
+    /// The types for which the file implements `Aggregate`. `None` if the list may be incomplete, because an
+    /// implementation could be in another file, come from a macro, or use a renamed import.
     pub aggregates: Option<BTreeSet<String>>,
     /// Whether it uses the `tracing` crate.
     pub logs: bool,
-    /// Whether it may call `Settings::current`, itself or in another file.
+    /// Whether the file, or a file that it includes, may call `Settings::current`.
     pub reads_settings: bool,
     /// The path and the content of the file, followed by those of the modules and files that it includes.
     pub files: Vec<(String, String)>,
@@ -220,7 +220,7 @@ pub enum Start {
 /// How a service handles a failed record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OnError {
-    /// The number of retries in place. Default: 5. A record that cannot be decoded is never retried.
+    /// The number of blocking retries. Default: 5. A record that cannot be decoded is never retried.
     pub retries: u32,
     /// The backoff before the first retry, which doubles with each retry. Default: 200 ms.
     pub backoff_min: Duration,

@@ -58,7 +58,8 @@ impl Service {
         if is_hidden { &[] } else { &self.settings }
     }
 
-    /// Whether the expressions or functions of a processor use its settings. Only then does it need them to start.
+    /// Whether the expressions or functions of a processor use its settings. If they do not, the processor can start
+    /// without values for the settings.
     pub fn flow_reads_settings(&self) -> bool {
         let Some(processor) = self.processor().filter(|_| !self.settings.is_empty()) else { return false };
         let has_variable = !self.expression_settings().is_empty();

@@ -1,17 +1,18 @@
-//! The contents of a state store. `compatibility` derives them, and decides which changes they can follow.
+//! Describes the contents of state stores. `compatibility` derives these descriptions, and decides to which schema
+//! changes the contents can be migrated.
 
 use codec::state_schema::{Accumulator, Definition, Layout};
 
 use super::{Payload, Processor, Topic, Topology};
 
-/// A state store that holds whole rows, some of which have a schema, or accumulators that depend on a schema.
+/// A state store whose contents depend on a schema: whole rows, or the accumulators of an aggregation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredRows {
     /// The kind of store.
     pub layout: Layout,
-    /// The type of its rows; both sides of a stream-stream join.
+    /// The types of its rows. A stream-stream join has one type for each side.
     pub rows: Vec<Payload>,
-    /// Whether a later version may convert them to another schema.
+    /// Whether a later version of the processor may convert the rows to another schema.
     pub can_evolve: bool,
     /// Whether a downstream stage retracts its values. If so, a conversion must not change them, because that stage has
     /// already received the old values.
@@ -20,18 +21,18 @@ pub struct StoredRows {
     pub accumulator: Option<StoredAccumulator>,
 }
 
-/// The state of an aggregation whose results or compared inputs have a schema.
+/// The state of an aggregation whose results, or whose compared input values, have a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredAccumulator {
-    /// The description of its functions that its changelog records.
+    /// The description of the aggregate functions, as recorded in the changelog.
     pub accumulator: Accumulator,
     /// For each function, the schema of its values if that is Avro.
     pub values: Vec<Option<Definition>>,
 }
 
 impl Topology {
-    /// Whether the changes of tables and the responses of foreign-key joins carry schema ids in the internal topics of a processor.
-    /// They do if its declared topics have a schema, because otherwise it may have no registry.
+    /// Whether a processor writes table updates and foreign-key join responses to its internal topics with schema ids.
+    /// It does so only if one of its declared topics has a schema, because otherwise there may be no registry.
     pub fn frames_rows(&self, processor: &Processor) -> bool {
         let has_schema =
             |topic: &Topic| [topic.key.value, topic.value.value].iter().any(|side| !self.schemas_of(*side).is_empty());

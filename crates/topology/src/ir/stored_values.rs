@@ -1,6 +1,9 @@
-//! Decides which aggregate functions store all their values in order to retract them: `min`, `max`, `count_distinct`, `min_by` and `max_by`.
+//! Decides when `min`, `max`, `count_distinct`, `min_by` and `max_by` store all their input values in order to support
+//! retraction.
 //!
-//! That costs state for every row, so it is avoided where earlier versions of a row cannot change the result, as in the `max` of a count.
+//! Storing the values costs state for every row. It is avoided where earlier versions of a row cannot change the
+//! result,
+//! as in the `max` of a count.
 
 use super::{
     Aggregate, ChangelogMode, Deletion, Function, Mapping, Operation, Outcome, Processor, RowKey, Stage, StageId,
@@ -10,13 +13,14 @@ use crate::case::snake_case;
 use crate::expression::Expression;
 
 impl Processor {
-    /// Whether a function of a stage stores all its values, so that it can retract the one that is its result.
+    /// Whether an aggregate function stores all its input values, so that it can find the next result when the current
+    /// one is retracted.
     pub fn stores_all_values(&self, stage: StageId, outcome: &Outcome) -> bool {
         self.stores_all(stage, outcome, &self.changelog_modes())
     }
 
-    /// The index of a non-nullable result that has no value once all rows of its group are retracted. Such a group has
-    /// no result, even if it is stored.
+    /// The index of a non-nullable result that has no value once all rows of its group are retracted. If there is one,
+    /// an empty group has no output row, even if its state is still stored.
     pub fn deletes_empty_groups(&self, stage: StageId, modes: &[ChangelogMode]) -> Option<usize> {
         let Operation::Aggregate(Aggregate { results, nullable_fields, .. }) = &self.stage(stage).operation else {
             return None;
@@ -33,13 +37,14 @@ impl Processor {
         (is_ranked || self.needs_all_values(stage, outcome, modes)) && self.applies_retractions(stage, modes)
     }
 
-    /// Whether a result is a `min`, `max` or `count_distinct` that earlier versions of a row would change.
+    /// Whether a result is a `min`, `max` or `count_distinct` that would be wrong unless earlier versions of a row are
+    /// retracted.
     pub(super) fn needs_all_values(&self, stage: StageId, outcome: &Outcome, modes: &[ChangelogMode]) -> bool {
         outcome.typed_as().is_some_and(Function::retracts_with_all_values)
             && !self.ignores_earlier_versions(stage, outcome, modes)
     }
 
-    /// Whether a function has the same result with the earlier versions of each row as without them.
+    /// Whether a function gives the same result even if the earlier versions of each row are never retracted.
     pub(crate) fn ignores_earlier_versions(&self, stage: StageId, outcome: &Outcome, modes: &[ChangelogMode]) -> bool {
         let Outcome::Function { function, input, argument, filter: None, .. } = outcome else { return false };
         let input = self.stage(stage).inputs[*input].value;
@@ -57,9 +62,9 @@ impl Processor {
             (Function::Max, Some(Function::Count | Function::CountDistinct | Function::Max))
                 | (Function::Min, Some(Function::Min))
         );
-        // The results of an aggregate that retracts can move in both directions.
+        // The results of an upstream aggregate that applies retractions are not monotonic.
         let only_adds = || !self.applies_retractions(updates.origin, modes);
-        // A window that is split between two others would leave an intermediate result in the first.
+        // If an upstream window spans two windows of this stage, the first of them would keep an intermediate result.
         let is_split =
             origin.window().and(self.stage(stage).window()).is_some_and(|window| !updates.stay_within(window));
         is_unchanged
@@ -90,7 +95,7 @@ impl Stage {
         })
     }
 
-    /// Whether the stage emits every row of an aggregate unchanged, and all its versions with the same key.
+    /// Whether the stage forwards every row of `aggregate` unchanged, and gives all versions of a row the same key.
     pub(crate) fn keeps_rows_of(&self, aggregate: &Self) -> bool {
         let is_constant = |key: &Expression| {
             let mut words = key.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');

@@ -19,7 +19,8 @@ use crate::name::TopicName;
 /// A sub-topology: stages with no topic between them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// Its input topics. Topics that update a table come before topics whose records look that table up.
+    /// Its input topics. A topic that updates a table comes before the topics whose records are looked up in that
+    /// table.
     pub inputs: Vec<Input>,
     /// Its stages, each after its inputs.
     pub stages: Vec<StageId>,
@@ -37,18 +38,18 @@ pub enum Input {
 /// An internal topic of a processor.
 #[derive(Clone, Debug)]
 pub struct FlowTopic {
-    /// The group, the stage and the role, such as `<group>-<stage>-changelog`.
+    /// Its name, which consists of the group, the stage and the role, such as `<group>-<stage>-changelog`.
     pub name: TopicName,
     /// Its role.
     pub role: FlowRole,
     /// The key type; bytes in a changelog.
     pub key: Payload,
-    /// The value type; bytes in a changelog, and for the rows of a table.
+    /// The value type. It is `bytes` in changelog and subscription topics, and for table rows that carry no schema id.
     pub value: Payload,
-    /// The highest partition count of the topics that its sub-topology reads.
+    /// The partition count of its sub-topology: the highest count among the topics that the sub-topology reads.
     pub partitions: NonZeroU32,
-    /// Whether an existing topic keeps its partition count when that number changes. This holds if its sub-topology
-    /// reads no declared topic, so that the state of each key can stay in its partition.
+    /// Whether an existing topic keeps its partition count when `partitions` changes. It does if its sub-topology reads
+    /// no declared topic, so that the state of each key can stay in its partition.
     pub keeps_partitions: bool,
     /// The highest replication factor of the processor's topics.
     pub replication_factor: NonZeroU32,
@@ -172,20 +173,20 @@ impl Processor {
         let mut sources: BTreeMap<TopicId, usize> = BTreeMap::new();
         let repartitions = self.repartitions();
         // A global table belongs to no sub-topology, because joins look it up in memory.
-        let is_apart = |stage: &Stage| matches!(stage.operation, Operation::Global { .. });
-        for (index, stage) in self.flow.iter().enumerate().filter(|(_, stage)| !is_apart(stage)) {
+        let is_global = |stage: &Stage| matches!(stage.operation, Operation::Global { .. });
+        for (index, stage) in self.flow.iter().enumerate().filter(|(_, stage)| !is_global(stage)) {
             if let Some(topic) = stage.operation.source() {
                 parts.join(index, *sources.entry(topic.value).or_insert(index));
             }
             // A foreign-key join reaches its second input through subscription and response topics.
             let inputs = if stage.operation.refers() { &stage.inputs[..1] } else { &stage.inputs };
-            for input in inputs.iter().filter(|input| !is_apart(self.stage(input.value))) {
-                let apart = repartitions.get(&input.value).filter(|readers| readers.contains(&StageId(index)));
-                parts.join(index, apart.map_or(input.value.0, |readers| readers[0].0));
+            for input in inputs.iter().filter(|input| !is_global(self.stage(input.value))) {
+                let repartition = repartitions.get(&input.value).filter(|readers| readers.contains(&StageId(index)));
+                parts.join(index, repartition.map_or(input.value.0, |readers| readers[0].0));
             }
         }
         let mut found: IndexMap<usize, Part> = IndexMap::new();
-        for (index, stage) in self.flow.iter().enumerate().filter(|(_, stage)| !is_apart(stage)) {
+        for (index, stage) in self.flow.iter().enumerate().filter(|(_, stage)| !is_global(stage)) {
             let part = found.entry(parts.of(index)).or_insert_with(|| Part { inputs: Vec::new(), stages: Vec::new() });
             part.stages.push(StageId(index));
             if let Some(topic) = stage.operation.source() {
@@ -247,7 +248,8 @@ impl Part {
         self.stages.iter().any(|stage| processor.stage(*stage).operation.has_state())
     }
 
-    /// Whether its results depend on event time, or on the order of several inputs. Its tasks then need all records of their keys.
+    /// Whether its results depend on event time, or on the order of several inputs. If so, each task needs all records
+    /// of its keys.
     pub fn depends_on_order(&self, processor: &Processor) -> bool {
         let has_clock = |stage: &StageId| match &processor.stage(*stage).operation {
             Operation::Table { history, .. } => history.is_some(),
@@ -346,8 +348,8 @@ impl Topology {
 }
 
 impl Topology {
-    /// The maximum number of instances that can be active. Each partition is read by one instance, and co-partitioned
-    /// partitions by the same one.
+    /// The maximum number of instances that can be active. Only one instance reads a partition, and a set of
+    /// co-partitioned partitions counts as one.
     pub fn most_instances(&self, service: &Service) -> u32 {
         if let Some(processor) = service.processor().filter(|processor| processor.has_state()) {
             return self.partition_counts(&processor.parts()).into_iter().map(NonZeroU32::get).sum();
@@ -357,8 +359,8 @@ impl Topology {
         counts.fold(0, u32::saturating_add)
     }
 
-    /// The partition count of each sub-topology: that of its declared inputs or, if it reads only internal topics, that
-    /// of the sub-topologies that write them.
+    /// The partition count of each sub-topology. It is the highest count of the declared inputs. A sub-topology that
+    /// reads only internal topics inherits the count of the sub-topologies that write them.
     fn partition_counts(&self, parts: &[Part]) -> Vec<NonZeroU32> {
         let declared = |part: &Part| {
             let topics = part.inputs.iter().filter_map(|input| match input {
@@ -403,15 +405,17 @@ fn config(role: FlowRole, retention_ms: &str, declared: &[&Topic]) -> IndexMap<S
     let number =
         |name: &str| declared.iter().filter_map(|topic| topic.config.get(name)?.value.parse::<u64>().ok()).max();
     let mut config: IndexMap<String, String> = IndexMap::new();
-    // The processor purges the repartition records that it has read. By default, unread records are retained without
-    // limit.
+    // The processor purges the repartition records that it has read, so retention is unlimited by default in order to
+    // protect unread records.
     let (name, value) =
         if role.is_changelog() { ("cleanup.policy", "compact") } else { ("retention.ms", retention_ms) };
     config.insert(name.to_owned(), value.to_owned());
-    // Records carry their event time, which may be in the future, regardless of the cluster's defaults.
+    // A record's timestamp is its event time, which may be in the future. Override any cluster defaults that would
+    // replace or reject it.
     config.insert("message.timestamp.type".to_owned(), "CreateTime".to_owned());
     config.insert("message.timestamp.after.max.ms".to_owned(), i64::MAX.to_string());
-    // The state of a key can be larger than any of its records.
+    // Inherit `max.message.bytes` only if it is above Kafka's default, because the state of a key can be larger than
+    // any of its records.
     let settings = [
         ("max.message.bytes", number("max.message.bytes").filter(|limit| *limit > DEFAULT_MAX_MESSAGE_BYTES)),
         ("min.insync.replicas", number("min.insync.replicas")),

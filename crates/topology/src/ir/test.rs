@@ -34,7 +34,8 @@ pub struct Test {
     pub rejected: Option<Spanned<Vec<DeadLetter>>>,
     /// The partitioning mode, if the test sets one. Default: as declared.
     pub partitions: Option<TestPartitions>,
-    /// Whether the records up to each `wait` or `crash` are all in their topics before the first of them is processed.
+    /// Whether the input is a backlog: all records up to the next `wait` or `crash` are written before the first is
+    /// processed.
     pub is_backlog: bool,
 }
 
@@ -65,7 +66,7 @@ pub struct GivenRecord {
     pub topic: Spanned<TopicId>,
     /// The partition that the test names for it, or 0.
     pub partition: i32,
-    /// Whether the test names its partition. Otherwise its key decides, as it does for a producer.
+    /// Whether the test specifies the partition. If not, the key determines the partition, as it does for a producer.
     pub names_partition: bool,
     /// Its timestamp, in epoch milliseconds. Default: the current time of the test.
     pub at: i64,
@@ -82,7 +83,7 @@ pub struct GivenRecord {
 pub enum Expected {
     /// Exactly these records, in order for each key.
     Records(Vec<ExpectedRecord>),
-    /// The last value of each of these keys; null where there is none.
+    /// The last value of each listed key; null if the key must have no value.
     Table(Vec<(Spanned<String>, Datum)>),
 }
 
@@ -93,11 +94,11 @@ pub struct ExpectedRecord {
     pub location: Location,
     /// Its key; `None` if the topic has no keys.
     pub key: Option<Datum>,
-    /// Its value, or some of its fields.
+    /// Its value, or the subset of its fields to compare.
     pub value: Option<Datum>,
     /// Its timestamp, in epoch milliseconds.
     pub at: Option<Spanned<i64>>,
-    /// Some of its headers, as names and string values.
+    /// The headers to compare, as names and string values. Other headers are ignored.
     pub headers: Vec<(String, String)>,
 }
 
@@ -140,11 +141,12 @@ pub enum DatumKind {
 }
 
 impl Test {
-    /// The start time of tests: 2026-01-01T00:00:00Z, in epoch milliseconds. Every window whose size divides a week
-    /// starts then too.
+    /// The start time of tests: 2026-01-01T00:00:00Z, in epoch milliseconds. It is a window boundary for every window
+    /// size that divides a week.
     pub const START: i64 = 1_767_225_600_000;
 
-    /// Whether the test specifies nothing about partitions, and so may date from when tests ran on one partition.
+    /// Whether the test specifies nothing about partitions. Such a test may have been written for an earlier release,
+    /// in which tests ran on one partition.
     pub fn ignores_partitions(&self) -> bool {
         let names_partition =
             |step: &Spanned<Step>| matches!(&step.value, Step::Record(record) if record.names_partition);
@@ -180,7 +182,7 @@ impl Datum {
         let part = part.strip_prefix('.').unwrap_or(part);
         match &self.kind {
             DatumKind::List(items) => {
-                // JSON Schema paths write array indexes like property names.
+                // Accept `.2` as well as `[2]`, because JSON Schema paths write array indexes like property names.
                 let part = part.strip_prefix('[').unwrap_or(part);
                 let (index, rest) =
                     part.split_at(part.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(part.len()));
@@ -204,7 +206,7 @@ impl Datum {
     }
 }
 
-/// A scalar without quotes.
+/// Converts an unquoted scalar to a JSON boolean, number or string.
 fn plain(text: &str) -> Value {
     match text {
         "true" => true.into(),

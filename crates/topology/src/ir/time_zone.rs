@@ -1,12 +1,14 @@
 //! The time zone of a window.
 //!
-//! Its rules come from the database in this library and are copied into generated code, so all instances agree on them.
+//! Its rules come from the database that is bundled with this crate. They are copied into generated code, so that all
+//! instances agree on them.
 
 use std::time::Duration;
 
 use jiff::Timestamp;
 
-/// The start of the year 2100. The last offset before that time applies indefinitely.
+/// The start of the year 2100, in epoch seconds. Later transitions are dropped, so the last earlier offset applies
+/// indefinitely.
 const END_SECONDS: i64 = 4_102_444_800;
 
 /// A zone of the IANA time zone database.
@@ -44,13 +46,14 @@ impl TimeZone {
         &self.transitions
     }
 
-    /// The maximum time by which a window can be longer than its size.
+    /// The difference between the zone's highest and lowest offset. A window can be longer than its size by at most
+    /// this time.
     pub(super) fn largest_shift(&self) -> Duration {
         let offsets = || self.transitions.iter().map(|(_, offset)| *offset);
         Duration::from_secs(offsets().max().zip(offsets().min()).map_or(0, |(max, min)| max.abs_diff(min)).into())
     }
 
-    /// Whether its offsets and their changes are at multiples of a period in UTC.
+    /// Whether all of the zone's UTC offsets and transition times are multiples of `period`.
     pub(super) fn is_aligned_with(&self, period: Duration) -> bool {
         let seconds = self.transitions.iter().flat_map(|(time, offset)| [*time, i64::from(*offset)]);
         seconds

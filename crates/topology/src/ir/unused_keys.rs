@@ -4,11 +4,12 @@ use super::{Join, Operation, Payload, Processor, Stage, StageId};
 use crate::expression::Used;
 
 impl Processor {
-    /// The same processor, in which the stages whose keys are unused have no key type.
+    /// A copy of the processor in which each stage whose key is unused has the key type [`Payload::Nothing`].
     #[must_use]
     pub fn without_unused_keys(&self) -> Self {
         let mut is_unused: Vec<bool> = self.flow.iter().map(forwards_key).collect();
-        // Stages that exchange records must agree, and so must the sources of one topic.
+        // Propagate until nothing changes: connected stages must agree on whether the key is used, and so must all
+        // sources of one topic.
         while let Some(index) =
             (0..is_unused.len()).find(|index| is_unused[*index] && self.needs_key(*index, &is_unused))
         {

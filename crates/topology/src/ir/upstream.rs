@@ -1,5 +1,5 @@
-//! Analyzes what is upstream of a stage: which stages, whether the records are still the consumed ones, and how long
-//! they were delayed.
+//! Analyzes what is upstream of a stage: which stages its records pass through, whether those stages change the
+//! records, and for how long they delay them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,7 +14,8 @@ impl Operation {
         matches!(self, Self::Filter { .. } | Self::Else | Self::Peek { .. })
     }
 
-    /// How long after its event time the stage can emit a record, if it waits for stream time.
+    /// The longest time by which the stage delays a record after its event time; `None` if it does not wait for stream
+    /// time.
     pub fn holds_back(&self) -> Option<Duration> {
         match self {
             Self::Suppress { wait } => Some(*wait),
@@ -26,13 +27,14 @@ impl Operation {
                 Some(within.before.max(within.after).saturating_add(within.grace))
             }
             Self::Join(Join { grace: Some(grace), .. }) => Some(grace.value),
-            // A timer emits records with the time at which it fires.
+            // A timer's records have the time at which the timer fires, so they are not delayed.
             Self::Process { .. } => Some(Duration::ZERO),
             _ => None,
         }
     }
 
-    /// The grace period, if the result is wrong for input that is more out of order than that.
+    /// The grace period of a stage whose result is wrong if its input is out of order by more than that period. `None`
+    /// for other stages.
     pub(crate) fn grace(&self) -> Option<Duration> {
         match self {
             Self::Aggregate(Aggregate { window: Some(window), .. }) => Some(window.grace),
@@ -54,7 +56,8 @@ pub(crate) struct Lag {
 }
 
 impl Lag {
-    /// How far the watermark of a stage trails. The stage's own grace period is subtracted from the disorder.
+    /// How far the watermark of a stage trails the sources: the delay, plus any disorder beyond the stage's own grace
+    /// period.
     fn of_watermark(self, operation: &Operation) -> Duration {
         let uncovered = operation.grace().map(|grace| self.disorder.saturating_sub(grace));
         self.delay.saturating_add(uncovered.unwrap_or_default())
@@ -151,9 +154,12 @@ impl Processor {
         sees
     }
 
-    /// For each stage, how far its watermark trails the sources: the longest time for which upstream stages delay its
-    /// input, or accept it out of order. Each internal topic adds `idle`, which is how long the upstream sub-topology
-    /// may take to advance its stream time.
+    /// For each stage, how far its watermark trails the sources. This is the longest time by which upstream stages
+    /// delay its input or accept it out of order.
+    ///
+    /// Each internal topic on the way adds `idle`: the time that the upstream sub-topology may take to advance its
+    /// stream
+    /// time.
     pub fn delays(&self, idle: Duration) -> Vec<Duration> {
         self.lags(idle).into_iter().zip(&self.flow).map(|(lag, stage)| lag.of_watermark(&stage.operation)).collect()
     }
@@ -166,8 +172,9 @@ impl Processor {
             let mut lag = Lag::default();
             for input in stage.inputs.iter().map(|input| input.value) {
                 let Lag { delay, disorder } = lags[input.0].after(&self.stage(input).operation);
-                let is_apart = repartitions.get(&input).is_some_and(|readers| readers.contains(&StageId(index)));
-                let delay = if is_apart && !delay.is_zero() { delay.saturating_add(idle) } else { delay };
+                let is_repartitioned =
+                    repartitions.get(&input).is_some_and(|readers| readers.contains(&StageId(index)));
+                let delay = if is_repartitioned && !delay.is_zero() { delay.saturating_add(idle) } else { delay };
                 lag = Lag { delay: lag.delay.max(delay), disorder: lag.disorder.max(disorder) };
             }
             lags.push(lag);

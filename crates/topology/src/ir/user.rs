@@ -19,8 +19,8 @@ pub struct User {
     pub password: PasswordSource,
     /// Its SCRAM mechanisms; never empty.
     pub credentials: Credentials,
-    /// The revision of the password. A new revision sets the password again. If absent, only the initial password is
-    /// set.
+    /// The revision of the password. Changing it makes `apply` set the password again. Without a revision, the password
+    /// is set only when the user is created.
     pub revision: Option<u32>,
 }
 

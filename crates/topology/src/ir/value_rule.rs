@@ -41,9 +41,9 @@ pub struct ValueRule {
     pub(crate) excluded: Vec<String>,
     /// An anchored expression.
     pub(crate) matching: Option<Regex>,
-    /// The lowest allowed number, and how it is written.
+    /// The lowest allowed number, with its text in the manifest.
     pub(crate) min: Option<(f64, String)>,
-    /// The highest allowed number, and how it is written.
+    /// The highest allowed number, with its text in the manifest.
     pub(crate) max: Option<(f64, String)>,
     /// Whether the manifest may leave the value unset.
     pub(crate) is_optional: bool,

@@ -47,7 +47,7 @@ pub struct Millicores(pub u64);
 pub struct MemorySize(pub u64);
 
 impl Port {
-    /// The name of the port in `TOPOLOGY_HTTP_LISTEN`.
+    /// The name of the port that `TOPOLOGY_HTTP_LISTEN` listens on.
     pub const HTTP: &str = "http";
     /// The entry of `allow_from` that admits every client.
     pub const ANY_CLIENT: &str = "*";

@@ -99,7 +99,7 @@ impl Acl {
         self.principal == principal || self.principal == Self::ANY_PRINCIPAL
     }
 
-    /// Whether it denies a principal, from every host, some or all of what `right` allows.
+    /// Whether this ACL is a denial for all hosts that blocks `principal` from some or all of `right`.
     pub fn keeps(&self, principal: &str, right: &Right) -> bool {
         self.is_denial && self.host == Self::ANY_HOST && self.is_about(principal) && self.right.denies(right)
     }
@@ -139,7 +139,7 @@ impl Right {
             }
     }
 
-    /// Whether allowing this implies everything that `other` allows.
+    /// Whether an `Allow` ACL for `self` also permits everything in `other`.
     pub fn allows(&self, other: &Self) -> bool {
         use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
         let is_implied = match other.operation {
@@ -150,7 +150,7 @@ impl Right {
         self.is_about(other) && (self.operation == All || self.operation == other.operation || is_implied)
     }
 
-    /// Whether denying this denies any part of what `other` allows.
+    /// Whether a `Deny` ACL for `self` blocks any part of `other`.
     pub fn denies(&self, other: &Self) -> bool {
         let is_within =
             self.resource == other.resource && other.pattern == Pattern::Prefixed && self.name.starts_with(&other.name);
@@ -229,7 +229,8 @@ impl fmt::Display for Right {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { resource, name, pattern, operation } = self;
         match pattern {
-            // Without the suffix, this name would look like a prefix, and two ACLs would have the same step id.
+            // Without `(literal)`, this name would look like a prefix, and two different ACLs would get the same step
+            // id in a plan.
             Pattern::Literal if name != "*" && name.ends_with('*') => {
                 write!(f, "{operation} {resource} {name} (literal)")
             }

@@ -17,7 +17,7 @@ pub(crate) struct Setting {
 pub(crate) enum Kind {
     Boolean,
     Int(i64, i64),
-    /// A range and one value outside of it.
+    /// A range, plus one allowed value outside it.
     IntOr(i64, i64, i64),
     Long(i64),
     Fraction,
@@ -86,7 +86,7 @@ pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
     SETTINGS.iter().map(|setting| setting.key)
 }
 
-/// The reason why no version of Kafka accepts this value for a known topic setting.
+/// Why no version of Kafka accepts this value. `None` if the value is valid or the setting is unknown.
 pub(crate) fn rejection_reason(key: &str, value: &str) -> Option<String> {
     let setting = find(key).filter(|setting| !setting.kind.allows(value) && !needs_kafka_3(key, value))?;
     Some(format!("`{value}` is not {}", setting.kind))
@@ -97,7 +97,7 @@ pub(crate) fn needs_external_cluster(key: &str, value: &str) -> bool {
     REMOVED.contains(&key) || needs_kafka_3(key, value) || VENDORS.iter().any(|vendor| key.starts_with(vendor))
 }
 
-/// Kafka 4 raised the minimum segment size from 14 bytes to 1 MiB.
+/// Whether only Kafka 3 accepts this value. Kafka 4 raised the minimum `segment.bytes` from 14 bytes to 1 MiB.
 pub(crate) fn needs_kafka_3(key: &str, value: &str) -> bool {
     key == "segment.bytes" && value.parse().is_ok_and(|bytes: u32| (14..1 << 20).contains(&bytes))
 }

@@ -37,7 +37,8 @@ pub(super) fn resolve(root: &Fields<'_>, whole: Location, rules: &[&Rule], findi
     found
 }
 
-/// Reads the `allow` of an entry. An `allow` that comes through an alias applies only where it is written.
+/// Reads the `allow` of an entry. An `allow` that is inherited through a YAML alias is skipped, because it applies only
+/// where it is written.
 fn entry((key, value): (Value<'_>, Value<'_>), rules: &[&Rule], found: &mut Vec<Allowance>, findings: &mut Findings) {
     let allow = child(value, "allow").filter(|(key, _)| key.alias().is_none());
     let subject = Subject { noun: "entry", name: Some(key.text()) };

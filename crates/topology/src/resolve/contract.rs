@@ -1,9 +1,11 @@
 //! Reads and links the files that `schemas` names.
 //!
 //! A file that two schemas name is read once. References are resolved by name, among the other schemas of the manifest
-//! or on disk. An Avro file whose root has no name (`"string"`) can be neither the type of a topic nor a definition for
-//! other files, so it is rejected here. A root that is an enum or a fixed can be used by other files, but not by a
-//! topic. From a list of types, the manifest selects one.
+//! or on disk.
+//!
+//! The root type of an Avro file decides how the file can be used. Topics and other files can use a record, and only
+//! other files can use an enum or a fixed. An unnamed root, such as `"string"`, is of no use to either and is rejected
+//! here. If the root is a list of types, the manifest selects one.
 //!
 //! In reading order:
 //! * `file`: paths and file contents.
@@ -37,7 +39,7 @@ use draft::Draft;
 
 /// The inputs of resolution besides the syntax tree.
 pub(crate) struct Project<'p> {
-    /// The source files. Files that are read here are added.
+    /// The source files. Resolution adds each file that it reads.
     pub(crate) sources: &'p mut Sources,
     /// Reads and lists files.
     pub(crate) files: &'p dyn ProjectFiles,
@@ -56,7 +58,8 @@ pub(super) struct Contracts<'t> {
 }
 
 impl Contracts<'_> {
-    /// The location of a position in an Avro type; that of `otherwise` if the type is not from a file of `schemas`.
+    /// The source location of a position in an Avro type. Falls back to the file of `otherwise` if the position's file
+    /// is unknown.
     pub(super) fn location(&self, place: schema::avro::Place, otherwise: &Schema) -> Location {
         let file = self.avro_files.get(place.file).copied().unwrap_or(otherwise.source);
         Location { file, span: place.span }

@@ -1,8 +1,9 @@
 //! Finds the declarations that resolution errors have affected: those with an error, and those that refer to a broken
 //! declaration.
 //!
-//! An unknown key affects nothing, because it is read as the key that it resembles, or else ignored. The exception is a
-//! flow, where it may be the operation of a stage.
+//! An unknown key normally affects nothing, because it is either read as the valid key that it resembles or ignored. In
+//! a
+//! flow it does count as an error, because it may be the operation of a stage.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,7 @@ use crate::source::{FileId, Location, Sources};
 use crate::syntax::{Kind, Tree, Value, walk};
 
 const SERVICES: [&str; 4] = ["producers", "consumers", "processors", "aggregates"];
-/// The keys of a service whose absence causes no warning.
+/// The service keys whose loss cannot cause a false warning.
 const NEUTRAL_KEYS: [&str; 7] = ["doc", "owner", "tests", "instances", "image", "ports", "resources"];
 /// The keys of a service that name topics or schemas.
 const REFERRING_KEYS: [&str; 5] = ["topics", "produces", "flow", "state", "upcast"];
@@ -31,9 +32,9 @@ struct Assessor<'a, 't> {
     roots: Vec<Value<'t>>,
     /// The errors other than unknown keys.
     errors: Starts,
-    /// The unknown keys that resemble no valid one.
+    /// The unknown keys that resemble no valid key.
     unknown: Starts,
-    /// The valid key that each other unknown key resembles.
+    /// For each misspelt key, the valid key that it resembles.
     meant: BTreeMap<Location, &'t str>,
     /// The broken schemas and topics, which affect the declarations that name them.
     broken_names: BTreeSet<&'t str>,
@@ -74,8 +75,8 @@ pub(super) fn assess<'t>(
 }
 
 impl<'t> Assessor<'_, 't> {
-    /// Whether a whole section is unread, or the topology's name, from which consumer groups and internal topics are
-    /// derived.
+    /// Whether a whole section or included file could not be read, or the topology's name is broken. The name matters
+    /// because consumer groups and internal topics are named after it.
     fn lacks_sections(&self) -> bool {
         let keys = ["environments", "schemas", "topics"].into_iter().chain(SERVICES);
         let mut sections = keys.flat_map(|key| self.at(&[key]));
@@ -86,8 +87,8 @@ impl<'t> Assessor<'_, 't> {
             || self.meant.values().any(|key| *key == "include")
     }
 
-    /// Whether a file with a syntax error may affect declarations that it does not name: it is the root manifest, or its text suggests
-    /// that it includes files or defines an environment.
+    /// Whether a file with a syntax error may affect any declaration. That is the case for the root manifest, and for a
+    /// file whose text suggests that it includes files or defines an environment.
     fn may_lack_anything(&self) -> bool {
         self.damage.truncated.iter().any(|file| {
             let text = &self.sources.get(*file).text;
@@ -95,8 +96,9 @@ impl<'t> Assessor<'_, 't> {
         })
     }
 
-    /// Whether a file with a syntax error declares a topic or a service, or may override it. Its `external` key then
-    /// counts as broken, because every policy and comparison depends on that key.
+    /// Whether a file with a syntax error declares or may override the topic or service `name`. The caller then marks
+    /// its `external` key as broken, which withholds every policy check and comparison, because they all depend on that
+    /// key.
     fn may_lack_values(&self, name: Value<'t>) -> bool {
         self.damage.truncated.iter().any(|file| {
             let text = &self.sources.get(*file).text;
@@ -226,7 +228,7 @@ impl<'t> Assessor<'_, 't> {
         })
     }
 
-    /// The key as it was read.
+    /// The name of a key, corrected if it is misspelt.
     fn name(&self, key: Value<'t>) -> &'t str {
         self.meant.get(&key.location()).copied().unwrap_or(key.text())
     }
@@ -252,7 +254,7 @@ fn children(value: Value<'_>) -> impl Iterator<Item = Entry<'_>> {
     entries.into_iter().flat_map(crate::syntax::Entries::iter)
 }
 
-/// Whether a finding starts in a value, or in one that it repeats through an alias.
+/// Whether any of `starts` lies inside a value, including the parts that the value takes from YAML aliases.
 fn starts_in(starts: &Starts, value: Value<'_>) -> bool {
     let mut is_found = false;
     walk(value, &mut |node| {

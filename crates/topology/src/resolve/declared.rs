@@ -8,8 +8,8 @@ use crate::findings::Findings;
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;
 
-/// The names that a section declares. A broken declaration keeps its name without an id, so that references to it are
-/// not reported too.
+/// The names that a section declares. A broken declaration is recorded without an id, so that references to it cause no
+/// further errors.
 #[derive(Debug)]
 pub(super) struct Declared<'t, Id> {
     noun: &'static str,
@@ -35,7 +35,7 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         self.find(&Field { value: field.key, ..*field }, findings)
     }
 
-    /// Declares a name; `None` if its declaration is broken.
+    /// Declares a name. `id` is `None` if the declaration is broken.
     pub(super) fn declare(&mut self, key: Value<'t>, id: Option<Id>) {
         self.declare_at(key.text(), key.location(), id);
     }
@@ -57,7 +57,7 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         Some(Spanned::new(id, text.location))
     }
 
-    /// Resolves a name, in a position where `words` are also valid and are therefore included in suggestions.
+    /// Resolves a name. `words` are the keywords that are also valid in this position, and are included in suggestions.
     pub(super) fn find_or(
         &self,
         name: &str,
@@ -105,7 +105,7 @@ impl<'t, Id: Copy> Declared<'t, Id> {
     }
 }
 
-/// Whether two names differ only in case and separators, which makes a correction certain.
+/// Whether two names differ only in case and separators, in which case a fix is certainly correct.
 pub(super) fn is_spelling(name: &str, other: &str) -> bool {
     let plain = |name: &str| name.to_ascii_lowercase().replace(['-', '.'], "_");
     plain(name) == plain(other)

@@ -59,7 +59,7 @@ fn delegation<'t>(item: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findin
     Some(Delegation { to: to?, actions: actions?, scope, environments })
 }
 
-/// The files that paths or glob patterns name, among those that were read.
+/// Resolves paths or glob patterns against the files that have been read.
 fn files(field: &Field<'_>, sources: &Sources, findings: &mut Findings) -> BTreeSet<FileId> {
     let mut found = BTreeSet::new();
     for item in field.one_or_many() {

@@ -27,8 +27,8 @@ use crate::template::Template;
 /// The keys that belong in the entry that has `cluster`.
 const DEFINING: [&str; 5] = ["profile", "registry", "defaults", "prefix", "kubernetes"];
 
-/// Reads the environments of all files, and their indexes by name. If there are none, this adds `local` at the location
-/// `place`.
+/// Reads the environments of all files. Returns them with their indexes by name. If none is declared, adds the default
+/// environment `local`, with `place` as its location.
 pub(super) fn resolve<'t>(
     roots: &Roots<'t>,
     targets: &Targets<'_, 't>,
@@ -47,7 +47,8 @@ pub(super) fn resolve<'t>(
             declared.declare(entry.key, None);
         }
     }
-    // The first environment is the default, and an entry that only adds overrides must not change which one that is.
+    // Order the environments by their defining entries. The first environment is the default, and an entry that only
+    // adds overrides must not change the default.
     entries.sort_by_cached_key(|name, _| defined.iter().position(|known| known == name));
     let mut environments = Vec::new();
     for (name, parts) in &entries {
@@ -76,7 +77,8 @@ pub(super) fn resolve<'t>(
     (environments, declared)
 }
 
-/// The entry of an environment that has `cluster`.
+/// Finds the entry that defines an environment, which is the one with `cluster`, and checks that the others only add
+/// overrides.
 fn defining<'p, 't>(
     parts: &'p [(Field<'t>, Fields<'t>)],
     defined: &[&str],

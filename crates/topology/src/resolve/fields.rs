@@ -34,7 +34,7 @@ pub(super) struct Fields<'t> {
     /// The location at which missing keys are reported.
     pub(super) place: Location,
     entries: Option<Entries<'t>>,
-    /// The valid keys, if the mapping has a key that is a misspelling of one of them.
+    /// The valid keys, for looking up misspellings. `None` if no key of the mapping is misspelt.
     misspelt: Option<&'static [Key]>,
 }
 
@@ -118,8 +118,8 @@ impl<'t> Fields<'t> {
         self.entries.into_iter().flat_map(Entries::iter)
     }
 
-    /// The field of a key, if the key is there under its current name, its old name, or a misspelling. A misspelling has been
-    /// reported; reading it keeps later checks from reporting the key as missing.
+    /// The field of a key, looked up by its current name, its old name or a misspelling. A misspelling has already been
+    /// reported, and accepting it here avoids a second error about a missing key.
     pub(super) fn get(&self, name: &str) -> Option<Field<'t>> {
         let exact = self.entries().find(|(key, _)| alias::current_key(self.subject.noun, key.text()) == name);
         let (key, value) = exact.or_else(|| self.misspelling_of(name))?;
@@ -139,12 +139,12 @@ impl<'t> Fields<'t> {
         })
     }
 
-    /// Whether the mapping has a key that is reserved for a later version. Such a key has been reported.
+    /// Whether the mapping has a key that is reserved for a later version. Such a key has already been reported.
     pub(super) fn has_later_key(&self, shape: &Shape) -> bool {
         self.entries().any(|(key, _)| shape.later.contains(&key.text()))
     }
 
-    /// The keys that are not in the shape. They have been reported.
+    /// The keys that are not in the shape. They have already been reported.
     pub(super) fn unknown_keys(&self, shape: &Shape) -> impl Iterator<Item = &'t str> {
         let keys = self.entries().map(|(key, _)| key.text());
         keys.filter(|key| shape.key(key).is_none())

@@ -6,7 +6,7 @@ use crate::findings::Findings;
 use crate::ir::{Command, Implementation};
 use crate::source::{Location, Sources, Spanned};
 
-/// The keys that the runtime of a generated service implements.
+/// The keys that only generated services support, because the runtime implements them.
 const RUNTIME_KEYS: [&str; 5] = ["outbox", "concurrency", "batch", "deadline", "on_error"];
 
 /// Reads how a producer or consumer is implemented.
@@ -45,7 +45,7 @@ pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Fin
     Some(Implementation::Command(Command { words: words(&cause, findings)?, directory, ready }))
 }
 
-/// The error for `image` or `ready` on a service without `command`, which is declared at `service`.
+/// The error for `image` or `ready` on a service without `command`. `service` is the location of the service.
 pub(super) fn needs_command(field: &Field<'_>, service: Location) -> Diagnostic {
     Diagnostic::error("service::misplaced-key", format!("`{}` of {} needs `command`", field.key_name(), field.subject))
         .label(field.key.location(), "this key")
@@ -54,7 +54,8 @@ pub(super) fn needs_command(field: &Field<'_>, service: Location) -> Diagnostic 
         .help(format!("add `command: [PROGRAM, ARGUMENT]`, or remove `{}`", field.key_name()))
 }
 
-/// The error for overriding `ports`, `resources` or `kubernetes` of an external service, which is declared at `service`.
+/// The error for overriding `ports`, `resources` or `kubernetes` of an external service. `service` is the location of
+/// the service.
 pub(super) fn not_exported(field: &Field<'_>, service: Location) -> Diagnostic {
     Diagnostic::error("service::misplaced-key", format!("`{}` of {} has no effect", field.key_name(), field.subject))
         .label(field.key.location(), "this key")

@@ -1,8 +1,9 @@
-//! Finds and parses the files that `include` names, and those that they include.
+//! Finds and parses the files that `include` names, recursively.
 //!
-//! Files are read depth first, and the matches of a pattern in the order of their paths, so the result is the same on every
-//! machine. A file that is included twice is read once. After any failure, findings about missing declarations are suppressed,
-//! because the unread file may have them.
+//! Files are read depth first, and the matches of a pattern in path order, so the result is the same on every machine.
+//! A
+//! file that is included twice is read once. After any failure, findings about missing declarations are suppressed,
+//! because the unread file may contain those declarations.
 
 mod parent;
 mod pattern;
@@ -24,14 +25,15 @@ use crate::limit;
 use crate::source::{FileId, Location};
 use crate::syntax::{self, Kind, Tree};
 
-/// The nesting limit for includes. Symbolic links can form a loop whose paths never repeat.
+/// The nesting limit for includes. It stops a loop of symbolic links, which cycle detection misses because no path
+/// repeats.
 const MAX_DEPTH: usize = 32;
 
 /// An included file.
 #[derive(Debug)]
 pub(crate) struct Included<'t> {
     pub(super) source: FileId,
-    /// The entry of `include` that names it, in the file that controls it; see [`parent`].
+    /// The location of the `include` entry that names this file in its parent; see [`parent`].
     pub(super) named: Location,
     pub(super) tree: Tree<'t>,
 }
@@ -96,7 +98,7 @@ impl Loader<'_, '_, '_> {
         if !pattern::is_pattern(written) {
             return Some(vec![path]);
         }
-        // A pattern such as `*.yaml` also matches the file that contains it.
+        // Exclude the including file, which a pattern such as `*.yaml` also matches.
         let is_other = |path: &String| self.chain.last() != Some(path);
         let finding = match pattern::expand(directory, &path, self.project.files) {
             Ok(paths) if paths.iter().any(is_other) => return Some(paths.into_iter().filter(is_other).collect()),
@@ -150,7 +152,7 @@ impl Loader<'_, '_, '_> {
     }
 }
 
-/// Whether a file has only comments, like the file of a new team.
+/// Whether a file has only comments and blank lines, as the file of a new team might.
 fn is_blank(text: &str) -> bool {
     let mut lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
     lines.all(|line| line.is_empty() || line.starts_with('#') || line == "---")

@@ -31,8 +31,8 @@ pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> Int
     fields.map(|fields| retention(&fields, findings)).unwrap_or_default()
 }
 
-/// Rewrites the findings that call an internal topic undeclared, because following their advice to declare it would
-/// cause another error.
+/// Rewrites each "topic is not declared" error that names an internal topic. Its usual advice, to declare the topic,
+/// would cause another error.
 pub(super) fn explain_references(topology: &Topology, findings: &mut Findings) {
     let mut unresolved = findings.with_code("reference::unresolved").peekable();
     if unresolved.peek().is_none() {

@@ -67,12 +67,14 @@ pub(super) fn resolve<'t>(
     (overrides, settings(&values, findings))
 }
 
-/// The location of an entry, from its key to the end of its value. The value of an alias is elsewhere.
+/// The location of an entry, from its key to the end of its value. If the value is a YAML alias, the location ends at
+/// the alias rather than at its anchor.
 fn whole(entry: &Field<'_>) -> Location {
     entry.key.location().to(entry.value.alias().unwrap_or(entry.value.location()))
 }
 
-/// The values of settings, from the mappings that each service has. `lint` checks their names and types.
+/// Reads the setting values of an environment. `values` has each service name with its mapping of settings. `lint`
+/// checks the names and types.
 fn settings(values: &[(&str, Field<'_>)], findings: &mut Findings) -> Vec<EnvironmentSetting> {
     let mut first: BTreeMap<(&str, &str), Location> = BTreeMap::new();
     let mut settings = Vec::new();

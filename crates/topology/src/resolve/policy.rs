@@ -153,7 +153,7 @@ fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<Po
     Some(rules)
 }
 
-/// `true` for all kinds, `false` for none, or a list.
+/// Reads `internal`: `true` for all kinds, `false` for none, or a list of kinds.
 fn internal_kinds(field: &Field<'_>, findings: &mut Findings) -> Vec<InternalKind> {
     if matches!(field.value.kind(), Kind::Sequence(_)) {
         return field.one_or_many().iter().filter_map(|item| Some(item.word(findings)?.value)).collect();
@@ -175,7 +175,7 @@ fn check_config_key(entry: &Field<'_>, findings: &mut Findings) {
 
 fn pattern(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Regex>> {
     let text = field.verbatim("a regular expression", findings)?;
-    // Compiled alone first, so that a stray `)` cannot close the group that anchors it.
+    // Compile the pattern on its own first, so that a stray `)` cannot close the anchoring group.
     match Regex::new(text.value).and_then(|_| Regex::new(&format!("^(?:{})$", text.value))) {
         Ok(regex) => Some(Spanned::new(regex, text.location)),
         Err(error) => {

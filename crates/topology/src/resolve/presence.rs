@@ -23,7 +23,7 @@ pub(super) fn resolve<'t>(
     let mut lacking = |field: &Field<'t>| -> Vec<usize> {
         let items = non_empty(field, "a list of environments", findings);
         let found: Vec<_> = items.iter().map(|item| Some(names.find(item, findings)?.value)).collect();
-        // A list with a mistake restricts nothing, so that the mistake is the only finding.
+        // Ignore a list that has an error, so that it causes no further findings.
         let is_valid = !found.is_empty() && !found.contains(&None);
         (0..count).filter(|index| is_valid && !found.contains(&Some(*index))).collect()
     };

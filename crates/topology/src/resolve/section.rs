@@ -55,7 +55,7 @@ impl<'t> Roots<'t> {
 }
 
 impl<'t> Section<'t> {
-    /// Concatenates mappings. Of two entries with one name, the second is reported and omitted.
+    /// Concatenates mappings. If two entries have the same name, the second is reported and omitted.
     pub(super) fn merge(
         mappings: &[Field<'t>],
         (key, noun): (&'static str, &'static str),

@@ -25,18 +25,19 @@ use crate::ir::{
 use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
 
-/// Far more than one machine can run.
+/// The limit for `instances`, which is far more than one machine can run.
 const MAX_INSTANCES: u32 = 1000;
-/// Far more than any service needs.
+/// The limit for `retries`, which is far more than any service needs.
 const MAX_RETRIES: u32 = 1_000_000;
-/// Far more concurrent calls than one process needs.
+/// The limit for `concurrency`, which is far more calls than one process needs.
 pub(super) const MAX_CONCURRENCY: u32 = 10_000;
-/// The number of records that the runtime polls from the client at once.
+/// The limit for `batch`: the number of records that the runtime polls from the client at once.
 const MAX_BATCH: u32 = 1024;
 /// The names of generated crates that are not services.
 const RESERVED: [&str; 3] = ["events", "runtime", "codec"];
 
-/// The names of services. They must be unique across all kinds, because each names a crate and a process.
+/// The service names that are in use. A name must be unique across all kinds of service, because it names a crate and a
+/// process.
 #[derive(Debug, Default)]
 struct ServiceNames<'t>(IndexMap<&'t str, (&'static str, Location)>);
 
@@ -77,7 +78,7 @@ impl<'t> ServiceNames<'t> {
     }
 }
 
-/// Whether a process that `up` starts beside the services has this name.
+/// Whether `up` uses this name for an infrastructure process, such as a broker or the registry.
 fn is_infrastructure(text: &str) -> bool {
     let is_node = |prefix: &str| {
         text.strip_prefix(prefix).is_some_and(|number| !number.is_empty() && number.bytes().all(|b| b.is_ascii_digit()))
@@ -94,7 +95,8 @@ pub(super) struct Services<'t> {
     pub(super) only_in: OnlyIn<'t, ServiceId>,
 }
 
-/// Reads the keys that are specific to one kind of service. The name is the one that its default group is derived from.
+/// Reads the keys that are specific to one kind of service. The `ServiceName` is the name from which the default
+/// consumer group is derived.
 type ReadKind<'t> =
     fn(&Fields<'t>, Option<&ServiceName>, (&Scope<'_, 't>, &mut Project<'_>), &mut Findings) -> Option<ServiceKind>;
 
@@ -106,7 +108,7 @@ impl<'t> Services<'t> {
         project: &mut Project<'_>,
         findings: &mut Findings,
     ) -> Self {
-        // Of two services with one name, the later in this order is reported.
+        // If two services have the same name, the one that comes later in this order is reported.
         let kinds: [(&str, &Shape, ReadKind<'t>); 4] = [
             ("producers", &PRODUCER, producer),
             ("consumers", &CONSUMER, consumer),
@@ -174,7 +176,7 @@ fn service<'t>(
     Some((service, own, fields.get("environments")))
 }
 
-/// The values of a service or of its override that can differ by environment.
+/// Reads the values that can differ by environment, from a service or from its override.
 pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> ServiceSettings {
     ServiceSettings {
         instances: fields.get("instances").and_then(|field| field.count(MAX_INSTANCES, findings)),

@@ -14,7 +14,8 @@ pub(super) fn settings(fields: &Fields<'_>, findings: &mut Findings) -> Vec<Sett
     entries.iter().filter_map(|entry| setting(entry, findings)).collect()
 }
 
-/// Hides the values that an environment gives to secret settings, and the strings that it gives to unknown ones.
+/// Conceals the environment's values for secret settings. String values of unknown settings are concealed too, because
+/// they may be secrets.
 pub(super) fn conceal_secret_values(values: &[(&str, Field<'_>)], services: &[Service], findings: &mut Findings) {
     for (service, mapping) in values {
         let Kind::Mapping(entries) = mapping.value.kind() else { continue };
@@ -33,7 +34,7 @@ pub(super) fn conceal_secret_values(values: &[(&str, Field<'_>)], services: &[Se
     }
 }
 
-/// Reads a setting: either a default from which its type is inferred, or a mapping.
+/// Reads a setting, which is either a mapping or a bare default value. The type of a bare value is inferred.
 fn setting(entry: &Field<'_>, findings: &mut Findings) -> Option<Setting> {
     let declared = entry.key.location();
     let name = name("setting", entry.key.text(), declared, findings);

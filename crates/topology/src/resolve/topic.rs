@@ -29,7 +29,7 @@ const MAX_REPLICAS: u32 = i16::MAX.unsigned_abs() as u32;
 /// Kafka's topic configuration.
 type Config = IndexMap<String, Spanned<String>>;
 
-/// The keys that only the owner of a topic can set.
+/// The keys that an external topic cannot have, because only its owner can set them.
 const OWNER_KEYS: [&str; 5] = ["was", "validate", "protected", "replication_factor", "retention"];
 
 pub(super) struct Topics<'t> {
@@ -75,7 +75,8 @@ pub(super) fn resolve<'t>(
     found
 }
 
-/// A topic with the built-in defaults, the settings that it declares, and its `environments`.
+/// Reads one topic. Returns the topic with built-in defaults, the settings that it declares, and its `environments`
+/// field.
 fn topic<'t>(
     entry: &Field<'t>,
     payloads: &mut Payloads<'_, 't>,
@@ -125,8 +126,8 @@ fn topic<'t>(
     Some((topic, own, fields.get("environments")))
 }
 
-/// The settings of a topic or of its override. `external` is where the topic is declared external, and `base` is the
-/// traffic that an override changes.
+/// Reads the settings of a topic or of its override. `external` is the location of the topic's `external: true`, if
+/// any. `base` is the declared traffic, from which an override inherits omitted keys.
 pub(super) fn own_settings(
     fields: &Fields<'_>,
     external: Option<Location>,
@@ -168,7 +169,7 @@ fn owner_only_key(topic: &str, field: &Field<'_>, external: Location) -> Diagnos
         .help("remove the key")
 }
 
-/// The settings that `defaults` can have too.
+/// Reads the settings that both a topic and `defaults` can have.
 fn settings(fields: &Fields<'_>, findings: &mut Findings) -> TopicSettings {
     TopicSettings {
         partitions: fields.get("partitions").and_then(|field| field.count(MAX_PARTITIONS, findings)),
@@ -200,7 +201,7 @@ fn config(fields: &Fields<'_>, findings: &mut Findings) -> Config {
     for (field, key) in [(retention, "retention.ms"), (cleanup, "cleanup.policy")] {
         let Some(field) = field else { continue };
         if let Some(other) = written.iter().find(|entry| entry.key.text() == key) {
-            findings.push(twice(&field, other));
+            findings.push(duplicate_setting(&field, other));
             continue;
         }
         let value = if key == "retention.ms" { retention_ms(&field, findings) } else { policy(&field, findings) };
@@ -211,7 +212,7 @@ fn config(fields: &Fields<'_>, findings: &mut Findings) -> Config {
     config
 }
 
-fn twice(field: &Field<'_>, other: &Field<'_>) -> Diagnostic {
+fn duplicate_setting(field: &Field<'_>, other: &Field<'_>) -> Diagnostic {
     let message = format!(
         "`{}` and `config: {{ {} }}` of {} are the same setting",
         field.key_name(),

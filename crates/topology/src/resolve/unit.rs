@@ -17,7 +17,7 @@ pub(super) enum UnitError {
     /// A number has no unit.
     #[error("has no unit")]
     NoUnit,
-    /// A fraction is not a whole number of the smallest unit, which the field names.
+    /// The value is not a whole number of the smallest unit, such as `1.5ms`. The field is the name of that unit.
     #[error("is not a whole number of {0}")]
     Fraction(&'static str),
     /// The unit is unknown.

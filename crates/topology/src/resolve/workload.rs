@@ -26,7 +26,7 @@ pub(super) fn resolve(fields: &Fields<'_>, findings: &mut Findings) -> Workload 
     Workload { ports, cpu, memory, kubernetes: super::kubernetes::resolve(fields, findings) }
 }
 
-/// Reports the contradictions among the effective values of a service.
+/// Reports duplicate port numbers, and requests that exceed their limits, in the effective values of a service.
 pub(super) fn check(workload: &Workload, findings: &mut Findings) {
     let mut numbers = BTreeMap::new();
     for (name, port) in &workload.ports {
@@ -82,7 +82,7 @@ fn port(entry: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Port>> {
     };
     let allow_from =
         clients.map(|field| field.one_or_many().iter().filter_map(|item| namespace(item, findings)).collect());
-    // Exported services run without the privilege to bind a lower port.
+    // Exported services run without the privilege to bind ports below 1024.
     let Spanned { value, location } = number.number(1024..=u32::from(u16::MAX), findings)?;
     Some(Spanned::new(Port { number: value.try_into().ok()?, allow_from }, location))
 }
@@ -134,13 +134,14 @@ fn cpu(text: &str) -> Option<Millicores> {
     text.strip_suffix('m').map_or_else(|| scaled(text, 1000), |number| scaled(number, 1)).map(Millicores)
 }
 
-/// A unit is required. Kubernetes would read `512` as bytes, and `512m` as half a byte.
+/// Parses a memory size. A unit is required, because Kubernetes would read `512` as bytes and `512m` as half a byte.
 pub(super) fn memory(text: &str) -> Option<MemorySize> {
     let text = text.strip_suffix('B').unwrap_or(text);
     MemorySize::UNITS.iter().find_map(|(unit, bytes)| scaled(text.strip_suffix(unit)?, *bytes)).map(MemorySize)
 }
 
-/// A positive decimal number times a factor, rounded up. The result fits a signed 64-bit integer.
+/// Multiplies a positive decimal number by a factor, and rounds up. `None` unless the result fits a signed 64-bit
+/// integer.
 fn scaled(number: &str, factor: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits: u64 = format!("0{whole}{fraction}").parse().ok()?;

@@ -31,8 +31,8 @@ impl TypePath {
     }
 }
 
-/// The names in Rust's prelude. Users import the crate root with a glob, so a type with such a name is not re-exported
-/// there, where it would shadow the prelude.
+/// The type and trait names in Rust's prelude. A generated type with such a name is not re-exported from the crate
+/// root, because users import the root with a glob and the type would shadow the prelude.
 const PRELUDE: [&str; 28] = [
     "AsMut",
     "AsRef",
@@ -64,7 +64,7 @@ const PRELUDE: [&str; 28] = [
     "Vec",
 ];
 
-/// The prelude names that are also values. A `fixed` with such a name would shadow `Ok`, for example, in its module.
+/// The prelude's enum variants. A `fixed` named `Ok`, for example, would shadow the variant in its module.
 const PRELUDE_VALUES: [&str; 4] = ["Err", "None", "Ok", "Some"];
 
 /// The file and directory names that Cargo or the compiler treat specially.
@@ -158,7 +158,7 @@ fn module_name(part: &str) -> String {
     if SPECIAL_FILES.contains(&ident.as_str()) { format!("{}_", ident.trim_start_matches("r#")) } else { ident }
 }
 
-/// Places every union beside its record, under the name that earlier releases gave it.
+/// Assigns each union the name that earlier releases gave it, in the module of its record.
 fn place_former_names(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
     let mut taken: BTreeMap<&[String], BTreeSet<String>> = BTreeMap::new();
     for path in paths.values() {
@@ -174,8 +174,8 @@ fn place_former_names(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) 
     }
 }
 
-/// Gives each union its preferred name, unless that name has ever referred to another type. Such a union keeps its
-/// earlier name.
+/// Gives each union its preferred name. A union keeps its former name instead if the preferred name belongs to another
+/// type, now or in an earlier release.
 fn place_unions(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
     let place = |path: &TypePath| (path.modules.clone(), path.ident.clone());
     let types: BTreeSet<(Vec<String>, String)> = paths.values().map(place).collect();
@@ -212,7 +212,7 @@ fn mark_unique(paths: &mut [&mut TypePath]) {
     }
     for path in paths {
         let ident = path.ident.as_str();
-        // `_1` may also be a module of the crate root.
+        // A name that starts with `_`, such as `_1`, may collide with a module at the crate root.
         let is_free = count[ident] == 1 && !PRELUDE.contains(&ident) && !ident.starts_with('_');
         path.at_root = path.modules.is_empty() || is_free;
     }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::case::{snake_case, type_name, upper_camel_case};
 
-/// Assigns each name a unique identifier: `wanted`, with a numeric suffix on a collision.
+/// Assigns each name a unique identifier: `wanted(name)`, with a numeric suffix if that collides with another.
 ///
-/// A name that already equals its identifier always keeps it. Otherwise the first name in sort order gets it. The
-/// result is in the order of the input.
+/// In a collision, a name that already equals the identifier gets it without a suffix. Otherwise the first name in sort
+/// order does. The result is in the order of the input.
 pub fn allocate(names: &[&str], wanted: impl Fn(&str) -> String, taken: &BTreeSet<String>) -> Vec<String> {
     let mut taken = taken.clone();
     let mut order: Vec<(bool, &str, usize, String)> = Vec::with_capacity(names.len());

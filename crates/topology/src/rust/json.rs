@@ -1,4 +1,4 @@
-//! Maps JSON Schemas to Rust types: structs and enums, or any JSON where Rust has no equivalent.
+//! Maps JSON Schemas to Rust structs and enums, or to an untyped JSON value where Rust has no equivalent.
 //!
 //! The types can hold every value that a schema accepts. Further constraints (lengths, patterns, ranges, conditions)
 //! are not checked. Unknown properties are ignored on read, so that a reader tolerates additions in later versions.
@@ -75,8 +75,8 @@ pub enum Kind {
         fields: Vec<Field>,
         /// The field and the type for additional properties, if they have a type.
         rest: Option<(String, Shape)>,
-        /// Whether the schema forbids additional properties. They are still ignored on read, except to distinguish
-        /// branches.
+        /// Whether the schema forbids additional properties. Deserialization ignores them anyway, except when it has to
+        /// choose between branches.
         is_closed: bool,
     },
     /// One of these strings.
@@ -220,8 +220,8 @@ impl JsonTypes {
         }
     }
 
-    /// Deserialization takes the first matching branch. If an earlier branch would match a value of a later one and
-    /// lose part of it, the enum is replaced by arbitrary JSON.
+    /// Replaces each ambiguous enum with arbitrary JSON. Deserialization takes the first branch that matches, so an
+    /// enum is ambiguous if an earlier branch would match the value of a later branch and lose part of it.
     fn replace_ambiguous_enums(&mut self) {
         let is_ambiguous = |branches: &[(String, Shape)]| {
             branches

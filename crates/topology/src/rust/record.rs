@@ -22,14 +22,15 @@ pub struct RecordField {
     pub has_default: bool,
     /// Whether its Rust type is an `Option`, as far as that type is known.
     pub is_nullable: bool,
-    /// The `oneof` that it is or belongs to. At most one field of a `oneof` can be set.
+    /// The name of the Protobuf `oneof` that this field belongs to, or that this entry itself stands for. At most one
+    /// field of a `oneof` can be set.
     pub one_of: Option<String>,
     /// Its type, if Avro has an equivalent.
     pub rust_type: Option<RustType>,
 }
 
-/// The fields of a schema's records; `None` if they have no names, as for an Avro enum or a JSON Schema that is not an
-/// object with `properties`. The types of Avro fields are not included.
+/// The fields of a schema's records. `None` if the records have no named fields, as for an Avro enum or a JSON Schema
+/// that is not an object with `properties`. For Avro, `rust_type` is not filled in.
 pub fn fields(schema: &Schema, avro: &schema::avro::Schemas) -> Option<Vec<RecordField>> {
     match (&schema.kind, &*schema.document) {
         (SchemaKind::Avro { root }, _) => {

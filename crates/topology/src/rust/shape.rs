@@ -75,7 +75,7 @@ pub struct UnionId(pub(super) usize);
 pub struct Union {
     /// The record that has the field.
     pub record: TypeId,
-    /// Where the union is, for messages: `shop.Order.payment`.
+    /// The field that contains the union, for messages: `shop.Order.payment`.
     pub place: String,
     /// Which part of the field the union is.
     pub part: Part,
@@ -85,14 +85,14 @@ pub struct Union {
     pub former: Option<TypePath>,
     /// The number of branches, including null.
     pub branches: usize,
-    /// The index of the null branch. Then the type is an `Option` of the enum.
+    /// The index of the null branch, if any. A union with a null branch is an `Option` of the enum.
     pub null: Option<usize>,
     /// The branches that are variants, in their order.
     pub variants: Vec<Variant>,
 }
 
 impl Union {
-    /// Every path that leads to the enum.
+    /// The paths of the enum: its current name, followed by its former name if it has one.
     pub fn paths(&self) -> impl Iterator<Item = &TypePath> {
         [&self.path].into_iter().chain(&self.former)
     }
@@ -164,7 +164,7 @@ struct Position {
     /// The name of the enclosing enum, or else the name derived from the field.
     around: String,
     part: Part,
-    /// The name in earlier releases, which added a suffix for the items of a collection only inside unions.
+    /// The enum name in earlier releases. They added a collection's suffix only if the collection was inside a union.
     former_name: String,
     in_union: bool,
     in_collection: bool,
@@ -183,7 +183,7 @@ impl Position {
         }
     }
 
-    /// Inside a collection.
+    /// The position of the items or values of a collection at this position.
     fn inside(&self, part: Part) -> Self {
         Self {
             place: self.place.clone(),
@@ -195,12 +195,12 @@ impl Position {
         }
     }
 
-    /// Inside a union that is an `Option`.
+    /// The position inside a union that becomes an `Option`.
     fn in_union(&self) -> Self {
         Self { in_union: true, ..self.clone() }
     }
 
-    /// Inside a union that is an enum.
+    /// The position inside a union that becomes an enum.
     fn in_enum(&self) -> Self {
         Self { around: self.enum_name(), part: Part::Whole, ..self.in_union() }
     }

@@ -103,7 +103,7 @@ fn is_eq(rust_type: &RustType, not_eq: &BTreeSet<Item>) -> bool {
 /// The recursive records.
 #[derive(Clone, Debug)]
 pub(super) struct Recursion {
-    /// Recursion that is not through an array or a map. Without a box, such a type would have infinite size.
+    /// Recursion that does not pass through an array or a map. Without a box, such a type would have infinite size.
     in_place: Components,
     /// Any recursion.
     nesting: Components,
@@ -127,7 +127,7 @@ enum Through {
     Everything,
 }
 
-/// The strongly connected components of the types' references: types of one component contain each other.
+/// The strongly connected components of the graph of type references. The types in one component contain each other.
 #[derive(Clone, Debug)]
 struct Components {
     of: BTreeMap<TypeId, TypeId>,

@@ -258,7 +258,7 @@ impl<'t, 'f> Builder<'t, 'f> {
     }
 
     fn remove_duplicates(&mut self, entries: &mut Vec<Entry>) {
-        // Most mappings are small, and there are many of them.
+        // Most mappings are small. Comparing their keys pairwise avoids allocating a map for each.
         const SMALL: usize = 12;
         let nodes = &self.tree.nodes;
         if entries.len() <= SMALL {
@@ -324,8 +324,9 @@ impl<'t, 'f> Builder<'t, 'f> {
         errors::second_document(self.location(span), first)
     }
 
-    /// Keeps what was complete at a syntax error: whole sections, and whole entries of the open section. Deeper nodes
-    /// are likely truncated or misread, and so is a scalar just before the error.
+    /// Closes the tree at a syntax error. Complete sections, and the complete entries of the open section, are
+    /// retained. Deeper nodes and a scalar just before the error are dropped, because they are likely truncated or
+    /// misread.
     fn truncate_at_error(&mut self) {
         const RETAINED_DEPTH: usize = 2;
         self.findings.truncate(self.tree.file);

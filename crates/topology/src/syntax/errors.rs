@@ -34,7 +34,7 @@ pub(super) fn of(error: &ScanError, file: FileId, text: &str, opened: Option<Loc
     }
 }
 
-/// An invisible character before the error that explains it.
+/// The finding for an invisible or look-alike character that caused a parser error, if there is one.
 fn hidden_cause(place: Location, opened: Option<Location>, text: &str) -> Option<Diagnostic> {
     let start = opened.map_or(0, |opened| opened.span.start as usize);
     let start = text[..start].rfind('\n').map_or(0, |end| end + 1);
@@ -43,8 +43,8 @@ fn hidden_cause(place: Location, opened: Option<Location>, text: &str) -> Option
     look_alike::between(start, end, place.file, text)
 }
 
-/// The first tab in an indentation, starting at the line of `from`. An unquoted scalar can span lines, and the parser
-/// reports a tab in a later line at the start of the scalar.
+/// The first tab in the indentation of a line, searching from the line of `from`. The search is needed because an
+/// unquoted scalar can span lines, and the parser reports a tab in any of them at the start of the scalar.
 fn tab_in_indentation(from: usize, text: &str) -> Option<Span> {
     let mut start = text[..from].rfind('\n').map_or(0, |end| end + 1);
     for line in text[start..].split_inclusive('\n') {

@@ -7,7 +7,7 @@ use super::Scalar;
 use crate::diagnostic::Diagnostic;
 use crate::source::{FileId, Location};
 
-/// The name of such a character in messages.
+/// The name of a look-alike character, for messages; `None` for other characters.
 fn name(letter: char) -> Option<&'static str> {
     Some(match letter {
         '\u{a0}' => "a no-break space",
@@ -19,8 +19,8 @@ fn name(letter: char) -> Option<&'static str> {
     })
 }
 
-/// The first such character in a line at a position where YAML requires a space: in the indentation, after a dash, or
-/// after the first colon.
+/// The first look-alike character at a position in a line where YAML requires a space: in the indentation, after a
+/// dash, or after the first colon.
 fn in_line(line: &str) -> Option<(usize, char)> {
     let indented = line.trim_start_matches(' ');
     if indented.starts_with('#') {
@@ -34,7 +34,7 @@ fn in_line(line: &str) -> Option<(usize, char)> {
     })
 }
 
-/// The finding for the first such character in a byte range, if any.
+/// The finding for the first look-alike character in a byte range, if any.
 pub(super) fn between(start: usize, end: usize, file: FileId, text: &str) -> Option<Diagnostic> {
     let mut at = start;
     for line in text.get(start..end)?.split_inclusive('\n') {
@@ -46,7 +46,7 @@ pub(super) fn between(start: usize, end: usize, file: FileId, text: &str) -> Opt
     None
 }
 
-/// The finding for the first such character in an unquoted scalar that was meant as a key and its value.
+/// The finding for a look-alike character that has turned `key: value` into a single unquoted scalar, if any.
 pub(crate) fn within(scalar: &Scalar<'_>, location: Location) -> Option<Diagnostic> {
     let (inside, letter) = in_line(&scalar.text).filter(|_| scalar.is_plain)?;
     Some(finding(letter, location.span.start as usize + inside, location.file))

@@ -27,7 +27,7 @@ fn slice<'t>(text: &'t str, value: Value<'_>) -> &'t str {
     &text[value.location().span.range()]
 }
 
-/// The value of `a`: whether it is `null` or plain, its content, and its source in the file.
+/// The content of the scalar under `a`, and its source text in the file.
 fn scalar(text: &str) -> (String, Option<String>) {
     with_tree(text, |root| match child(root, "a").kind() {
         Kind::Scalar(scalar) => {

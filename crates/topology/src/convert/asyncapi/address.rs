@@ -5,7 +5,8 @@ use crate::convert::node::{Kind, Node};
 use crate::name::TopicName;
 
 impl Application<'_> {
-    /// The name of a channel's topic, or why it has none. Parameters with several possible values stay in the name.
+    /// The name of a channel's topic, or why the channel has none. A parameter with several possible values stays in
+    /// the name as a `{placeholder}`.
     pub(super) fn address(&self, key: &str, channel: &Node) -> Result<String, String> {
         let is_bound = channel.at(&["bindings", "kafka"]).is_some();
         let protocols = self.protocols(key, channel);
@@ -36,7 +37,7 @@ impl Application<'_> {
         let servers: Vec<Node> = if named.is_empty() {
             entries(self.root.get("servers")).map(|(_, server)| server.clone()).collect()
         } else {
-            // Version 2 lists names, and version 3 references.
+            // Version 2 lists servers by name, and version 3 by `$ref`.
             let by_name = |server: &Node| self.root.at(&["servers", server.as_text()?]).cloned();
             named.into_iter().map(|server| by_name(&server).unwrap_or(server)).collect()
         };

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use schema::Format;
 use serde_json::{Value, json};
 
-use super::{Application, kafka_of};
+use super::{Application, describe_topic};
 use crate::convert::draft::{DeclaredSubject, Draft, Text};
 use crate::convert::node::Node;
 use crate::source::Location;
@@ -13,7 +13,7 @@ use crate::source::Location;
 enum Payload {
     /// A primitive type of the manifest.
     Plain(&'static str),
-    /// A schema, and the name of its records.
+    /// A schema: its format, its text and its record name.
     Schema(Format, String, Option<String>),
     Unknown(&'static str),
 }
@@ -24,7 +24,7 @@ impl Application<'_> {
         let messages: Vec<Node> = messages.into_iter().map(|message| self.follow(message)).collect();
         let is_single = messages.len() == 1;
         for message in messages {
-            let of = format!("the message of {}", kafka_of(topic));
+            let of = format!("the message of {}", describe_topic(topic));
             let binding = message.get("bindings").and_then(|bindings| bindings.get("kafka"));
             let is_framed =
                 self.has_registry || binding.is_some_and(|binding| binding.get("schemaIdLocation").is_some());
@@ -39,7 +39,7 @@ impl Application<'_> {
                     Payload::Plain(word) => {
                         if let Some(found) = draft.found.topics.get_mut(topic) {
                             let plain = if side == "key" { &mut found.key } else { &mut found.value };
-                            // Messages of different types have only their bytes in common.
+                            // If the topic's messages have different types, fall back to `bytes`.
                             let differs = plain.as_deref().is_some_and(|known| known != word);
                             *plain = Some(if differs { "bytes" } else { word }.to_owned());
                         }
@@ -63,7 +63,8 @@ impl Application<'_> {
         }
     }
 
-    /// `format` is the `schemaFormat`, which version 2 puts on the message and version 3 beside the schema.
+    /// Converts the schema of a key or value. `format` is the message's `schemaFormat` (version 2); a `schemaFormat`
+    /// beside the schema (version 3) takes precedence.
     fn payload(&self, node: &Node, format: Option<&str>, content: Option<&str>, is_framed: bool) -> Payload {
         let node = self.follow(node.clone());
         let (format, schema) = match (node.get("schemaFormat"), node.get("schema")) {
@@ -125,8 +126,7 @@ impl Application<'_> {
     }
 }
 
-/// Rewrites references to the document's schemas so that they point to this schema's definitions, and collects their
-/// names.
+/// Rewrites each reference to `#/components/schemas/NAME` as `#/definitions/NAME`, and adds the name to `names`.
 fn localize_references(schema: &mut Value, names: &mut BTreeSet<String>) {
     match schema {
         Value::Object(members) => {

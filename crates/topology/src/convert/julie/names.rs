@@ -4,7 +4,7 @@ use super::properties::{DLQ_FORMAT, DLQ_LABEL, PROJECT_FORMAT, Properties, SEPAR
 use super::template::render;
 use crate::convert::node::{Node, Part};
 
-/// The context of a topic: the keys of its descriptor in their order, then its project.
+/// The segments of topic names: the keys of a descriptor in file order, then the project name.
 #[derive(Clone, Debug)]
 pub(super) struct Names<'p> {
     properties: &'p Properties,

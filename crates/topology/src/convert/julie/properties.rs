@@ -7,7 +7,7 @@ use crate::convert::draft::Draft;
 use crate::convert::node::{Key, Kind, Node, Section};
 use crate::source::{FileId, Location};
 
-/// The key under which a parsed file holds its properties; no YAML document of JulieOps has it.
+/// The synthetic key under which [`parse`] nests the properties. No YAML file of JulieOps has this key.
 const ROOT: &str = ".properties";
 
 pub(super) const TOPIC_FORMAT: &str = "topology.topic.prefix.format";

@@ -30,7 +30,7 @@ impl Client {
             clients.push(Self { grantee, role: Role::Consumer { group: consumer.or("group", "*") } });
         });
         each(section.items("producers"), draft, |producer, grantee, _| {
-            // JulieOps checks only whether `idempotence` is present.
+            // JulieOps checks only whether `idempotence` is present, and ignores its value.
             let is_idempotent = producer.take("idempotence").is_some();
             let role = Role::Producer { transactional_id: producer.optional("transactionId"), is_idempotent };
             clients.push(Self { grantee, role });
@@ -38,7 +38,7 @@ impl Client {
         clients
     }
 
-    /// Grants these clients access to their topics. Of several producers with one principal, JulieOps uses the first.
+    /// Grants clients access to `topics`. If several producers have the same principal, JulieOps uses only the first.
     pub(super) fn allow<'c>(clients: impl Iterator<Item = &'c Self>, topics: &Target, draft: &mut Draft) {
         let mut producers = Vec::new();
         for Self { grantee, role } in clients {
@@ -63,7 +63,7 @@ impl Client {
     }
 }
 
-/// A name in which a trailing `*` marks a prefix.
+/// The resource pattern for a name: prefixed if the name ends with `*`, and otherwise literal.
 fn starred(resource: Resource, name: &Part) -> Target {
     match name.as_ref().ok().and_then(|name| name.strip_suffix('*')).filter(|prefix| !prefix.is_empty()) {
         Some(prefix) => Target::prefixed(resource, Ok(prefix.to_owned())),
@@ -108,7 +108,8 @@ fn access_control(project: &mut Section, key: &str, draft: &mut Draft) -> Vec<No
     entries
 }
 
-/// Kafka Streams, ksqlDB and Kafka Connect applications of a project whose topic names begin with `prefix`.
+/// Grants the ACLs of a project's Kafka Streams, ksqlDB and Kafka Connect applications. `prefix` is the project's topic
+/// prefix, which is also the default application id.
 pub(super) fn applications(project: &mut Section, prefix: &Part, properties: &Properties, draft: &mut Draft) {
     each(project.items("streams"), draft, |stream, grantee, draft| {
         listed_topics(stream, &grantee, draft);
@@ -141,7 +142,7 @@ pub(super) fn applications(project: &mut Section, prefix: &Part, properties: &Pr
     });
 }
 
-/// Schema Registry, Control Center and ksqlDB servers.
+/// Grants the ACLs of the platform components: Schema Registry, Control Center and ksqlDB servers.
 pub(super) fn components(platform: &mut Section, properties: &Properties, draft: &mut Draft) {
     each(instances(platform, "schema_registry", draft), draft, |registry, grantee, draft| {
         let schemas = Target::literal(Topic, registry.or("topic", "_schemas"));
@@ -173,7 +174,7 @@ pub(super) fn components(platform: &mut Section, properties: &Properties, draft:
     });
 }
 
-/// The instances of a component. Early versions of JulieOps list them directly.
+/// The instances of a component. Early versions of JulieOps list them without the `instances` key.
 fn instances(platform: &mut Section, key: &str, draft: &mut Draft) -> Vec<Node> {
     let Some(node) = platform.take(key) else { return Vec::new() };
     if !["instances", "rbac"].iter().any(|key| node.get(key).is_some()) {

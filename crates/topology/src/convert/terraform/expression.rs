@@ -1,4 +1,4 @@
-//! Evaluates Terraform expressions. A result that might differ from Terraform's is unknown.
+//! Evaluates Terraform expressions. Any result that might differ from Terraform's is treated as unknown.
 
 use hcl_edit::expr::{
     BinaryOp, BinaryOperator, Expression, ForExpr, FuncCall, Object, ObjectKey, Traversal, TraversalOperator,
@@ -30,14 +30,15 @@ impl<'s> Scope<'s> {
 
     pub(super) fn evaluate(&self, expression: &Expression) -> Outcome {
         let configuration = self.instance.configuration;
-        let value = configuration.nested(|| self.unlimited(expression))?;
-        // A reference shares its value, but values that are built from references can grow exponentially.
+        let value = configuration.nested(|| self.evaluate_unmetered(expression))?;
+        // A reference shares its value, so it is charged one unit. Any other value is charged by size, because values
+        // that are built from references can grow exponentially.
         let is_shared = matches!(expression, Expression::Traversal(_) | Expression::Variable(_));
         configuration.charge(if is_shared { &Value::Null } else { &value })?;
         Ok(value)
     }
 
-    fn unlimited(&self, expression: &Expression) -> Outcome {
+    fn evaluate_unmetered(&self, expression: &Expression) -> Outcome {
         match expression {
             Expression::Null(_) => Ok(Value::Null),
             Expression::Bool(value) => Ok(Value::Bool(*value.value())),
@@ -191,7 +192,8 @@ impl<'s> Scope<'s> {
             _ if call.name.is_namespaced() => Err(Fault::unknown(format!("`{name}` is a provider function"))),
             "try" | "can" => {
                 let first = outcomes.find(|outcome| !matches!(outcome, Err(Fault::Error(_))));
-                // An unknown part may hide an error, which would select another argument.
+                // The selected argument must be fully known: an unknown part may be an error in Terraform, which would
+                // then select another argument.
                 let first = first.map(|outcome| outcome.and_then(|value| value.json().map(|_| value))).transpose()?;
                 match first {
                     _ if name == "can" => Ok(Value::Bool(first.is_some())),
@@ -210,7 +212,8 @@ impl<'s> Scope<'s> {
     }
 }
 
-/// Whether two values are equal. For collections Terraform also compares types, which are not tracked here.
+/// Whether two values are equal. Collections with equal elements give an unknown result, because Terraform also
+/// compares their types, which are not tracked here.
 pub(super) fn equals(left: &Value, right: &Value) -> Result<bool, Fault> {
     let is_collection = |value: &Value| matches!(value, Value::List(_) | Value::Set(_) | Value::Map(_));
     if *left == Value::Null || *right == Value::Null {

@@ -110,7 +110,7 @@ fn on_strings(name: &str, arguments: &[Value]) -> Outcome {
         ("split", [separator, text]) if !separator.is_empty() => {
             Value::List(text.split(separator).map(Value::text).collect())
         }
-        // A pattern between slashes is a regular expression.
+        // A pattern between slashes is a regular expression, which is not supported.
         ("replace", [text, from, to])
             if !(from.len() > 1 && from.starts_with('/') && from.ends_with('/'))
                 && text.len().saturating_mul(to.len()) <= MAX_RESULT_SIZE =>

@@ -63,23 +63,24 @@ fn too_large() -> Fault {
     Fault::unknown(format!("the configuration is too large to evaluate; {USE_SHOW}"))
 }
 
-/// One use of a module.
+/// A module with its input variables: a root module, or one instance of a module call.
 pub(super) struct Instance<'c> {
     pub(super) configuration: &'c Configuration<'c>,
     module: &'c Module,
     /// The directory of the root module, and the path of this module relative to it.
     root: &'c str,
     path: String,
-    /// The calls that lead here, such as `module.billing`; none for a root module.
+    /// The chain of module calls that leads to this instance, such as `module.billing`; empty for a root module.
     calls: Vec<String>,
-    /// The `providers` argument of the nearest call that has one.
+    /// The `kafka` provider from the `providers` argument of the nearest enclosing call that passes it.
     providers: Option<String>,
     inputs: Members,
-    /// The cached value of each address. While an address is being evaluated, its entry is the error for a cycle.
+    /// The cached value of each address. During evaluation the entry holds a "depends on itself" error, which a cyclic
+    /// reference then returns.
     values: RefCell<BTreeMap<String, Outcome>>,
 }
 
-/// One instance of a block with `count` or `for_each`, or the only one.
+/// One instance of a block. A block without `count` or `for_each` has a single instance, without a key.
 struct Repetition<'s> {
     key: Option<Value>,
     scope: Scope<'s>,
@@ -229,7 +230,7 @@ impl<'c> Instance<'c> {
             }
             (_, None) => Err(Fault::unknown(format!("`{address}` is not declared in these files"))),
         };
-        // `try` does not catch an error in another block.
+        // Terraform's `try` does not catch errors in other blocks, so turn an error into an unknown value.
         let outcome = outcome.map_err(|fault| Fault::Unknown(fault.why()));
         self.values.borrow_mut().insert(address, outcome.clone());
         outcome
@@ -295,7 +296,7 @@ pub(super) fn decode_yaml(text: &str) -> Outcome {
     }
 }
 
-/// The arguments and nested blocks of a block. Each can be unknown independently of the others.
+/// Evaluates the arguments and nested blocks of a block. An unknown argument does not affect the others.
 fn arguments(block: &Block, scope: &Scope<'_>) -> Members {
     let own = block.arguments.iter().filter(|(name, _)| !META_ARGUMENTS.contains(&name.as_str()));
     let own = own.map(|(name, (_, expression))| {

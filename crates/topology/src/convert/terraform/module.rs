@@ -86,7 +86,8 @@ impl Block {
         self.get("source")?.as_str().filter(|source| source.starts_with("./") || source.starts_with("../"))
     }
 
-    /// Arguments and nested blocks replace those of the same name; only `lifecycle` is merged argument by argument.
+    /// Applies an override block. Its arguments and nested blocks replace those of the same name, except that
+    /// `lifecycle` is merged argument by argument.
     fn merge(&mut self, other: Self) {
         self.arguments.extend(other.arguments);
         for (kind, blocks) in other.nested {
@@ -98,7 +99,7 @@ impl Block {
     }
 }
 
-/// The blocks of a file that values can depend on.
+/// The blocks of a file that expressions can refer to, each with its address.
 fn addressed(file: FileId, body: &Body, draft: &mut Draft) -> Vec<(String, Block)> {
     let mut found = Vec::new();
     for written in body.blocks() {

@@ -32,7 +32,8 @@ pub(super) fn read(kind: &str, address: &str, arguments: Node, draft: &mut Draft
     let Some((_, reader)) = READERS.iter().find(|(known, _)| *known == kind) else { return };
     let mut resource = Section::of(format!("`{address}`"), arguments, draft);
     for cluster in resource.items("kafka_cluster") {
-        // The reason names the attribute that an unknown id comes from, which identifies the cluster as well.
+        // If the id is unknown, use the error text instead: it names the attribute that supplies the id, so it also
+        // identifies the cluster.
         if let Some(Ok(id) | Err(id)) = cluster.get("id").map(Node::part) {
             draft.cluster(cluster.place, "kafka_cluster", &id);
         }
@@ -82,7 +83,7 @@ fn topic(topic: &mut Section, [name, partitions]: [&str; 2], draft: &mut Draft) 
 }
 
 fn confluent_topic(resource: &mut Section, draft: &mut Draft) -> Result<(), String> {
-    // The provider's default, and the only replication factor of Confluent Cloud.
+    // The provider defaults to 6 partitions, and Confluent Cloud always uses 3 replicas.
     resource.fill("partitions_count", "6");
     resource.fill("replication_factor", "3");
     topic(resource, ["topic_name", "partitions_count"], draft)

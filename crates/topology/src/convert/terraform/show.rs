@@ -28,7 +28,7 @@ pub(super) fn read(document: &Json, place: Location, draft: &mut Draft) {
         if !resources::is_read(kind) {
             return draft.skip(place, &format!("resources of type `{kind}`"), "", resources::NOT_READ);
         }
-        // Only a state file names the alias.
+        // Only a state file records the provider alias on each resource.
         if let Some(provider) = resource["provider"].as_str().filter(|_| kind.starts_with("kafka_")) {
             draft.cluster(place, "provider", provider);
         }
@@ -89,7 +89,8 @@ fn without_keys(address: &str) -> String {
     address.split('[').map(|piece| piece.split_once(']').map_or(piece, |(_, rest)| rest)).collect()
 }
 
-/// `unknown` has the shape of `values`, with `true` for each value that is missing there.
+/// Converts planned values and marks those that are not known yet. `unknown` mirrors the structure of `values`, with
+/// `true` in place of each such value.
 fn with_unknowns(values: &Json, unknown: &Json) -> Value {
     match (values, unknown) {
         (_, Json::Bool(true)) => {

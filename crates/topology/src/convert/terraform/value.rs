@@ -18,21 +18,21 @@ pub(super) enum Value {
     Fraction(f64),
     Text(Rc<str>),
     List(Rc<[Value]>),
-    /// Without duplicates; strings and numbers are sorted.
+    /// Has no duplicates. Strings and numbers are sorted.
     Set(Rc<[Value]>),
     Map(Rc<Members>),
     /// The address and arguments of a resource. Its other attributes are computed by its provider.
     Resource(Rc<str>, Rc<Members>),
-    /// An element of a collection that is not known, with the reason.
+    /// An unknown element of a collection, with the reason.
     Unknown(Rc<str>),
 }
 
 /// Why an expression has no value.
 #[derive(Clone, Debug)]
 pub(super) enum Fault {
-    /// Terraform may be able to evaluate the expression.
+    /// The import cannot evaluate the expression, but Terraform may be able to.
     Unknown(Rc<str>),
-    /// Terraform certainly fails too, so `try` and `can` handle it.
+    /// Terraform would fail too, so `try` and `can` catch the error.
     Error(Rc<str>),
 }
 

@@ -33,7 +33,8 @@ pub(super) fn find(slots: &mut [Slot], rows: &Rows) {
 fn straighten(slots: &mut [Slot], row: &[usize], sides: std::ops::Range<usize>) {
     let mut distance = 0;
     let mut distances = Vec::new();
-    // Runs of touching slots, each as the weighted target position of its first slot, its weight and its length.
+    // Each block is a run of touching slots: the weighted sum of the target positions of its top, its total weight, and
+    // its number of slots.
     let mut blocks: Vec<(i64, i64, usize)> = Vec::new();
     for (position, index) in row.iter().enumerate() {
         let slot = &slots[*index];
@@ -67,8 +68,8 @@ fn merge(blocks: &mut Vec<(i64, i64, usize)>) {
     }
 }
 
-/// The weighted target position of a slot according to its neighbours, and the weight. A slot without neighbours stays
-/// where it is.
+/// The target position of a slot, as the weighted sum of its neighbours' positions and the total weight. A slot without
+/// neighbours keeps its position.
 fn target_position(slots: &[Slot], index: usize, sides: std::ops::Range<usize>) -> (i64, i64) {
     let slot = &slots[index];
     let neighbours = slot.neighbours[sides].iter().flatten().map(|neighbour| &slots[*neighbour]);

@@ -1,7 +1,7 @@
 //! Orders each layer to minimize edge crossings.
 //!
-//! Layers are sorted by the positions of their neighbours in alternating sweeps, and adjacent slots are swapped where
-//! that helps. The best order found is used. Here the `y` of a slot is its index in its layer.
+//! Alternating sweeps sort each layer by the positions of the neighbours, and swap adjacent slots where that removes
+//! crossings. The best order found is used. In this module, the `y` of a slot is its index in its layer.
 
 use super::{Rows, Slot};
 

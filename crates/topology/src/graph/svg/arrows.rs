@@ -1,6 +1,6 @@
 //! Draws edges as curves, and places their labels between the layers.
 //!
-//! The position of a label depends on the layout but not on its text, so labels stay put while measurements change.
+//! The position of a label depends on the layout but not on its text, so labels do not move when measurements change.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ const HEAD_LENGTH: i64 = 7;
 /// The distance between the edges at one side of a block.
 const PORT_GAP: i64 = 8;
 const MIN_LABEL_WIDTH: i64 = 52;
-/// Two lines of text.
+/// The height of two lines of text.
 const LABEL_HEIGHT: i64 = 26;
 /// The positions along a curve that are tried for a label, in percent.
 const LABEL_POSITIONS: [i64; 5] = [50, 64, 36, 75, 25];
@@ -50,8 +50,8 @@ impl<'a> Arrows<'a> {
                 side.dedup();
                 let last = i64::try_from(side.len()).unwrap_or(i64::MAX) - 1;
                 let range = block.port_range().min(last * PORT_GAP);
-                let port = |embedding: i64| if last == 0 { 0 } else { embedding * range / last - range / 2 };
-                ports.extend((0..).zip(side).map(|(embedding, neighbour)| ((index, neighbour), port(embedding))));
+                let port = |rank: i64| if last == 0 { 0 } else { rank * range / last - range / 2 };
+                ports.extend((0..).zip(side).map(|(rank, neighbour)| ((index, neighbour), port(rank))));
             }
         }
         let mut usage = BTreeMap::new();
@@ -75,7 +75,7 @@ impl<'a> Arrows<'a> {
                 };
                 let free = candidates.iter().find(|candidate| taken.iter().all(|other| is_apart(candidate, other)));
                 taken.extend(free.copied());
-                // A label without a free position appears when the pointer or the focus is on one of its nodes.
+                // A label without a free position is hidden until one of its nodes is hovered or focused.
                 let class = if free.is_some() { "amount" } else { "amount crowded" };
                 if let Some(position) = free.or(candidates.first()) {
                     label(&mut labels, edge, &values, *position, class);
@@ -128,7 +128,8 @@ impl<'a> Arrows<'a> {
         );
     }
 
-    /// Points on the curves that the fewest other edges share, best first.
+    /// The candidate positions for the label of an edge, best first. They lie on the segments that it shares with the
+    /// fewest other edges.
     fn label_positions(&self, route: &[usize]) -> Vec<Point> {
         let usage = |step: &[usize]| self.usage[&(step[0], step[1])];
         let least = route.windows(2).map(usage).min();
@@ -164,7 +165,7 @@ fn label(out: &mut String, edge: &Edge, values: &EdgeOverlay, Point { x, y }: Po
     );
 }
 
-/// The attributes from which the script computes lineage, and the style sheet picks a colour.
+/// The `data-` attributes of an edge. The script uses them to compute lineage, and the style sheet to pick a colour.
 fn attributes(edge: &Edge, values: &EdgeOverlay) -> String {
     let inputs = edge.only_from.join(" ");
     let only = if inputs.is_empty() { inputs } else { format!(" data-only=\"{}\"", Escaped(&inputs)) };

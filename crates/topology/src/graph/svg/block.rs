@@ -34,7 +34,7 @@ pub(super) struct Point {
 impl<'g> Block<'g> {
     pub(super) fn node(node: &'g Node, overlay: &Overlay) -> Self {
         let card = Card::new(node, overlay.of_node(node));
-        // The space for the footnote is also left above the card, so that edges meet the middle of the card.
+        // Reserve the footnote's height above the card too, so that the card stays centred and edges meet its middle.
         Self { width: card.width(), height: card.height() + 2 * card.footnote_height(), content: Content::Node(card) }
     }
 
@@ -44,7 +44,7 @@ impl<'g> Block<'g> {
         let columns = if nodes.len() <= 4 {
             nodes.len().max(1)
         } else {
-            // Cards are about three times as wide as high, and a square is easy to place.
+            // Make the grid roughly square, which is easy to place. A card is about three times as wide as it is high.
             (1..nodes.len()).find(|columns| columns * columns * 3 >= nodes.len()).unwrap_or(1)
         };
         let widest = nodes.iter().map(|node| node.width).max().unwrap_or_default();
@@ -58,7 +58,8 @@ impl<'g> Block<'g> {
         }
     }
 
-    /// The first layer that the block may be in. Topics start in the second, so that they line up with other topics.
+    /// The leftmost layer that the block may be in. A topic is never in the first layer, so that topics without a
+    /// producer line up with the other topics.
     pub(super) fn first_layer(&self) -> usize {
         usize::from(matches!(&self.content, Content::Node(card) if card.node.kind == NodeKind::Topic))
     }

@@ -14,7 +14,8 @@ pub(super) const DETAIL: Font = Font { size: 11, line_height: 14, attributes: ""
 const SIDE_PADDING: i64 = 11;
 const TOP_PADDING: i64 = 8;
 const MIN_WIDTH: i64 = 100;
-/// The width of measurements is rounded up to a multiple of this, so that the layout rarely moves when they change.
+/// The width of the detail and footnote lines is rounded up to a multiple of this, so that changing measurements rarely
+/// move the layout.
 const WIDTH_STEP: i64 = 20;
 
 #[derive(Clone, Copy, Debug)]
@@ -132,7 +133,7 @@ fn text(lines: &[Line], font: Font, Point { x, y }: Point) -> String {
     let mut out = String::new();
     for (line, number) in lines.iter().zip(1..) {
         let (baseline, text) = (y + number * font.line_height - 4, Escaped(&line.text));
-        // The estimate is unreliable beyond Latin-1, so the viewer fits such text to it.
+        // The width estimate is unreliable beyond Latin-1, so make the viewer scale such text to the estimated width.
         let is_latin = line.text.chars().all(|character| character <= 'ÿ');
         let fit = if is_latin {
             String::new()
@@ -145,7 +146,8 @@ fn text(lines: &[Line], font: Font, Point { x, y }: Point) -> String {
     out
 }
 
-/// A tick in a circle, an exclamation mark in a triangle, or a cross in an octagon: health is readable without colour.
+/// The health icon: a tick in a circle, an exclamation mark in a triangle, or a cross in an octagon. The shapes differ
+/// so that health is readable without colour.
 fn icon(health: Health, Point { x, y }: Point) -> String {
     let (shape, symbol) = match health {
         Health::Unknown => return String::new(),

@@ -129,7 +129,7 @@ fn each<'t, T>(
     values.into_iter().collect()
 }
 
-/// Finds the key among `choices`, of which an entry must have exactly one. Returns its field and its meaning.
+/// Requires that an entry has exactly one of the keys in `choices`. Returns that key's field and its associated value.
 fn one_of<'t, T: Copy>(fields: &Fields<'t>, choices: &[(&str, T)], findings: &mut Findings) -> Option<(Field<'t>, T)> {
     let present: Vec<_> = choices.iter().filter_map(|(key, meaning)| Some((fields.get(key)?, *meaning))).collect();
     let keys = || either(&choices.iter().map(|(key, _)| *key).collect::<Vec<_>>());

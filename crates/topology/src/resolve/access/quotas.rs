@@ -15,7 +15,8 @@ use crate::syntax::Kind;
 /// The default entity, which applies to every user or client id without its own quota.
 const DEFAULT_ENTITY: &str = "*";
 
-/// Far above the capacity of any cluster, but low enough to catch several extra zeros.
+/// The highest request percentage or mutation rate. It is far above the capacity of any cluster, but low enough to
+/// catch several extra zeros.
 const MAX_LIMIT: f64 = 1e6;
 
 pub(super) fn resolve(lists: &[Field<'_>], findings: &mut Findings) -> Vec<Spanned<Quota>> {
@@ -26,7 +27,7 @@ pub(super) fn resolve(lists: &[Field<'_>], findings: &mut Findings) -> Vec<Spann
     for item in &items {
         let Some(quota) = quota(item, findings) else { continue };
         if let Some(first) = known.get(&quota.value.clients) {
-            findings.push(twice(&quota, *first));
+            findings.push(duplicate_quota(&quota, *first));
             continue;
         }
         known.insert(quota.value.clients.clone(), quota.location);
@@ -62,7 +63,7 @@ fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
     (!limits.is_empty()).then(|| Spanned::new(Quota { clients: Clients(clients), limits }, key.location()))
 }
 
-/// Adds a user or a client id to the quota entity, without a name for the default entity.
+/// Adds a user or a client id to the quota entity. `*` is stored as `None`, which is Kafka's default entity.
 fn add_entity(
     field: &Field<'_>,
     kind: Trait,
@@ -118,7 +119,7 @@ fn bytes(field: &Field<'_>, findings: &mut Findings) -> Option<f64> {
     None
 }
 
-fn twice(quota: &Spanned<Quota>, first: Location) -> Diagnostic {
+fn duplicate_quota(quota: &Spanned<Quota>, first: Location) -> Diagnostic {
     Diagnostic::error("access::quota-twice", format!("{} has two quotas", quota.value.clients))
         .label(quota.location, "the second quota")
         .label(first, "the first quota")

@@ -122,8 +122,8 @@ impl Avro {
         Some(record)
     }
 
-    /// The types that a file defines, by their full names. This includes `listed`, which may have copies of the types
-    /// of other files.
+    /// The types that a file defines, by full name. `listed` has the types of the file's top-level list. They are
+    /// always included, even those that duplicate a type of another file.
     fn defined(&self, file: FileId, listed: &[Type]) -> BTreeMap<String, TypeId> {
         let is_in_file = |id: &TypeId| self.files.get(self.schemas.get(*id).place.file) == Some(&file);
         let found = self.schemas.iter().map(|(id, _)| id).filter(is_in_file).chain(listed.iter().filter_map(named));
@@ -140,7 +140,7 @@ impl Avro {
             let current = *current;
             match next.next() {
                 Some(other) if seen.insert(*other) => open.push((*other, of(*other))),
-                // A visited file is either finished or on the current path, which is a cycle.
+                // The file was visited but is not finished, so it is on the current path: a cycle.
                 Some(other) if !found.contains(other) => return None,
                 Some(_) => {}
                 None => {
@@ -149,7 +149,7 @@ impl Avro {
                 }
             }
         }
-        // The file itself comes last.
+        // Drop the starting file, which finished last.
         found.pop();
         Some(found)
     }

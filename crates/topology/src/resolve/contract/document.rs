@@ -39,7 +39,7 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
         }
     }
     let document = match parsed.document? {
-        // Most uses of an Avro schema go through `Topology::avro`, which has the same types.
+        // Unload the parsed types to save memory. Most code reads `Topology::avro`, which has the same types.
         Document::Avro(document) => Document::Avro(document.unloaded()),
         other => other,
     };
@@ -72,8 +72,8 @@ fn avro_text(draft: &Draft<'_>, record: TypeId, texts: &Texts, avro: &Avro) -> O
             return Some(Linked { source: Source { format: Format::Avro, text, references }, files });
         }
     }
-    // Files that use each other have no dependency order, and one type of a list has no file of its own. In both cases
-    // the types are inlined into one schema.
+    // Inline the types into one schema if they cannot be references: files that use each other have no dependency
+    // order, and a type that is selected from a list has no file of its own.
     let text = avro.schemas.self_contained(&Type::Named(record));
     Some(Linked { source: Source::new(Format::Avro, text), files: Vec::new() })
 }

@@ -23,7 +23,7 @@ pub(super) struct Draft<'t> {
     pub(super) format: Format,
     /// The selected record type among the file's types.
     pub(super) record: Option<Spanned<String>>,
-    /// The mapping of names to schemas.
+    /// The entries of `references`, each of which maps a name to a schema.
     pub(super) references: Vec<Field<'t>>,
     pub(super) settings: Settings,
     pub(super) doc: Option<String>,
@@ -92,7 +92,7 @@ fn record(fields: &Fields<'_>, format: Format, findings: &mut Findings) -> Optio
     if format == Format::Json {
         return None;
     }
-    // The misplaced key still shows which type is meant.
+    // Use a misplaced `message` anyway, because it still shows which type is meant.
     let text = field.or(message)?.text("the full name of a type", findings)?;
     Some(Spanned::new(text.value.to_owned(), text.location))
 }

@@ -131,12 +131,13 @@ pub(in crate::resolve) fn path(
     path
 }
 
-/// A path in a directory of the project; `None` if it is absolute, leaves the project or names no file.
+/// Resolves a path against a directory of the project; `None` if the path is absolute, leaves the project or names no
+/// file.
 pub(in crate::resolve) fn joined(directory: &str, path: &str) -> Option<String> {
     if directory.is_empty() || path.starts_with('/') { inside(path) } else { inside(&format!("{directory}/{path}")) }
 }
 
-/// A path without `.` and `..`; `None` if it leaves the project or names no file.
+/// Removes `.` and `..` from a path; `None` if the path leaves the project or names no file.
 pub(super) fn inside(path: &str) -> Option<String> {
     let mut parts = Vec::new();
     let mut leaves = path.starts_with('/') || path.contains(['\\', ':']);

@@ -81,7 +81,7 @@ impl<'t> Linker<'_, 't> {
         self.queue.push(source);
     }
 
-    /// The references that the manifest lists for a schema.
+    /// Adds the references that the manifest lists for a schema.
     fn listed(&mut self, draft: &Draft<'t>, positions: &Declared<'t, usize>, findings: &mut Findings) {
         for field in &draft.references {
             let name = field.key.text();
@@ -129,8 +129,8 @@ impl<'t> Linker<'_, 't> {
                 // Avro names resolve across files in any order, so an IDL import only requires that the file is read.
                 Ok(Some(_)) if is_idl => {}
                 Ok(Some(target)) => self.refer(from, Reference { name: import.name, file: target, location }),
-                // The `schema` crate includes the well-known Protobuf files, and resolves the subschemas of a JSON
-                // Schema.
+                // Not an error here: the `schema` crate bundles the well-known Protobuf files, and resolves references
+                // to the subschemas of a JSON Schema itself.
                 Ok(None) if file.format == Format::Json || is_built_in(&import.name) => {}
                 Ok(None) => {
                     findings.push(not_found(&file, &import, location));
@@ -160,7 +160,7 @@ impl<'t> Linker<'_, 't> {
                 return Ok(Some(*found));
             }
         }
-        // Tools without a registry use `file://` for a neighbouring file.
+        // Tools that have no registry refer to a neighbouring file with `file://`.
         let name = import.name.strip_prefix("file://").filter(|_| from.format == Format::Json).unwrap_or(&import.name);
         for path in candidates(&from.path, name) {
             if let Some(found) = files.imported(&path, findings)? {

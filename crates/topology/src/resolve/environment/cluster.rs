@@ -15,7 +15,7 @@ use crate::syntax::{Kind, Value};
 
 /// The default Kafka version.
 const DEFAULT_VERSION: &str = "4.3.1";
-/// The maximum number of embedded brokers. Each needs a port, and no check needs more.
+/// The maximum number of embedded brokers. Each broker needs a port, and no test needs more brokers.
 const MAX_EMBEDDED_BROKERS: u32 = 100;
 /// The maximum number of local Apache Kafka brokers, limited by the reserved ports and by one machine's resources.
 const MAX_LOCAL_BROKERS: u32 = 9;
@@ -154,11 +154,11 @@ fn bootstrap_servers(field: &Field<'_>, findings: &mut Findings) -> Option<Spann
         _ => field.items(EXPECTED, findings)?.iter().map(|value| Field { value, ..*field }).collect(),
     };
     let mut servers = Vec::new();
-    let mut is_right = true;
+    let mut is_valid = true;
     for item in &items {
         let text = item.verbatim("`host:port`", findings);
         let Some(text) = text.filter(|_| template(item, findings).is_some()) else {
-            is_right = false;
+            is_valid = false;
             continue;
         };
         for server in text.value.split(',').map(str::trim) {
@@ -166,7 +166,7 @@ fn bootstrap_servers(field: &Field<'_>, findings: &mut Findings) -> Option<Spann
             if server.contains("${") || ExternalCluster::is_address(server) {
                 servers.push(server.to_owned());
             } else {
-                is_right = false;
+                is_valid = false;
                 report_server(server, item, findings);
             }
         }
@@ -174,7 +174,7 @@ fn bootstrap_servers(field: &Field<'_>, findings: &mut Findings) -> Option<Spann
     if items.is_empty() {
         field.report_mismatch(EXPECTED, findings);
     }
-    (is_right && !servers.is_empty()).then(|| Spanned::new(servers, field.location()))
+    (is_valid && !servers.is_empty()).then(|| Spanned::new(servers, field.location()))
 }
 
 fn report_server(server: &str, item: &Field<'_>, findings: &mut Findings) {

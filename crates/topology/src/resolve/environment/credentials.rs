@@ -135,14 +135,15 @@ fn oidc(endpoint: &Field<'_>, fields: &Fields<'_>, findings: &mut Findings) -> O
     Some(OidcClient { endpoint: url, client_id: client_id?, client_secret: client_secret?, scope, audience })
 }
 
-/// The warning for a user name and password in a URL, if other credentials are used instead.
+/// The warning for a URL that contains a user name and password although other credentials are used.
 pub(super) fn unused_login(url: &Field<'_>, others: &str) -> Diagnostic {
     let finding = Diagnostic::warning("cluster::written-password", "the manifest contains a password in plain text");
     url.point(finding, "visible to anyone who can read this file")
         .help(format!("remove the login from the URL: clients send {others} instead"))
 }
 
-/// Arguments take no variables, because any user of the machine can read them in the process list.
+/// Reads a token command. Its arguments cannot contain variables, because any user of the machine could read their
+/// values in the process list.
 fn command(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<String>> {
     const EXPECTED: &str = "a list of a program and its arguments";
     let items = field.items(EXPECTED, findings)?;
@@ -160,7 +161,7 @@ pub(super) fn conceal_secrets(fields: &Fields<'_>, findings: &mut Findings) {
     }
 }
 
-/// Reports each of `keys` that is present, although it has no effect without `needed`.
+/// Reports each of `keys` that is present. They have no effect without the setting that `needed` describes.
 pub(super) fn refuse(fields: &Fields<'_>, keys: &[&str], needed: &str, findings: &mut Findings) {
     for field in keys.iter().filter_map(|key| fields.get(key)) {
         let message = format!("`{}` of {} needs {needed}", field.key_name(), field.subject);

@@ -27,8 +27,8 @@ pub(super) fn resolve(field: &Field<'_>, reader: &mut CredentialsReader<'_>, fin
     fields.and_then(|fields| external_registry(&fields, reader, findings)).unwrap_or(Registry::Local)
 }
 
-/// The local registry stores its schemas in the cluster, and cannot authenticate there. The replacement for a broken
-/// registry is not reported again.
+/// Reports `registry: local` on a secured cluster. The local registry stores its schemas in the cluster, and cannot
+/// authenticate to it. Nothing is reported if `local` is only the fallback for a broken registry.
 pub(super) fn check_local(field: &Field<'_>, cluster: &ExternalCluster, findings: &mut Findings) {
     let is_written = matches!(field.value.kind(), Kind::Scalar(scalar) if scalar.text == "local");
     if !is_written || cluster.security.protocol == SecurityProtocol::Plaintext {
@@ -95,7 +95,7 @@ fn external_registry(
     Some(Registry::External { url, credentials })
 }
 
-/// A string that is not valid percent-encoding is taken literally, as the value of a variable is.
+/// Percent-decodes a string. Invalid percent-encoding is taken literally, as it is in the value of a variable.
 fn decoded(text: &str) -> String {
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     match percent_encoding::percent_decode_str(text).decode_utf8() {

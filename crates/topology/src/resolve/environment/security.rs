@@ -31,7 +31,7 @@ pub(super) fn resolve(
     if matches!(protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl) {
         reader.read_certificate(&fields, findings);
     } else {
-        // Released manifests may have a `ca_file` without TLS, which has no effect.
+        // Earlier releases accepted a `ca_file` without TLS, so it is ignored rather than reported.
         reader.credentials.ca_file = None;
         refuse(&fields, &CERTIFICATE, "the protocol `ssl` or `sasl_ssl`", findings);
     }

@@ -7,7 +7,8 @@ use crate::findings::Findings;
 use crate::grammar::{INCLUDED, MANIFEST, Shape};
 use crate::syntax::Value;
 
-/// Keys that users expect from other tools: the noun of the shape, the key, and the help that names the alternative.
+/// Keys that users of other tools expect. Each entry has the noun of the shape, the key, and help that names the
+/// alternative.
 const ALTERNATIVES: [(&str, &str, &str); 9] = [
     ("the error handling of", "dead_letter", DEAD_LETTER_RETENTION),
     ("the error handling of", "retention", DEAD_LETTER_RETENTION),
@@ -41,8 +42,8 @@ const OTHER_LANGUAGE: &str =
 
 const OTHER_PROCESSOR: &str = "declare a stream processor that is not generated under `consumers`, with `produces`";
 
-/// Keys that other tools need for behaviour that is always on here: the noun of the shape, the key, and the
-/// explanation.
+/// Keys that enable a behaviour in other tools that is always on here. Each entry has the noun of the shape, the key,
+/// and an explanation.
 const NEEDLESS: [(&str, &str, &str); 1] = [(
     "aggregate",
     "snapshot",

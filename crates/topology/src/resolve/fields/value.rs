@@ -15,7 +15,8 @@ use crate::source::{Location, Spanned};
 use crate::syntax::{Items, Kind, look_alike};
 
 impl<'t> Field<'t> {
-    /// The location for findings about the value: the key if the value is empty or spans lines.
+    /// The location for findings about the value. For a list, a mapping or an empty value, it is the location of the
+    /// key.
     pub(in crate::resolve) fn location(&self) -> Location {
         match self.value.kind() {
             Kind::Scalar(_) => self.value.location(),
@@ -39,7 +40,7 @@ impl<'t> Field<'t> {
         self.has_no_variable(text.value, findings).then_some(text)
     }
 
-    /// Whether a string contains no `${...}`. If it does, that is reported.
+    /// Checks that a string contains no `${...}`. Reports an error and returns `false` if it does.
     pub(in crate::resolve) fn has_no_variable(&self, text: &str, findings: &mut Findings) -> bool {
         if !text.contains("${") {
             return true;
@@ -100,7 +101,7 @@ impl<'t> Field<'t> {
     pub(in crate::resolve) fn decimal(&self, range: RangeInclusive<f64>, findings: &mut Findings) -> Option<f64> {
         let text = self.text("a number", findings)?.value;
         let is_plain = matches!(self.value.kind(), Kind::Scalar(scalar) if scalar.is_plain);
-        // Rust's parser also accepts values such as `inf`.
+        // Check the characters first, because Rust's parser also accepts values such as `inf`.
         let is_decimal = is_plain && text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'-'));
         let Some(number) = text.parse::<f64>().ok().filter(|_| is_decimal) else {
             return self.mismatch("a number", findings);
@@ -257,7 +258,7 @@ impl<'t> Field<'t> {
         self.point(finding, format!("expected {expected}, found {found}")).help(format!("write {expected}"))
     }
 
-    /// Points a finding at the value, and at the alias that led to it.
+    /// Adds a primary label at the value, and another label at the YAML alias if the value came from one.
     pub(in crate::resolve) fn point(&self, mut finding: Diagnostic, text: impl Into<String>) -> Diagnostic {
         finding.labels.insert(0, Label { location: self.location(), text: text.into() });
         match self.value.alias() {

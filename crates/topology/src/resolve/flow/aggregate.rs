@@ -26,7 +26,7 @@ const SHARED: [&str; 2] = ["key", "window"];
 
 /// A call of an aggregate function.
 struct Call<'e> {
-    /// The input stage that precedes the function name.
+    /// In a cogroup, the input stage: `orders` in `orders.sum(amount)`.
     stage: Option<&'e Ident>,
     name: &'e Ident,
     arguments: &'e Punctuated<Expr, Token![,]>,
@@ -187,7 +187,7 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
     })
 }
 
-/// The `offset` of a window, whose type is called `name`.
+/// Reads the `offset` of a window. `name` is the window type, for messages.
 fn offset(field: &Field<'_>, (name, shape): (&str, WindowShape), findings: &mut Findings) -> Option<Duration> {
     let WindowShape::Regular { every, .. } = shape else {
         let message = format!("`offset` of {} cannot be used with `{name}`", field.subject);

@@ -10,7 +10,7 @@ use crate::findings::Findings;
 use crate::grammar::stage::ENRICH;
 use crate::ir::Enrich;
 
-/// The default: enough to hide the round-trip time without overloading the called system.
+/// The default concurrency, which is enough to hide the round-trip time without overloading the called system.
 const CONCURRENCY: NonZeroU32 = NonZeroU32::new(16).expect("it is not 0");
 
 /// Reads `enrich` and `into` of a stage.

@@ -1,7 +1,7 @@
 //! Reads a processor's `functions` file, whose Rust functions its expressions can call.
 //!
-//! The names of its functions are extracted, so that a call to an unknown function is reported before anything is built. Its source is
-//! part of the identity of the state that depends on it.
+//! The function names are extracted, so that a call to an unknown function is reported before anything is built. The
+//! source text is retained, because it is part of the identity of each state store that depends on it.
 
 use std::collections::BTreeSet;
 
@@ -48,7 +48,8 @@ pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &m
     }
 }
 
-/// A file and those that it includes. The compiler reports any that cannot be read.
+/// A file and the files that it includes, each as its path and text. Unreadable files are skipped, because the compiler
+/// reports them.
 fn with_included(project: &Project<'_>, first: (String, String)) -> Vec<(String, String)> {
     let (mut files, mut next) = (vec![first], 0);
     while let Some((path, text)) = files.get(next).filter(|_| files.len() < MAX_FILES) {
@@ -82,7 +83,8 @@ fn reads_settings(tokens: TokenStream) -> bool {
     has_other_files || (words.contains(&"current") && words.iter().any(|word| word.ends_with("Settings")))
 }
 
-/// The types `X` of all `impl Aggregate for X`; `None` if the file may have implementations that cannot be seen.
+/// The types `X` of all `impl Aggregate for X`; `None` if macros, other files or renamed imports may hide an
+/// implementation.
 fn aggregates(tokens: TokenStream) -> Option<BTreeSet<String>> {
     let mut words = Vec::new();
     flatten(tokens, &mut words);
@@ -131,7 +133,8 @@ fn public(tokens: TokenStream) -> BTreeSet<String> {
                 is_public |= ident == "pub";
                 last = Some(ident);
             }
-            // The end of an item. Neither `pub(crate)` nor `const fn` contains one.
+            // A `;` or a braced block ends an item. Neither can occur between `pub` and `fn`, as in `pub(crate) const
+            // fn`.
             TokenTree::Punct(punct) if punct.as_char() == ';' => (is_public, last) = (false, None),
             TokenTree::Group(group) if group.delimiter() == Delimiter::Brace => {
                 (is_public, last) = (false, None);

@@ -123,11 +123,13 @@ pub(super) fn key<'t>(
     Some((Mapping::Expression(expression(operation, findings)?), Spanned::new(Payload::String, operation.location())))
 }
 
-/// A `key_by: key` without `into` keeps the key type if it has no string form: bytes, or a schema. `key` and `value`
-/// are the types of its input stage.
+/// Gives a `key_by: key` without `into` the key type of its input instead of `string`, if that type has no string form
+/// (bytes or a schema).
+///
+/// `key` and `value` are the types of the input stage. The rule does not apply if the value has a field named `key`.
 pub(super) fn keep_key_type(operation: &mut Operation, (key, value): (Payload, Payload), contracts: &Contracts<'_>) {
     let Operation::KeyBy { key: Mapping::Expression(expression), into } = operation else { return };
-    // The default `into` of a `key_by` has the location of the expression.
+    // If `into` was omitted, its location is that of the expression.
     let is_default = into.location == expression.location;
     if !is_default
         || expression.text != "key"
@@ -192,18 +194,19 @@ pub(super) fn expression(field: &Field<'_>, findings: &mut Findings) -> Option<E
 }
 
 impl<'c> Target<'c> {
-    /// The root of a schema, which must be a record if it is Avro; `named` is where `into` names it.
+    /// The output record for a schema. Reports an Avro schema whose root is not a record. `named` is the location of
+    /// the name in `into`.
     fn new(schema: &'c Schema, named: Location, contracts: &'c Contracts<'c>, findings: &mut Findings) -> Option<Self> {
         let place = match schema.avro_root() {
             Some(root) => contracts.location(contracts.avro.get(root).place, schema),
             None => schema.declared,
         };
         let fields = record::fields(schema, &contracts.avro).map(|fields| {
-            let at_home = |mut field: RecordField| {
+            let with_location = |mut field: RecordField| {
                 field.location = field.location.or_else(|| declared(schema, contracts, &field.name));
                 (field.name.clone(), field)
             };
-            fields.into_iter().map(at_home).collect()
+            fields.into_iter().map(with_location).collect()
         });
         if fields.is_none() && schema.avro_root().is_some() {
             let message = format!("schema `{}` is not a record, so a map cannot produce it", schema.name);
@@ -242,7 +245,7 @@ impl<'c> Target<'c> {
         self.fields.as_ref()?.get(name)
     }
 
-    /// The field that an entry is for.
+    /// The record field that an entry sets. Reports an unknown field.
     fn field(&self, entry: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
         let name = entry.key.text();
         if self.get(name).is_none() {
@@ -290,7 +293,8 @@ impl<'c> Target<'c> {
         }
     }
 
-    /// Reports fields without an expression, but not those that a misspelt key likely means.
+    /// Reports required fields that have no expression. A field is not reported if a misspelt key probably refers to
+    /// it.
     fn check_missing(&self, operation: &Field<'_>, entries: &[Field<'_>], findings: &mut Findings) {
         let mut mapped: IndexSet<&str> = IndexSet::with_capacity(entries.len());
         for entry in entries {

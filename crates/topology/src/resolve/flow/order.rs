@@ -90,7 +90,7 @@ impl<'s, 't> Order<'s, 't> {
         Step { stage, left }
     }
 
-    /// The stage that an input names, with a finding if there is none.
+    /// The stage that an input names. Reports an unknown name.
     fn upstream(&mut self, input: &Field<'t>) -> Option<usize> {
         let name = input.text("the name of a stage", self.findings)?;
         let found = self.drafts.get_index_of(name.value);

@@ -8,7 +8,7 @@ use crate::findings::Findings;
 use crate::ir::{Sink, TopicId};
 use crate::syntax::Kind;
 
-/// Reads a topic, or a list of them. Without `choose`, the type of a record selects one.
+/// Reads a sink's topic or list of topics. For a list without `choose`, the type of each record selects its topic.
 pub(super) fn resolve<'t>(
     fields: &Fields<'t>,
     operation: &Field<'t>,

@@ -36,7 +36,7 @@ const OPERATIONS: [&str; 20] = [
     "process",
     "sink",
 ];
-/// The keys that apply only to some operations.
+/// The keys that apply only to some operations, each with those operations.
 const COMPANIONS: [(&str, &[&str]); 13] = [
     ("history", &["table", "to_table"]),
     ("time", &["source", "table"]),
@@ -97,13 +97,14 @@ pub(super) fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut
     let time = time.and_then(|field| mapping::expression(&field, findings));
     let headers = fields.get("headers").filter(|_| word == "sink");
     let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
-    // The functions of a cogroup name its stages.
+    // The aggregate functions of a cogroup refer to its input stages by name, so pass those stages along.
     let members = if reader.key_name() == "cogroup" { inputs.as_deref()? } else { &[] };
     let operation = self::operation(&fields, (&operation, members), scope, findings)?;
     Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers })
 }
 
-/// The fields that name the stages to read. `reader` is the operation, or `cogroup`.
+/// The fields that name the input stages. `reader` is the stage's `cogroup` field if it has one, and otherwise its
+/// operation.
 fn inputs<'t>(fields: &Fields<'t>, reader: Field<'t>, findings: &mut Findings) -> Option<Vec<Field<'t>>> {
     match reader.key_name() {
         word if SOURCES.contains(&word) => Some(Vec::new()),
@@ -167,7 +168,7 @@ fn operation<'t>(
     })
 }
 
-/// The fields that name the stages of a list.
+/// Reads the list of input stages of a `merge` or `cogroup`.
 fn several<'t>(operation: &Field<'t>, findings: &mut Findings) -> Option<Vec<Field<'t>>> {
     const EXPECTED: &str = "a list of at least two stages";
     let items = operation.items(EXPECTED, findings)?;
@@ -182,7 +183,7 @@ fn report_operations(fields: &Fields<'_>, operations: &[Field<'_>], findings: &m
     const NOTE: &str =
         "A stage is a `source`, or reads other stages (`from`, or `merge` for several) and applies one operation.";
     if operations.is_empty() {
-        // An unknown key may be the misspelt operation.
+        // Report nothing more if an unknown key may be a misspelt operation, because that key already has an error.
         let mut may_be_one = |key: &str| {
             let nearest = findings.nearest(key, STAGE.names());
             nearest.is_none_or(|nearest| OPERATIONS.contains(&nearest))

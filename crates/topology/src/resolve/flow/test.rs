@@ -33,7 +33,7 @@ impl Word for Crash {
 
 /// The context of a test's steps.
 struct StepContext {
-    /// The latest time so far.
+    /// The current time of the test, which `wait` steps and record timestamps advance.
     clock: i64,
     partitions: Option<TestPartitions>,
 }
@@ -140,7 +140,7 @@ impl<'t> Subject<'_, 't> {
         Some(GivenRecord { topic, partition: partition?, names_partition, at, key: key?, value: value?, headers })
     }
 
-    /// Reads the key of a record, which must be present exactly if its topic has keys.
+    /// Reads the key of a record. The key is required if the topic has keys.
     #[expect(clippy::option_option, reason = "distinguishes an invalid key from a topic without keys")]
     fn key(&self, fields: &Fields<'t>, topic: TopicId, findings: &mut Findings) -> Option<Option<Datum>> {
         if self.scope.topics[topic.index()].key.value == Payload::Nothing && fields.get("key").is_none() {
@@ -264,7 +264,7 @@ impl<'t> Subject<'_, 't> {
         let topic = self.scope.declared.find(field, findings)?;
         let mut read: Vec<TopicId> =
             self.flow.iter().filter_map(|stage| Some(stage.operation.source()?.value)).collect();
-        // An aggregate's test can also give earlier events.
+        // The test of an aggregate can also supply earlier events as input.
         read.extend(self.commands().and_then(|_| self.written().next()));
         if !read.contains(&topic.value) {
             findings.push(self.wrong_topic("test::unread-topic", "read", field, &read));
@@ -309,7 +309,7 @@ fn millis(time: Duration) -> i64 {
     i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// The node at which findings about a list item point: its first key, if it has one.
+/// The node that findings about a list item point at: the item's first key if it is a mapping, and otherwise the item.
 fn place(item: Value<'_>) -> Value<'_> {
     match item.kind() {
         Kind::Mapping(entries) => entries.iter().next().map_or(item, |(key, _)| key),

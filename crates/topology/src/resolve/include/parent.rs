@@ -1,8 +1,9 @@
-//! Decides which file controls an included file that several files name.
+//! Chooses the parent of a file that several files include. A parent controls the declarations of its children.
 //!
-//! The reading order must not decide this, or a team could take over another team's file by including it first. An
-//! `include` entry counts if the included file is in or below the directory of the including file. If no entry
-//! qualifies, all entries count. The parent is the nearest common ancestor of the entries that count.
+//! The choice must not depend on the reading order, or a team could take over another team's file by including it
+//! first.
+//! The candidates are the `include` entries whose file is in the included file's directory or above it. If there is no
+//! such entry, all entries are candidates. The parent is the nearest common ancestor of the candidates.
 
 use std::collections::BTreeMap;
 use std::iter::successors;
@@ -27,7 +28,7 @@ pub(super) fn assign(files: &mut [Included<'_>], entries: &BTreeMap<String, Vec<
     }
 }
 
-/// An entry in the nearest file through which all of `entries` are reached.
+/// An `include` entry in the nearest common ancestor of the files that contain `entries`.
 fn common(entries: &[Location], parents: &BTreeMap<FileId, Location>) -> Option<Location> {
     let chain = |entry: Location| successors(Some(entry), |entry| parents.get(&entry.file).copied());
     let is_common = |link: &Location| entries.iter().all(|entry| chain(*entry).any(|other| other.file == link.file));

@@ -13,19 +13,20 @@ use crate::files::{DirectoryEntry, ProjectFiles};
 const OPTIONS: MatchOptions =
     MatchOptions { case_sensitive: true, require_literal_separator: true, require_literal_leading_dot: true };
 
-/// The maximum number of directories that one pattern may search. Symbolic links can form a loop.
+/// The maximum number of directories that one pattern may search, which stops a loop of symbolic links.
 const MAX_DIRECTORIES: usize = 100_000;
 
 pub(super) fn is_pattern(text: &str) -> bool {
     text.contains(['*', '?', '['])
 }
 
-/// Whether a path is the pattern, or matches it.
+/// Whether a path equals the pattern or matches it.
 pub(in crate::resolve) fn matches(pattern: &str, path: &str) -> bool {
     pattern == path || Pattern::new(pattern).is_ok_and(|pattern| pattern.matches_with(path, OPTIONS))
 }
 
-/// The paths of the files that match, in order. The part of `pattern` that is its own `directory` is taken literally.
+/// The sorted paths of the files that match `pattern`. `directory` is that of the including file. It is matched
+/// literally at the start of `pattern`, even if it contains wildcard characters.
 pub(super) fn expand(directory: &str, pattern: &str, files: &dyn ProjectFiles) -> io::Result<Vec<String>> {
     let components: Vec<&str> = pattern.split('/').collect();
     let literal = directory.split('/').zip(&components).take_while(|(own, component)| own == *component).count();

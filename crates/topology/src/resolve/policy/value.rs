@@ -79,7 +79,8 @@ pub(super) fn rule(field: &Field<'_>, property: Property, findings: &mut Finding
         return None;
     }
     let matching = fields.get("matching").and_then(|field| pattern(&field, findings)).map(|regex| regex.value);
-    // The remaining conditions of a rule with a mistake would give misleading violations.
+    // Drop the whole rule if any condition is invalid, because the remaining conditions would give misleading
+    // violations.
     let were_read = [one_of.is_some(), excluded.is_some(), matching.is_some(), min.is_some(), max.is_some()];
     let mut conditions = ["one_of", "not", "matching", "min", "max"].into_iter().zip(were_read);
     if conditions.any(|(key, was_read)| fields.get(key).is_some() && !was_read) {
@@ -97,7 +98,8 @@ fn limit(field: &Field<'_>, property: &Property, findings: &mut Findings) -> Opt
     Some((number, text.to_owned()))
 }
 
-/// Reads one value or a list. Returns `None` if any value is invalid, so that the rest does not cause violations.
+/// Reads one value or a list. Returns `None` if any value is invalid, because an incomplete list would cause false
+/// violations.
 fn values(field: &Field<'_>, property: &Property, findings: &mut Findings) -> Option<Vec<String>> {
     let items = match field.value.kind() {
         Kind::Sequence(_) => non_empty(field, "a list of values", findings),
@@ -107,7 +109,8 @@ fn values(field: &Field<'_>, property: &Property, findings: &mut Findings) -> Op
     values.into_iter().collect::<Option<Vec<_>>>().filter(|values| !values.is_empty())
 }
 
-/// A value that the property can have. A misspelt one would forbid everything, or under `not`, nothing.
+/// Reads a value, and checks that the property can have it. A misspelt value would forbid everything under `one_of`,
+/// and nothing under `not`.
 fn value(item: &Field<'_>, property: &Property, findings: &mut Findings) -> Option<String> {
     let text = item.text("a value", findings)?.value;
     let is_possible = match property {
@@ -125,7 +128,8 @@ fn value(item: &Field<'_>, property: &Property, findings: &mut Findings) -> Opti
     is_possible.then(|| text.to_owned())
 }
 
-/// Whether Kafka accepts a value of a topic configuration, as it is written or as a number. If not, that is reported.
+/// Checks that Kafka accepts a value for a topic configuration, either as written or converted to a number. Reports an
+/// error if not.
 fn is_accepted(item: &Field<'_>, (key, text): (&str, &str), findings: &mut Findings) -> bool {
     let number = magnitude(text).map(|number| if number.is_finite() { number } else { -1.0 });
     let is_accepted_number = number.is_some_and(|number| rejection_reason(key, &number.to_string()).is_none());

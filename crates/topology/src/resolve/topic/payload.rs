@@ -61,7 +61,7 @@ impl<'t> Payloads<'_, 't> {
             });
             match found {
                 Some(found) if seen.insert(found.value) => schemas.push(found),
-                Some(found) => findings.push(twice(field, &found, self.contracts)),
+                Some(found) => findings.push(duplicate_schema(field, &found, self.contracts)),
                 None => is_whole = false,
             }
         }
@@ -108,7 +108,7 @@ impl<'t> Payloads<'_, 't> {
     }
 }
 
-/// The strategies for keys and values: one word for values, or a mapping.
+/// Reads the subject name strategies for keys and values. A single word applies only to values; a mapping can set both.
 pub(super) fn strategies(
     fields: &Fields<'_>,
     declared: Location,
@@ -139,7 +139,7 @@ fn plain_in_list(field: &Field<'_>, word: &str, location: Location) -> Diagnosti
         .help("use a separate topic for the primitive type")
 }
 
-fn twice(field: &Field<'_>, found: &Spanned<SchemaId>, contracts: &Contracts<'_>) -> Diagnostic {
+fn duplicate_schema(field: &Field<'_>, found: &Spanned<SchemaId>, contracts: &Contracts<'_>) -> Diagnostic {
     let name = &contracts.schemas[found.value.index()].name;
     let message = format!("`{}` of {} names schema `{name}` twice", field.key_name(), field.subject);
     Diagnostic::error("topic::schema-twice", message).label(found.location, "listed again here").help("remove it")

@@ -11,7 +11,7 @@ use crate::ir::Traffic;
 const MAX_RECORD_BYTES: u32 = i32::MAX.unsigned_abs();
 const MAX_READERS: u32 = 1000;
 
-/// Reads `traffic` of the topic of this name. An override takes the keys that it omits from `base`.
+/// Reads `traffic` of a topic. An override inherits the keys that it omits from `base`.
 pub(super) fn resolve<'t>(
     topic: &'t str,
     field: &Field<'t>,

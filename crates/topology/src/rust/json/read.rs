@@ -15,18 +15,19 @@ const MAX_DEPTH: usize = 128;
 /// The nesting limit for unnamed types, because the compiler has a recursion limit too.
 const MAX_UNNAMED_DEPTH: usize = 24;
 
-/// The reason that is given beyond those limits.
+/// The fallback reason for a schema that exceeds a nesting limit, or refers only to itself.
 const TOO_DEEP: &str = "the schema is nested too deeply, or refers only to itself";
 
-/// Identifies a part of a schema file: its module, its file index if it has no module, and its offset.
+/// Identifies a part of a schema file: the module, 0 or (for a file without its own module) the file's number, and the
+/// byte offset.
 type Key = (String, usize, u32);
 
 /// Reads schemas, each part of a file once.
 pub(super) struct Reader {
     modules: BTreeMap<FileId, String>,
     known: BTreeMap<Key, DefinitionId>,
-    /// The references that were followed since the last definition. A schema of only references and lists would recurse
-    /// forever.
+    /// The references that have been followed since the last definition. This detects a cycle of only references and
+    /// lists, which would recurse forever.
     following: BTreeSet<Key>,
     pub(super) definitions: Vec<Definition>,
     pub(super) fallbacks: BTreeSet<Fallback>,
@@ -39,7 +40,7 @@ struct At<'a> {
     node: Node<'a>,
     wanted: &'a str,
     depth: usize,
-    /// The depth since the last definition.
+    /// The nesting depth since the last named type.
     unnamed: usize,
 }
 
@@ -77,7 +78,8 @@ impl Reader {
     pub(super) fn root(&mut self, schema: &Schema, document: &Document) -> DefinitionId {
         let at = At { schema, node: document.root(), wanted: schema.name.as_str(), depth: 0, unnamed: 0 };
         match self.shape(at) {
-            // A root that is a reference is the type that it refers to, unless that is another schema's file.
+            // If the root is a reference, use the type that it refers to. A type from another file gets a wrapper
+            // instead.
             Shape::Named(id) if self.key(at).0 == self.definitions[id].module => id,
             shape => self.add(at, Kind::Wrapper(shape)),
         }

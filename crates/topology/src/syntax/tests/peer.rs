@@ -88,8 +88,8 @@ fn line() -> impl Strategy<Value = String> {
         .prop_map(|(depth, key, pieces, end)| format!("{}{key}{}{end}", "  ".repeat(depth), pieces.concat()))
 }
 
-/// Converts a value to the form that `serde_yaml` gives it. This parser leaves types to the keys, so a number or a
-/// boolean is an unquoted string.
+/// Converts a value to its `serde_yaml` form. This crate's parser does not infer scalar types, so unquoted numbers and
+/// booleans are parsed here.
 fn to_serde_yaml(ours: Value<'_>) -> Theirs {
     match ours.kind() {
         Kind::Null | Kind::Unusable => Theirs::Null,
