@@ -2,10 +2,11 @@
 //!
 //! [`topology_codec::admin`] defines the requests and replies of the CLI.
 //!
-//! * [`driver`]: what all operations share. It logs in through [`connection`] and reads through [`reader`], and they
-//!   write through [`writer`]. [`schemas`] maintains the schemas in the changelogs.
+//! * [`driver`]: the code that all operations share. It logs in through [`connection`] and reads through [`reader`].
+//! * [`writer`]: writes state records. [`schemas`] maintains the schemas in the changelogs.
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
-//! * [`replay`]: `topology replay`. [`repartition`]: `topology processors repartition`. [`group_lock`] keeps instances away meanwhile.
+//! * [`replay`]: `topology replay`. [`repartition`]: `topology processors repartition`. [`group_lock`] prevents
+//!   instances from running during an operation.
 //! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
 //!   [`inactive_group`] checks that no instance runs.
 
@@ -31,7 +32,8 @@ use topology_codec::admin::{HistoryRequest, Operation, RepartitionRequest, Repla
 use crate::processor::Processor;
 use crate::service::admin_arguments;
 
-/// An operation, with the request that the CLI passed in its environment variable or the operator as arguments.
+/// An operation with its request. The CLI passes the request in an environment variable; an operator passes it as
+/// command-line arguments.
 pub(crate) enum AdminMode {
     History(Value),
     Replay(Value),

@@ -159,7 +159,8 @@ impl Infrastructure {
         specification.start(&program, self.project.path(), &hosts)
     }
 
-    /// Starts every program. The console is last, so that its addresses can be replaced with those of the services.
+    /// Starts every program. The console starts last, because its configuration needs the actual addresses of the
+    /// services.
     fn run_all(
         &self,
         exported: impl Fn(&str) -> (String, Specification),

@@ -91,7 +91,7 @@ struct Estimator {
 }
 
 impl Estimator {
-    /// Estimates the cost for these providers, or for all if there are none.
+    /// Estimates the cost for each of `providers`, or for all providers if the list is empty.
     fn estimate(&self, providers: &[Provider]) -> Result<CostReport, Failure> {
         let providers = if providers.is_empty() { &Provider::ALL[..] } else { providers };
         if let Some(region) = &self.region

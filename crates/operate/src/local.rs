@@ -86,7 +86,8 @@ pub fn known_settings<'e>(
     })
 }
 
-/// The variables that give a child process the prefix of the selected environment, and override one that it would inherit.
+/// The environment variables that pass the selected environment's prefix to a child process. They override any prefix
+/// that the child would inherit.
 pub fn prefix_variables(topology: &Topology) -> BTreeMap<String, String> {
     let inherited = [Namespace::PREFIX_VARIABLE, Namespace::UNPREFIXED_VARIABLE].into_iter();
     let cleared = inherited.filter(|name| std::env::var_os(name).is_some()).map(|name| (name, String::new()));

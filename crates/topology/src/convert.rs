@@ -98,7 +98,8 @@ pub struct Unreadable {
 
 /// Converts the named files of another tool to a project.
 ///
-/// `read` returns the bytes of a referenced file. Its path has the same base directory as the names of the files.
+/// `read` returns the bytes of a referenced file. It receives a path that is relative to the same directory as the
+/// names in `files`.
 ///
 /// # Errors
 ///

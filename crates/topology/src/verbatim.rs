@@ -105,7 +105,7 @@ fn after_escape(written: &str, letter: char, quotes: Quotes) -> &str {
 mod tests {
     use super::{Quotes, Verbatim};
 
-    /// The source in the file of a part of the content.
+    /// The source text that corresponds to `part` of the scalar's content.
     fn shown<'w>(text: &str, written: &'w str, quotes: Quotes, part: &str) -> Option<&'w str> {
         let start = text.find(part).expect("the text has the part");
         let found = Verbatim::find(text, written, 0, quotes)?;

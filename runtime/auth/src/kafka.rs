@@ -85,14 +85,15 @@ impl ClientConfig {
         &self,
         create: impl FnOnce(&rdkafka::ClientConfig) -> KafkaResult<T>,
     ) -> KafkaResult<Authenticated<T>> {
-        // If librdkafka initialized OpenSSL, that would free its global state at exit, while the threads of clients still use it.
+        // Initialize OpenSSL before librdkafka does. Otherwise OpenSSL would free its global state at exit, while
+        // client threads still use it.
         #[cfg(feature = "tls")]
         if self.get("security.protocol").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("plaintext")) {
             openssl::init();
         }
         let mut properties = self.properties.clone();
-        // The Rust client sets a log level of its own, which hides the output of this property. It is raised only on request,
-        // because lines queue up in a client that is rarely polled.
+        // The Rust client sets its own log level, which hides the output of the `debug` property. The level is raised
+        // only on request, because log lines queue up in a client that is rarely polled.
         if self.get("debug").is_some() && tracing::enabled!(target: "kafka", tracing::Level::TRACE) {
             properties.set_log_level(RDKafkaLogLevel::Debug);
         }

@@ -7,8 +7,8 @@
 //! * [`flow`]: runs a whole flow in one process.
 //! * [`diff`]: compares rebuilt and stored rows; [`spill`] moves them to disk.
 //! * [`swap`]: replaces the stored rows.
-//! * [`placement`]: refuses records from before their topic got more partitions.
-//! * [`identities`]: records that the state is that of this flow.
+//! * [`placement`]: rejects records that were written before partitions were added to their topic.
+//! * [`identities`]: records that the current flow built the state.
 
 mod flow;
 mod spill;
@@ -60,7 +60,7 @@ pub(super) async fn run(
     request: ReplayRequest,
     mut driver: Driver<ReplayRequest>,
 ) -> Result<(), ServiceError> {
-    // Every release of the CLI accepts the progress of a replay.
+    // Progress is always reported, because every CLI release understands the progress messages of a replay.
     driver.reports_progress = true;
     let mut replay = Replay::open(processor, &request.tables, &driver).await?;
     let difference = replay.compare().await?;
@@ -236,7 +236,7 @@ impl<'d> Replay<'d> {
     }
 
     /// Processes as much as possible, up to the watermarks that the service had when its changelogs were last read. The
-    /// sources were read after that, so this makes none of their records late.
+    /// sources were read after the changelogs, so advancing to those watermarks makes no source record late.
     async fn drain(&mut self) -> Result<(), ServiceError> {
         loop {
             self.process_queued().await?;

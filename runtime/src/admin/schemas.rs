@@ -62,7 +62,7 @@ impl RecordedSchemas {
         others.try_for_each(|key| write(writer, partition, key, None))
     }
 
-    /// Removes the schemas that no value uses, unless the values' fingerprints already show that they are unused.
+    /// Removes the unused schemas that the fingerprints of the values cannot identify as unused.
     pub(super) fn end_rewrite(&self, writer: &StateWriter) -> Result<(), SendError> {
         self.0.iter().try_for_each(|(partition, (own, catalog))| {
             catalog.siblings().try_for_each(|key| write(writer, *partition, key, None))?;

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use super::{Harness, Outcome};
 
-/// Time advances in steps of one second, as on a cluster, or in this many longer steps. Steps let the output of one
-/// sub-topology reach the next before the downstream windows close.
+/// The maximum number of steps. Time advances in steps of one second, as on a cluster; the steps are longer if more
+/// than this many would be needed. Steps let the output of one sub-topology reach the next before the downstream
+/// windows close.
 const MAX_STEPS: u32 = 200;
 const MIN_STEP: Duration = Duration::from_secs(1);
 

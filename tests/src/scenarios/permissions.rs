@@ -90,7 +90,8 @@ pub fn acls(entries: &[&str]) -> String {
     )
 }
 
-/// The ACLs that the manual lists suffice: `alice` plans, `bob` applies. Needs a cluster that denies by default.
+/// Checks that the ACLs in the manual are sufficient for `alice` to plan and for `bob` to apply. Needs a cluster that
+/// denies by default.
 pub fn the_documented_acls_suffice(listeners: Listeners<'_>) {
     let page = fs::read_to_string(binary::repository().join("docs/reference/permissions.md"))
         .expect("the manual has the page");
@@ -163,8 +164,8 @@ pub fn unreadable_resources_are_not_reported_as_unchanged(listeners: Listeners<'
     viewers.expect("admin", "destroy --yes", 0, &[]);
 }
 
-/// The principal that runs `destroy` can finish it, and keeps the ACLs that it could not restore. Needs a cluster that
-/// denies by default.
+/// `destroy` completes even if the manifest declares the ACLs of the principal that runs it. The ACLs that this
+/// principal could not restore are kept. Needs a cluster that denies by default.
 pub fn a_principal_does_not_lock_itself_out(listeners: Listeners<'_>) {
     let entries = [
         "principal: \"User:bob\", allow: all, cluster: true",

@@ -60,7 +60,8 @@ pub fn teams_share_a_cluster(listeners: Listeners<'_>) {
     platform.expect("admin", "destroy --yes", 0, &[]);
 }
 
-/// A team's topic, the topics of the other teams in `reads`, a grant that reads them, and an ACL that all teams declare.
+/// The manifest sections of a team: its topic, the topics of the other teams in `reads`, a read grant for all these
+/// topics, and an ACL that all teams declare.
 fn sections(team: &str, retention: &str, reads: &[&str]) -> String {
     let mut topics = vec![format!("{team}.events: {{ value: string, retention: {retention} }}")];
     let mut read = vec![format!("{team}.events")];

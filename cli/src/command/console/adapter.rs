@@ -20,7 +20,7 @@ use topology::Topology;
 use crate::args::Endpoints;
 use crate::failure::Failure;
 
-/// How `provision` starts the reason for withheld ACLs when the brokers return `SECURITY_DISABLED`.
+/// The prefix of the reason that `provision` gives for unreadable ACLs when the brokers return `SECURITY_DISABLED`.
 const NO_AUTHORIZER: &str = "the cluster has no authorizer";
 
 pub(super) struct Adapter {

@@ -117,7 +117,8 @@ impl Encoders {
         matches!(self.payload(), Some(Payload::String | Payload::Unknown | Payload::Bytes))
     }
 
-    /// Refuses a JSON text with a number that would be rounded, if it may be written with a JSON Schema.
+    /// Rejects JSON text that contains a number that would be rounded. Applies only if one of the encoders uses a JSON
+    /// Schema.
     pub(crate) fn require_exact_numbers(&self, text: &str) -> Result<(), ValidationError> {
         let is_json = self.choices.iter().any(|choice| choice.encoder.is_json());
         if is_json { records::precision::require_exact(text) } else { Ok(()) }

@@ -79,7 +79,7 @@ pub fn named(servers: &str, registry_url: Option<&Url>) -> Result<Connection, Fa
 
 /// A client for the registry of the environment, or of the running `up`.
 pub fn registry(project: &Project, environment: &Environment) -> Result<Client, Failure> {
-    // No broker is contacted, so the variables of their addresses are not needed.
+    // No broker is contacted, so the environment variables in the bootstrap servers need not be set.
     let bootstrap_servers = matches!(environment.cluster, Cluster::External(_)).then_some("");
     let overrides = Overrides { bootstrap_servers, registry_url: None };
     let connection = connection(project, environment, overrides)?;
@@ -105,7 +105,8 @@ pub fn local(endpoints: &Endpoints) -> Connection {
 
 /// Like [`local`], with the login of an external registry, which the state of `up` does not record.
 pub fn local_with_login(environment: &Environment, endpoints: &Endpoints) -> Connection {
-    // The shell of a later command may lack the variables, and a registry without a login does not need them.
+    // Missing login variables are not an error: this command may run in another shell than `up`, and the registry may
+    // not require a login.
     match RegistryEndpoint::fill(&environment.registry, &lookup) {
         Ok(Some(registry))
             if endpoints.registry_url.as_ref().is_some_and(|url| url.trim_end_matches('/') == registry.url) =>
@@ -116,7 +117,7 @@ pub fn local_with_login(environment: &Environment, endpoints: &Endpoints) -> Con
     }
 }
 
-/// The connection to an external cluster, with the registry that `up` started for it, if it did.
+/// The connection to an external cluster. It uses the local registry if `up` started one.
 pub fn external(
     project: &Project,
     environment: &Environment,

@@ -10,7 +10,7 @@ use ureq::Agent;
 
 use crate::internal::local::console::{PROCESS, TOKEN};
 
-/// `status` omits the column rather than wait longer.
+/// If the console takes longer than this to respond, `status` omits the column with the group status.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The status of each group, by group id.

@@ -55,7 +55,7 @@ impl Project {
         Ok(Self { root, manifest, sources: loaded.sources, diagnostics, topology: loaded.topology })
     }
 
-    /// Adds the manifest and the local state directory to a connected cluster.
+    /// Adds the topology, the environment name and the local state directory to a cluster context.
     pub fn attach(&self, context: &mut ClusterContext, environment: Option<String>) {
         context.topology = self.topology.clone().map(Arc::new);
         context.environment = environment;

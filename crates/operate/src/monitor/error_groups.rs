@@ -19,15 +19,16 @@ use crate::dlq::DeadLetterQueue;
 use crate::failure::Failure;
 use crate::interrupt;
 
-/// How long each queue is read if all are listed, and if only one is.
+/// The time limits for reading one queue: in the overview of all services, and when one service is selected.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(3);
 const SERVICE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The number of groups in a queue. Further errors form one more group for each kind.
+/// The maximum number of error groups per queue. Further errors are collected in one extra group per error kind.
 const MAX_GROUPS: usize = 50;
 const OTHER_ERRORS: &str = "other errors";
 
-/// How many records of a group are decoded if all groups are listed, and if only one is.
+/// The maximum number of decoded records per error group: in the overview of all groups, and when one group is
+/// selected.
 const OVERVIEW_RECORDS: usize = 5;
 const GROUP_RECORDS: usize = 200;
 

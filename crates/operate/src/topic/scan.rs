@@ -36,7 +36,7 @@ pub struct ScanSummary {
 }
 
 impl<'a> TopicScan<'a> {
-    /// A scan from a point to the current log end of the given partitions, or of all if there are none.
+    /// A scan from `from` to the current log end offsets. An empty `partitions` selects all partitions.
     pub fn new(context: &'a ClusterContext, topic: &'a str, partitions: &[i32], from: Point) -> Result<Self, Failure> {
         let bounds = context.client.bounds(&context.select_partitions(topic, partitions)?)?;
         let starts = context.client.resolve(from, &bounds)?;

@@ -35,7 +35,7 @@ use crate::resource::{Claimed, acl, quota, replica, subject, topic, user};
 const NO_REGISTRY: &str = "the environment has no schema registry";
 const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant to replace this resource";
 
-/// Reads the kinds of which the manifest declares a resource.
+/// Reads each kind of resource that occurs in the manifest.
 pub(super) async fn observe_declared(
     cluster: &Cluster,
     desired: &Desired,
@@ -51,7 +51,7 @@ pub(super) async fn observe_declared(
     Ok(())
 }
 
-/// Reads the kinds of these resources, which the manifest need not declare.
+/// Reads each kind of resource that occurs in `resources`, whether or not the manifest declares it.
 pub(super) async fn observe_kinds_of(
     cluster: &Cluster,
     resources: &[&Claimed],
@@ -68,7 +68,7 @@ pub(super) async fn observe_all(cluster: &Cluster, observed: &mut Observed) -> R
     observe_clients(cluster, observed).await
 }
 
-/// Reads the kinds on whose current state the risks of these steps depend.
+/// Reads the kinds of resource that are needed to assess the risks of these steps.
 pub(super) async fn observe_before(cluster: &Cluster, steps: &[&Step], observed: &mut Observed) -> Result<(), Error> {
     if steps.iter().any(|step| matches!(step.change, Change::SetUser(_))) {
         observed.clients.users = cluster.users().await?;
@@ -136,8 +136,8 @@ pub(super) async fn apply<'a>(
     } else {
         journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
     }
-    // Written before the ownership records: releasing a topic deletes the list of dependents that these records
-    // replace.
+    // External uses are written before the ownership records, because releasing a topic deletes its list of dependents,
+    // and the external uses replace that list.
     let recorded =
         if plan.external_uses.is_empty() { Ok(()) } else { cluster.write_external_uses(&plan.external_uses).await };
     claims.settle(cluster, work.ownership, journal).await;

@@ -115,7 +115,7 @@ impl Ownership<'_> {
         self.records.get(claimed).filter(|_| self.owner(claimed) == Some(&self.claimant.manifest))
     }
 
-    /// The undeclared resources that another manifest owns under this manifest's name.
+    /// The resources that this manifest does not declare, and that belong to a different manifest with the same name.
     fn owned_under_same_name(&self) -> impl Iterator<Item = &Claimed> {
         let removed = self.claims.log.removed(self.desired).map(|(claimed, _)| claimed);
         removed.filter(|claimed| self.own_record(claimed).is_some_and(|claim| self.lineage.is_foreign(claim)))

@@ -348,7 +348,7 @@ pub(super) fn topic_names(topic: &Topic) -> impl Iterator<Item = &TopicName> {
     [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
 }
 
-/// Merges `other` into a dependency with the same name, as for two sinks of one topic. The digests are added, so the
+/// Merges `other` into a dependency with the same name, as for two sinks of one topic. The digests are summed, so the
 /// order of the sinks makes no difference.
 fn combine(known: &mut Dependency, other: &Dependency) {
     let number = |dependency: &Dependency| u64::from_str_radix(&dependency.digests[0], 16).unwrap_or_default();

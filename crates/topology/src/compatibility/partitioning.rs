@@ -1,4 +1,4 @@
-//! Finds changes that move keys with a schema away from the partitions that hold their state.
+//! Finds changes that send schema-encoded keys to other partitions than those that hold their state.
 //!
 //! A key's partition is a hash of its bytes, which begin with the schema id. For a sub-topology that reads only
 //! internal topics, `apply` pins the schema id that is hashed, so a new schema version moves no keys. This module

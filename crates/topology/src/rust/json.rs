@@ -295,7 +295,7 @@ fn modules(topology: &Topology) -> BTreeMap<FileId, String> {
     };
     let stems: Vec<String> = files.iter().map(|(_, file)| stem(&file.path)).collect();
     let stems: Vec<&str> = stems.iter().map(String::as_str).collect();
-    // `mod.rs` would collide with the parent module, which re-exports `serde_json`.
+    // Two names are reserved: `mod.rs` is the file of the parent module, and the parent module re-exports `serde_json`.
     let names = allocate(&stems, snake_case, &["r#mod", "serde_json"].map(str::to_owned).into());
     files.into_iter().map(|(id, _)| *id).zip(names).collect()
 }

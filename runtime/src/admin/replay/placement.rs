@@ -38,7 +38,8 @@ impl Placements {
         self.recorded.extend(value.and_then(|value| Some(((topic, raw.partition), Placement::read(value)?))));
     }
 
-    /// Fails if a source has records from before it got more partitions. Any other topic may have a custom partitioner.
+    /// Fails if a source topic has records that were written before partitions were added. Topics whose partition count
+    /// has not grown are not checked, because they may use a custom partitioner.
     pub(super) fn check(&self) -> Result<(), ServiceError> {
         let grown = self.placed().filter(|(_, placement, count)| placement.has_grown(*count));
         let mut inputs = grown.flat_map(|(topics, ..)| &topics.inputs);
@@ -54,12 +55,13 @@ impl Placements {
         ))
     }
 
-    /// Whether the service would wait for state in an added partition.
+    /// Whether a recorded partition count differs from the current one. The service would then wait for the state of
+    /// the added partitions.
     pub(super) fn are_outdated(&self) -> bool {
         self.placed().any(|(_, placement, count)| placement.count != count)
     }
 
-    /// Records that the rebuilt state is placed by the current counts.
+    /// Records in the changelogs that the rebuilt state is partitioned by the current partition counts.
     pub(super) fn write(&self, writer: &StateWriter) -> Result<(), SendError> {
         for (topics, placement, count) in self.placed().filter(|(_, placement, count)| placement.count != *count) {
             let value = placement.moved_to(count).to_bytes();
@@ -73,7 +75,8 @@ impl Placements {
         Ok(())
     }
 
-    /// Each sub-topology that has recorded a placement, with the smallest one and the partition count of its inputs.
+    /// Each sub-topology that has recorded a placement, with the minimum of its recorded placements and the current
+    /// partition count of its inputs.
     fn placed(&self) -> impl Iterator<Item = (&StateTopics, Placement, i32)> {
         self.sub_topologies.iter().filter_map(|topics| {
             let changelogs = topics.changelog_names();

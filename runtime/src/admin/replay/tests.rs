@@ -139,7 +139,7 @@ fn entries_are_compared_by_their_own_time_and_not_by_that_of_their_commit() {
     let processor = processor.part(SubTopology::<Seen>::new().input(SALES, |_, _, _, _| Ok(())));
     let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
     let mut rows = StateDiff::of(&offline.state, &[], std::env::temp_dir().join("replay"));
-    // An entry of this time, committed at that stream time.
+    // A changelog entry with the timestamp `time`, committed at the stream time `now`.
     let entry = |key: &str, time: i64, now: i64| {
         let mut value = 1_u32.to_be_bytes().to_vec();
         topology_codec::Encode::encode(&(now - time), &mut value);
@@ -186,8 +186,9 @@ fn close_minutes(_: i64, minutes: &mut Minutes, output: &mut Output) -> Result<b
     Ok(has_closed)
 }
 
-/// Final minutes downstream of a repartition. The source has two partitions, which end at these offsets on the cluster; `sales` are
-/// the partition and the time of those that the group has read.
+/// Replays a flow that emits the final results of one-minute windows downstream of a repartition topic. `ends` has the
+/// end offsets of the two source partitions. `sales` has the partition and the timestamp of each record that the group
+/// has read.
 async fn replayed_minutes(sales: &[(i32, i64)], ends: [i64; 2]) -> (Flow, StateDiff) {
     const INFO: ServiceInfo = ServiceInfo { topology: "shop", name: "revenue" };
     const INPUTS: &[&str] = &[BY_REGION.name()];
@@ -229,7 +230,7 @@ async fn drain(flow: &mut Flow, rows: &mut StateDiff) {
     }
 }
 
-/// How many minutes are closed, and how many are open.
+/// The number of closed windows and the number of open windows.
 fn minutes(rows: &mut StateDiff) -> [u64; 2] {
     [TOTALS.name(), MINUTES_CHANGELOG].map(|topic| difference(rows, topic).rows)
 }

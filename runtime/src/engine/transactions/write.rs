@@ -48,7 +48,7 @@ impl CommitLoop {
                 self.requests.recv_timeout(self.writer().wait(POLL_INTERVAL))
             });
             match next {
-                // Writing it would abort the whole transaction.
+                // Skip a lost commit, because writing its records would abort the whole transaction.
                 Ok(Request::Commit(pending)) if pending.is_lost() => {}
                 Ok(Request::Probe(probe)) => {
                     self.probes.push(probe);

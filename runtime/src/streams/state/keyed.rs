@@ -24,14 +24,14 @@ pub(crate) struct KeyedStore<V> {
 
 /// The part of a store that is on disk.
 struct Backing {
-    /// The section of the whole store, and that of its entries.
+    /// The disk section of the whole store, and the subsection that holds its entries.
     store: Disk,
     entries: Disk,
     /// How many keys are on disk and not in the cache.
     uncached: usize,
     /// The estimated size of the cache.
     cached_bytes: usize,
-    /// Set once [`KeyedStore::pop`] is used. Before this name the disk has only tombstones, so scans start here.
+    /// The on-disk key at which scans start, because only tombstones precede it. Set once [`KeyedStore::pop`] is used.
     popped: Option<Vec<u8>>,
 }
 
@@ -47,7 +47,7 @@ pub(crate) struct Position {
 
 /// The remaining entries of a store on disk.
 struct Merge {
-    /// The local names and slots of the cached entries, in reverse order.
+    /// The on-disk key and the cache slot of each cached entry, in descending key order.
     cached: Vec<(Vec<u8>, usize)>,
     on_disk: Peekable<Scan>,
 }
@@ -300,7 +300,7 @@ impl<V: Encode + Decode + Clone + Send + Sync> Store for KeyedStore<V> {
         self.restore_with((key, value, time), None)
     }
 
-    /// Only stores in memory have snapshots.
+    /// Prepares the cache for loading a snapshot with this many keys. Only stores in memory have snapshots.
     fn expect(&mut self, keys: usize) {
         self.cache.expect(keys);
     }
@@ -343,7 +343,8 @@ impl Backing {
         self.popped.take_if(|popped| name[..] < popped[..]);
     }
 
-    /// Advances `popped` to the first entry. Only popping proves that no entries precede a removed name.
+    /// Advances `popped` to the first remaining entry. Does nothing unless `pop` was used, because other removals may
+    /// leave entries before the removed key.
     fn skip_tombstones(&mut self) {
         if self.popped.is_some()
             && let Some((first, _)) = self.scan().next()

@@ -21,8 +21,9 @@ impl Checkpointed {
         needs_disk
     }
 
-    /// Opens the stores that belong on disk and are not open yet. A store starts from its checkpoint if its extent in
-    /// `changelogs` contains all later records. Returns the positions of those checkpoints.
+    /// Opens the stores that belong on disk and are not open yet. A store starts from its checkpoint if, according to
+    /// `changelogs`, its changelog still has all records after the checkpoint. Returns the positions of those
+    /// checkpoints.
     ///
     /// After an error the state must be dropped.
     pub(crate) fn open_disks(
@@ -51,7 +52,8 @@ impl Checkpointed {
     pub(crate) fn spill(&mut self, directory: &StateDirectory, partition: i32) -> io::Result<()> {
         let (mut outcome, is_on_disk) = (Ok(()), self.state_type.is_on_disk);
         self.each_with_disk(|changelog, store, disk| {
-            // On disk, a store with a clock emits results of the same time in another order, which a replay must not change.
+            // A store that depends on time emits results with equal timestamps in a different order when it is on disk.
+            // A replay must keep the order, so such a store is spilled only if the service also has it on disk.
             if outcome.is_ok() && (is_on_disk || !store.has_clock()) {
                 let opened = LocalStore::open(directory, &format!("{changelog}-{partition}.replay"), None, store);
                 outcome = opened.map(|(local, _)| disk.insert(local).discard());
@@ -131,7 +133,7 @@ impl Checkpointed {
         changelogs
     }
 
-    /// Visits every store, with its changelog and its tree if it is open.
+    /// Visits every store, with its changelog and its on-disk store if that is open.
     fn each_with_disk(&mut self, mut visit: impl FnMut(&'static str, &mut dyn Store, &mut Option<LocalStore>)) {
         let mut disks = std::mem::take(&mut self.disks);
         let mut remaining = disks.iter_mut();

@@ -65,7 +65,7 @@ impl Backend {
         Ok(report.plan)
     }
 
-    /// What has changed on the cluster since it was applied.
+    /// The changes on the cluster since the manifest was last applied.
     pub fn detect_drift(&self) -> Result<Drift, Failure> {
         let loaded = self.latest()?;
         let request = self.plan_request(&loaded)?;
@@ -110,7 +110,8 @@ impl Backend {
     }
 }
 
-/// Adds the warnings that `topology plan` prints with the lines of a schema file to the risks of the schema's step.
+/// Adds the schema warnings of each subject to the risks of its schema step. `topology plan` prints the same warnings
+/// with excerpts of the schema file.
 fn add_schema_warnings(PlanReport { plan, desired, observed }: &mut PlanReport) {
     for (subject, report) in provision::contracts::check(desired, observed) {
         let id = format!("subject/{subject}/schema");

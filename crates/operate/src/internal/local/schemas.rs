@@ -1,4 +1,5 @@
-//! Digests the schemas of a service's topics, so that `up` restarts a service with `command` when one changes.
+//! Computes a digest of the schemas of a service's topics, so that `up` can restart a service that has a `command` when
+//! a schema changes.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};

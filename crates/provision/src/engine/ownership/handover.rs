@@ -46,8 +46,8 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
             if before.as_ref() == Some(&view.claimant.manifest) {
                 findings.unchanged += 1;
             } else if before.is_none() || before == adoption.from {
-                // The ownership record replaces the record that this manifest uses the topic, under the manifest's
-                // current and previous name.
+                // The new ownership record replaces this manifest's external-use records for the topic, under both the
+                // current and the previous manifest name.
                 let is_replaced = |used: &&ExternalUse| {
                     used.unowned
                         && matches!(&claimed, Claimed::Topic(topic) if *topic == used.topic)
@@ -88,8 +88,8 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
     })
 }
 
-/// Plans to delete the records that say that `manifest` declares these topics as external; all of its records if
-/// `names` is empty. The owners can then delete the topics. The next `apply` of that manifest writes the records again.
+/// Plans to delete the external-use records of `manifest` for the topics in `names`, or for all topics if `names` is
+/// empty. The owners can then delete the topics. The next `apply` of that manifest writes the records again.
 pub fn release_external(
     (desired, observed, claims): (&Desired, &Observed, &Claims),
     manifest: &str,
@@ -101,7 +101,8 @@ pub fn release_external(
         let undeclared = names.iter().filter(|name| uses.iter().all(|used| used.topic != **name));
         let why = format!("is not recorded as an external topic of manifest `{manifest}`");
         findings.problems.extend(undeclared.map(|name| unknown(name, &why)));
-        // A plan does not display routine changes to the records of unowned topics, but these changes were requested.
+        // A plan hides changes to the records of unowned topics. The user requested these changes, so `unowned` is
+        // cleared to show them.
         findings.external_uses.removed = uses.into_iter().map(|used| ExternalUse { unowned: false, ..used }).collect();
     })
 }

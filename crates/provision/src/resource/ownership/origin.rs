@@ -52,7 +52,8 @@ pub struct DesiredEnvironment {
     pub(crate) prefix: String,
     /// The environments that have the same prefix, including this one.
     pub(crate) peers: BTreeSet<String>,
-    /// The environments with another prefix: the name under which each owns resources, and its own name.
+    /// The environments with a different prefix, as pairs of the owner name (prefix and topology name) and the
+    /// environment name.
     pub(crate) others: BTreeSet<(String, String)>,
     /// Whether several of the `peers` have an external cluster, which may be the same cluster.
     pub(crate) may_share: bool,

@@ -18,8 +18,8 @@ const MAX_UNNAMED_DEPTH: usize = 24;
 /// The fallback reason for a schema that exceeds a nesting limit, or refers only to itself.
 const TOO_DEEP: &str = "the schema is nested too deeply, or refers only to itself";
 
-/// Identifies a part of a schema file: the module, 0 or (for a file without its own module) the file's number, and the
-/// byte offset.
+/// Identifies a part of a schema file by module name, file number and byte offset. The file number is 0 if the file has
+/// its own module.
 type Key = (String, usize, u32);
 
 /// Reads schemas, each part of a file once.
