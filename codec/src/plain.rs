@@ -42,7 +42,7 @@ impl Decode for u8 {
 }
 
 impl Encode for u64 {
-    /// Uses eight bytes, because a varint would not shorten a hash.
+    /// Uses a fixed eight bytes: `u64` values are hashes, which a varint would not shorten.
     #[inline]
     fn encode(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.to_le_bytes());

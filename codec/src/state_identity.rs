@@ -28,8 +28,8 @@ const VERSION: u8 = 1;
 /// The property of an aggregation that is `true` if it can retract the last row of a group.
 pub const EMPTY_GROUPS: &str = "whether its groups can become empty";
 
-/// Property values, keyed by a description that is used as the subject of an error message. Only properties that both
-/// versions have are compared.
+/// Property values, keyed by a description that names the property in error messages. When two identities are compared,
+/// a property that only one of them has is ignored.
 pub type Properties = BTreeMap<String, String>;
 
 /// What the content of one state store depends on. Its record value is a version byte followed by JSON.
@@ -100,7 +100,8 @@ pub enum DependencyKind {
     Topic,
     /// An aggregation retracts a row by computing it again.
     Retractions,
-    /// A row is deleted from a table or a compacted topic only if recomputing it shows that it was written.
+    /// Before deleting a row from a table or a compacted topic, the stage recomputes the row to check that it was
+    /// written.
     Deletions,
     /// An aggregation compares new values with stored hashes or ranks.
     Comparisons,
@@ -160,7 +161,8 @@ impl StateIdentity {
                 dependency.properties.extend(used.flat_map(SettingValue::properties));
             }
             dependency.properties.extend(reachable.properties().into_iter().chain(functions.glob_imports()));
-            // Only properties that both identities have are compared, and an item can replace a name from a glob import.
+            // A new item in `functions` can shadow a glob-imported name. Record this property even if no code is
+            // reachable, because a property that only one identity has is not compared.
             if functions.has_glob_imports() {
                 dependency.properties.entry("the code in `functions`".to_owned()).or_insert_with(|| digest([""; 0]));
             }
@@ -175,7 +177,7 @@ impl StateIdentity {
     ///
     /// Returns the first reason why results would be wrong.
     pub fn adopt(&self, recorded: &Self) -> Result<Self, IncompatibleEdit> {
-        // Closed windows leave no entries, so this also applies to an empty store.
+        // The grace period is checked even for an empty store, because closed windows leave no entries.
         if self.grace > recorded.grace {
             return Err(self.refuse("its grace period is longer, so closed windows would reopen without their values"));
         }
@@ -255,7 +257,8 @@ impl Dependency {
             changed(&self.properties, &recorded.properties)?.to_owned()
         } else {
             let is_new = |(_, own): &&(String, String)| recorded.steps.iter().all(|(_, digest)| digest != own);
-            // An added stage can also change the digest of an upstream store, by reading its values.
+            // Prefer to name an added stage: by reading an upstream store's values, it can change that store's digest
+            // too.
             let is_added = |(own, _): &&(String, String)| recorded.steps.iter().all(|(stage, _)| stage != own);
             match self.steps.iter().filter(is_new).find(is_added).or_else(|| self.steps.iter().find(is_new)) {
                 Some((stage, _)) if *stage != self.stage => format!("stage `{stage}` or its input"),

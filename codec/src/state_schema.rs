@@ -40,8 +40,8 @@ pub struct StateSchema {
     pub fingerprint: u32,
     /// The structure that wraps the rows in a value.
     pub layout: Layout,
-    /// Whether its values can be converted to another schema. This is false if the flow depends on the exact bytes of a
-    /// row elsewhere.
+    /// Whether its values can be converted to another schema. This is false if another part of the flow depends on the
+    /// exact bytes of a row.
     pub can_evolve: bool,
     /// The type of its rows. A stream-stream join has two, and an aggregation has one for each function.
     pub rows: Vec<RowType>,

@@ -21,8 +21,8 @@ pub struct Accumulator {
 pub struct Function {
     /// Its name in expressions.
     pub name: String,
-    /// Identifies its value type if the values cannot be converted, because they are intermediate numbers of a
-    /// computation or are retracted by comparing bytes.
+    /// Identifies the function's value type if the values cannot be converted to another type. This applies to
+    /// intermediate numeric results, and to values that are retracted by comparing bytes.
     pub fixed_type: Option<String>,
     /// Identifies the types of the input fields that it stores only as a hash or a rank, keyed by field path. A `#` in
     /// a key introduces a detail of the type, such as its unit.

@@ -1,4 +1,4 @@
-//! The header of a changelog element with values of a `collect`. It identifies the schema of those values.
+//! `collect` stores its values in chunks in the changelog. The header of a chunk identifies the schema of its values.
 
 /// A changelog element with some values of a `collect`. It is never rewritten, so its schema can be older than its
 /// accumulator's.

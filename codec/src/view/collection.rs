@@ -6,7 +6,7 @@ use crate::{Cursor, DecodeError};
 /// A validated array or map.
 #[derive(Clone, Copy)]
 pub(crate) struct Collection<'a> {
-    /// The input, from the start of the collection to the end.
+    /// The input bytes, starting at the first byte of the collection.
     pub(crate) bytes: &'a [u8],
     /// The number of its items.
     pub(crate) length: usize,

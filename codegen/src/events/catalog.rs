@@ -299,7 +299,8 @@ impl Catalog {
         }
         if !self.json.is_empty() {
             dependencies.push(Dependency::version("serde", "1", &["derive"]));
-            // `Value` implements `Hash` since 1.0.118. Without the feature, one double in ten does not round-trip.
+            // `Value` implements `Hash` since 1.0.118. Without `float_roundtrip`, about 10 % of doubles do not
+            // round-trip.
             dependencies.push(Dependency::version("serde_json", "1.0.118", &["float_roundtrip"]));
         }
         dependencies

@@ -1,7 +1,7 @@
 //! Updates the user's package of a service after the service was renamed.
 //!
-//! Only the edits that it needs to compile are made: the names of its package and executable, its dependency on the
-//! generated library, and the paths to that library in its code. All other bytes are preserved.
+//! Only what the package needs in order to compile is edited: the package and executable names, the dependency on the
+//! generated library, and the paths to that library in the code. All other bytes are preserved.
 
 use std::ops::Range;
 use std::str::FromStr;

@@ -44,7 +44,8 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     format!("v={:016x}", hasher.finish())
 });
 
-/// The elements that load the assets. Only the theme blocks rendering, so that a page never flashes in the other one.
+/// The elements that load the assets. All scripts are deferred except `theme.js`, which runs before rendering so that a
+/// page never flashes in the wrong theme.
 pub(crate) fn tags() -> Markup {
     html! {
         @for (path, media_type, _) in ASSETS {

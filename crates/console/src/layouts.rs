@@ -12,7 +12,7 @@ use crate::poller::{BACKOFF_FACTOR, Poller, lock, run_detached};
 /// A layout is reused for this long.
 const MAX_AGE: Duration = Duration::from_secs(5);
 
-/// The interval of the background refresh while a page is open, while none is, and after slow responses.
+/// The background refresh intervals: with a page open, with no page open, and the upper limit after slow responses.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 const IDLE_SAMPLE_INTERVAL: Duration = Duration::from_mins(1);
 const MAX_SAMPLE_INTERVAL: Duration = Duration::from_mins(5);

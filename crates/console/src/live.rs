@@ -17,10 +17,10 @@ use topology::name::{GroupId, TopicName};
 use crate::poller::PolledState;
 use crate::ui::{self, units};
 
-/// The most brokers, undeclared topics and undeclared groups that are drawn, each.
+/// The maximum number of nodes drawn for each of these kinds: brokers, undeclared topics and undeclared groups.
 const MAX_NODES: usize = 40;
 
-/// A graph with marks and amounts, which is also the document of `/api/graph`, and its overlay.
+/// The data-flow graph with node marks and edge amounts, and its overlay. `/api/graph` returns the graph.
 #[derive(Debug)]
 pub(crate) struct LiveGraph {
     pub(crate) graph: Graph,

@@ -69,7 +69,7 @@ fn document(topology: &Topology, version: &str) -> Value {
     document
 }
 
-/// The servers and security schemes of the external clusters that have all channels, under the same names.
+/// The servers and security schemes of those external clusters on which every topic exists under its channel's name.
 fn servers(topology: &Topology) -> (Map<String, Value>, Map<String, Value>) {
     let (mut servers, mut logins) = (Map::new(), Map::new());
     for environment in &topology.environments {
@@ -206,8 +206,8 @@ pub(crate) fn strategy(strategy: SubjectNameStrategy) -> &'static str {
     }
 }
 
-/// The schema of keys. The bindings accept exactly one of a schema and a reference; a bare reference matches both, so
-/// it is wrapped.
+/// The schema of keys. The bindings require `key` to match either a schema or a reference, but not both. A bare `$ref`
+/// matches both, so it is wrapped in `allOf`.
 fn key(topology: &Topology, payload: Payload) -> Value {
     let schemas = topology.schemas_of(payload);
     let references: Vec<Value> = schemas.iter().map(|id| reference(topology, *id)).collect();

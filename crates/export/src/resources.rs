@@ -14,7 +14,7 @@ pub struct Resources {
     pub topics: Vec<TopicSpec>,
     /// The subjects by name.
     pub subjects: BTreeMap<String, SubjectSpec>,
-    /// Pairs of a partitioning subject and a key subject whose current schema id it pins.
+    /// Pairs of a partitioning subject and a key subject. The first pins the current schema id of the second.
     pub pins: Vec<(String, String)>,
     /// The schema of a partitioning subject, with the JSON string `"ID"` in place of the pinned id.
     pub pin_schema: String,

@@ -37,7 +37,7 @@ pub(crate) struct Variable {
 pub(crate) enum Value {
     /// A value from the manifest.
     Literal(String),
-    /// A value with `${VARIABLE}`s that is not secret, such as an address, and its key in a Secret.
+    /// A non-secret value that contains `${VARIABLE}`s, such as an address. The second field is its key in a Secret.
     Template(Template, String),
     /// The path of a file that the operator provides.
     File(LoginFile),
@@ -85,7 +85,7 @@ impl Variable {
         Self { name: format!("TOPOLOGY_{name}"), value: Value::Literal(value.into()) }
     }
 
-    /// The state directory, also under the only name that the first release reads.
+    /// The variables for the state directory: `STATE_DIR`, and `STATE_FOLDER` for binaries of the first release.
     pub(crate) fn state_dir(path: &str) -> [Self; 2] {
         ["STATE_DIR", "STATE_FOLDER"].map(|name| Self::text(name, path))
     }
@@ -126,8 +126,8 @@ impl Credentials {
     }
 }
 
-/// The settings that the environment defines, and those that have no default. Only generated code knows the defaults,
-/// so other services get those too.
+/// The variables for the settings that the environment defines or that have no default. Defaults are compiled into
+/// generated code, so a service that is not generated also gets variables for the settings with defaults.
 fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
     let known = |name: &str| {
         let is_meant = |setting: &&_| -> bool {

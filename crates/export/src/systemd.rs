@@ -91,7 +91,7 @@ fn check_command(service: &Service, Command { words, directory, .. }: &Command) 
     let place = || format!("the `command` of `{}`", service.name);
     words.value.iter().try_for_each(|word| text::check_value(word, place))?;
     let Some(program) = words.value.first() else { return Ok(()) };
-    // A relative path gets the directory in front of it.
+    // A program with a `/` needs no check: it is an absolute path, or becomes one when the directory is prepended.
     if let Some(prefix) = program.chars().next().filter(|first| PREFIXES.contains(first) && !program.contains('/')) {
         return Err(Error::UnsupportedProgram(service.name.clone(), prefix));
     }
@@ -164,7 +164,7 @@ impl System<'_> {
         )
     }
 
-    /// The unit of one instance, which the lines of `start` start. Instances are numbered from 1.
+    /// The unit of one instance. `start` holds the lines that launch the program. Instances are numbered from 1.
     fn instance(&self, service: &Service, start: &str, (number, port): (u32, u16)) -> File {
         let (system, name, suffix) = (&self.topology.name.value, &service.name, suffix(service, number));
         let listen = service::http_port(service).map(|_| Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));

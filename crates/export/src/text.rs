@@ -8,14 +8,14 @@ use crate::login::{self, LoginFile};
 use crate::service::{self, Value, Variable};
 use crate::{Deployment, Error};
 
-/// Fails for a variable, an argument or a topic config that would not arrive as it is written.
+/// Fails if a variable, an argument or a topic config contains a character that cannot be passed on unchanged.
 pub(crate) fn check(deployment: Deployment<'_>) -> Result<(), Error> {
     for Variable { name, value } in variables(deployment) {
         let place = || format!("the value of `{name}`");
         if let Value::Literal(text) = &value {
             check_value(text, place)?;
         }
-        // These are also shown in instructions, one on each line.
+        // Templates and paths also appear in the instructions for the operator, one per line.
         if let Some(template) = template(&value) {
             check_line(&service::substituted(template, str::to_owned), place)?;
         }
@@ -39,7 +39,7 @@ pub(crate) fn variables(Deployment { topology, environment, .. }: Deployment<'_>
     own.chain(login::cluster(environment, &brokers)).chain(login::registry(environment, "")).collect()
 }
 
-/// The text with `${VARIABLE}`s, or the path, that a value is written as.
+/// The template of a value that contains `${VARIABLE}`s, or that of a file's source path; `None` for other values.
 pub(crate) fn template(value: &Value) -> Option<&Template> {
     match value {
         Value::Template(template, _) | Value::File(LoginFile { source: Some(template), .. }) => Some(template),

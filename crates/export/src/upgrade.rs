@@ -1,11 +1,11 @@
-//! Describes the way from a deployed export to the next one, for every deployment format.
+//! Describes how to upgrade from a deployed export to the next one, for every deployment format.
 //!
-//! Applying files only adds and updates. Each format compares its output with the previous files, and lists what must be
-//! stopped, replaced or moved besides. No step deletes data that cannot be restored from Kafka.
+//! Applying files only adds and updates resources. Each format compares its output with the previous files, and lists
+//! what must also be stopped, replaced or moved. No step deletes data that cannot be restored from Kafka.
 //!
-//! * `inventory`: the record of the topics in an export that does not create them.
-//! * `outboxes`: the same for `outbox: postgres`.
-//! * `topics`: the changes of topics that only `topology` commands can make.
+//! * `inventory`: records the topics in an export that does not create them.
+//! * `outboxes`: records the services with `outbox: postgres`.
+//! * `topics`: the topic changes that only `topology` commands can make.
 
 mod inventory;
 pub(crate) mod outboxes;

@@ -32,7 +32,8 @@ impl<'t> Lines<'t> {
         self
     }
 
-    /// The offset of a position. One inside a character moves to its start, and one past the end of a line to that end.
+    /// The byte offset of a position. A position inside a character maps to the start of the character, and a position
+    /// beyond the end of a line maps to the end of the line.
     pub(crate) fn offset(&self, position: Position) -> usize {
         let Some(&start) = self.starts.get(position.line) else { return self.text.len() };
         let line = self.text[start..].split(['\r', '\n']).next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! A change of the cluster, as charts mark it.
+//! A cluster change, which the console's charts show as a marker.
 
 use serde::Serialize;
 

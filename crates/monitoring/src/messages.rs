@@ -8,8 +8,8 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde_json::Value;
 
-/// The field of a record with its size in `bytes`, the `type` of its value, and the `subject` and `version` of its
-/// `key_schema` and `value_schema`, as far as they are known.
+/// The name of a record's extra field. Where known, it holds `bytes` (the record's size), `type` (the value's type),
+/// and `key_schema` and `value_schema` (each with `subject` and `version`).
 pub const DETAILS: &str = "details";
 
 /// A scan of topics, as the user typed it.

@@ -27,7 +27,7 @@ pub struct InstanceReport {
     pub metrics: String,
     /// Why it is not ready.
     pub reasons: Vec<String>,
-    /// The last error of a record or of its Kafka client.
+    /// The instance's last error, from processing a record or from its Kafka client.
     pub last_error: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Functions with the names of fields, of variables and of generated functions.
+//! User functions whose names collide with those of fields, variables and generated functions.
 
 #![allow(dead_code, reason = "a flow calls only some of them")]
 

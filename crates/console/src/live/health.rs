@@ -1,6 +1,7 @@
 //! Fills in the overlay of each node: its link, its health and its detail line.
 //!
-//! A node is healthy only on evidence. The functions return [`Mark::Absent`] for a declared node that is missing.
+//! A node is shown as healthy only if polled data confirms that. The functions return [`Mark::Absent`] for a declared
+//! node that is missing.
 
 use launch::state::{Phase, ProcessRecord};
 use provision::{GroupStatus, Layout};
@@ -125,7 +126,7 @@ fn lag(entry: &mut NodeOverlay, status: &GroupStatus, polled: &PolledState) {
     }
 }
 
-/// Sets the health, and states it in place of the detail line.
+/// Sets the health and the status. The status text also replaces the detail line.
 fn report(entry: &mut NodeOverlay, health: Health, status: &str) {
     entry.health = health;
     status.clone_into(&mut entry.status);

@@ -91,9 +91,10 @@ pub(super) fn owner<'a>(topology: Option<&'a Topology>, group: &str) -> Option<&
     topology?.services.iter().find(|service| service.group().map(GroupId::as_str) == Some(group))
 }
 
-/// The button that resets a group's offsets. It names the service if there is one, which can then be restarted.
+/// The button that resets a group's offsets. If the group belongs to a service, the action targets the service, so that
+/// the service can be restarted.
 pub(super) fn reset_link(view: &View, topology: Option<&Topology>, group: &str) -> Markup {
-    // The name of a service can be the id of its group in an environment without a prefix.
+    // Without a prefix, a service's name can also be a group id. Use the name only if it is unambiguous.
     let is_unambiguous = |name: &&str| topology.is_some_and(|topology| topology.own_group_for(name).is_none());
     let service = owner(topology, group).map(|service| service.name.as_str()).filter(is_unambiguous);
     ui::action_link(view, "Reset offsets", "move", service.unwrap_or(group))

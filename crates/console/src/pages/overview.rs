@@ -17,13 +17,14 @@ use crate::system::Comparison;
 use crate::ui::chart::{self, Chart, MAX_SERIES, Unit};
 use crate::ui::{self, Page, Section, Tile, Tone, View, units};
 
-/// A system with more topics and services has its diagram and its services only on their own pages.
+/// The overview omits the diagram and the service table if a system has more topics and services than this.
 const MAX_NODES: usize = 60;
 
 /// The most problems of one kind that are listed. The page that they link to has all.
 const MAX_REASONS: usize = 10;
 
-/// The endpoint of `topology up` that the registry's own line replaces.
+/// The name of the registry's endpoint in `topology up`. The endpoint list skips it, because the registry has its own
+/// line.
 const REGISTRY: &str = "schema_registry";
 
 /// Whether the overview includes the diagram of a system.
@@ -58,7 +59,8 @@ pub(crate) fn overview(
     })
 }
 
-/// Each problem links to the page that explains it: that of a service, if a group belongs to one.
+/// Lists the problems, each with a link to the page that explains it. A problem of a service's group links to the
+/// service's page.
 fn problems(topology: Option<&Topology>, reasons: &[Reason]) -> Markup {
     let href = |reason: &Reason| match (&reason.subject, reason.page) {
         (Some(group), "/groups") => match groups::owner(topology, group) {

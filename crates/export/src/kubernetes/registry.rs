@@ -72,7 +72,7 @@ impl System<'_> {
         Ok(Content::new(SCHEMAS_HEADER, self.registration()?))
     }
 
-    /// Whether the export replaces `topology apply` for an existing registry.
+    /// Whether a Job, rather than `topology apply`, must register the schemas in an external registry.
     pub(super) fn needs_schema_job(&self) -> bool {
         let is_external = matches!(self.environment.registry, Registry::External { .. });
         is_external && self.kafka.is_some() && !self.resources.subjects.is_empty()
@@ -80,7 +80,8 @@ impl System<'_> {
 
     /// Why the Job for an existing registry is omitted.
     pub(super) fn skipped_schemas(&self) -> Option<String> {
-        // The Job refers to the latest version of a subject, which in a shared registry may be another one.
+        // The Job resolves a reference to the subject's latest version, which may be the wrong one in a shared
+        // registry.
         let why = if self.resources.subjects.values().any(|subject| subject.version.pointer("/references/0").is_some())
         {
             "some have references"

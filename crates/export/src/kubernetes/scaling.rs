@@ -27,8 +27,8 @@ impl System<'_> {
             .filter(|_| self.brokers_for_keda().is_some() && self.unsupported_by_keda().is_none())
     }
 
-    /// The trigger parameter with the brokers, and its value. KEDA runs in its own namespace, where the short name of a Service
-    /// does not resolve; `None` if the namespace that completes the name is unknown.
+    /// The name and value of the trigger parameter for the bootstrap servers. KEDA runs in its own namespace, so short
+    /// Service names must be qualified; `None` if the namespace to qualify them with is unknown.
     fn brokers_for_keda(&self) -> Option<(&'static str, String)> {
         if let Value::Template(..) = Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
             return Some(("bootstrapServersFromEnv", service::BOOTSTRAP_SERVERS.to_owned()));
@@ -69,7 +69,8 @@ impl System<'_> {
             .map_or(settings.max_replicas.map_or(instances, |max| instances.min(max.value)), |min| min.value)
     }
 
-    /// Why a service is not autoscaled, if the manifest asks for it or declares the bound that prevents it.
+    /// The message for a service that is not autoscaled because its minimum is not below its maximum. `None` unless the
+    /// manifest requests autoscaling or declares the conflicting bound.
     pub(super) fn skipped_bounds(&self, service: &Service) -> Option<String> {
         let (min, max) = self.replica_bounds(service)?;
         let settings = self.settings(Some(service));
@@ -90,7 +91,8 @@ impl System<'_> {
         self.replica_bounds(service).filter(|(min, max)| min < max)
     }
 
-    /// The minimum and the maximum, which may be equal or crossed; `None` for a producer, and if autoscaling is off.
+    /// The minimum and maximum replica counts; the minimum may equal or exceed the maximum. `None` for a producer, and
+    /// if autoscaling is off.
     fn replica_bounds(&self, service: &Service) -> Option<(u32, u32)> {
         let (settings, partitions) =
             (self.settings(Some(service)), service::max_instances(self.topology, service)?.get());

@@ -8,7 +8,7 @@ use super::System;
 use super::pod::append;
 
 impl System<'_> {
-    /// The settings of a service on top of those of the environment. All other pods have those of the environment.
+    /// The environment's settings with the overrides of `service`. A pod that belongs to no service has no overrides.
     pub(super) fn settings(&self, service: Option<&Service>) -> KubernetesSettings {
         let defaults = self.environment.kubernetes.clone();
         match service {

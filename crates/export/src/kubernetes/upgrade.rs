@@ -39,7 +39,7 @@ struct Comparison<'a> {
     new: Vec<Object<'a>>,
     /// The old resources that the new export does not have.
     removed: Vec<Object<'a>>,
-    /// The resources of both exports, the old one first.
+    /// The resources that exist in both exports, as `[old, new]`.
     pairs: Vec<[Object<'a>; 2]>,
 }
 
@@ -83,8 +83,8 @@ impl Previous {
         self.documents.iter().filter_map(Object::of)
     }
 
-    /// The resources with the previous partition counts of the internal topics that `topology apply` never grows either.
-    /// More partitions would separate their keys from their state.
+    /// Returns `resources` with the previous partition counts for the internal topics that must not grow. `topology
+    /// apply` does not grow them either, because keys would move to partitions that lack their state.
     pub(super) fn keep_partitions(&self, topology: &Topology, resources: &Resources) -> Resources {
         let internal = topology.services.iter().flat_map(|service| topology.flow_topics(service));
         let fixed: BTreeSet<String> =
@@ -103,7 +103,7 @@ impl System<'_> {
         self.kafka.is_none().then(|| Inventory::of(self.topology, self.environment, self.resources))
     }
 
-    /// The warnings about replacing the previous export, or an unknown one, with these files.
+    /// The warnings about upgrading to these files from the previous export, which may be unavailable.
     pub(super) fn upgrade_warnings(
         &self,
         previous: &Previous,
@@ -162,7 +162,7 @@ impl<'a> Comparison<'a> {
         Self { system, old, new, removed, pairs }
     }
 
-    /// The steps that change nothing which is running.
+    /// The preparatory steps, which do not affect running workloads.
     fn preparation(&self, topics: &TopicChanges<'_>, has_steps: bool) -> Steps {
         let mut steps = Steps::default();
         let is_unplaced = |object: &Object<'_>| object.has_pods() && object.json["metadata"]["namespace"].is_null();
@@ -175,7 +175,8 @@ impl<'a> Comparison<'a> {
         let is_changed = |[old, new]: &[Object<'_>; 2]| old.kind == "KafkaTopic" && old.spec() != new.spec();
         let needs_review =
             self.pairs.iter().any(is_changed) || !of_kinds(&self.removed, &["KafkaTopic", "Job"]).is_empty();
-        // The plan of a migration is refused until its services have stopped, and `apply` shows it then.
+        // Skip the review for a migration: its plan is refused until the services have stopped, and `apply` shows the
+        // plan at that point.
         if needs_review && !topics.need_migration() {
             let review = "Review the risks, and stop if the plan is refused: Strimzi and the schema Job check nothing.";
             steps.run(review, [topics.command("plan")]);
@@ -200,7 +201,8 @@ impl<'a> Comparison<'a> {
         self.remove_workloads(&mut steps);
         let running: Vec<Object<'a>> = self.pairs.iter().map(|[old, _]| *old).collect();
         steps.append(topics.steps(&|services| stop(&running, services)));
-        // An expansion leaves pods without their StatefulSet, which nothing could then scale down.
+        // This must follow the steps that stop services: a volume expansion orphans the pods of a StatefulSet, which
+        // then cannot be scaled down.
         self.replace_workloads(&mut steps);
         // Without Cruise Control, the Topic Operator rejects this change.
         let has_other_replicas =

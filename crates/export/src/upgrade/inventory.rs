@@ -1,6 +1,7 @@
 //! Records in an export what `topology apply` manages, so that the next export can find the changes.
 //!
-//! An export that creates no topics has no other trace of them. The record consists of comments, so it restarts nothing.
+//! An export that creates no topics does not otherwise list them. The inventory is written as comments, so a change to
+//! it does not restart any service.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Records the services with `outbox: postgres` in an export, which has no other trace of it, and finds those that must be drained.
+//! Records which services have `outbox: postgres`, because an export does not otherwise show that, and finds the
+//! outboxes that must be drained.
 
 use topology::Topology;
 use topology::ir::{Database, ServiceKind};

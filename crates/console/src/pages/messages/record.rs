@@ -130,7 +130,7 @@ fn preview(record: &Value, side: &str) -> Markup {
     }
 }
 
-/// Compact JSON; as an error, its first `limit` bytes.
+/// Serializes a value as compact JSON. If that exceeds `limit` bytes, returns the truncated text as `Err`.
 fn bounded_json(value: &Value, limit: usize) -> Result<String, String> {
     let mut buffer = vec![0; limit];
     let mut rest = buffer.as_mut_slice();

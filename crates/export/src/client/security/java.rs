@@ -39,7 +39,8 @@ impl ClientSettings<'_> {
         settings
     }
 
-    /// `named` turns the name of a registry property into that for this server.
+    /// Adds the TLS properties of the brokers or the registry. `named` maps a `schema.registry.*` property name to the
+    /// name to set.
     fn add_tls(&self, settings: &mut LoginSettings, prefix: &str, named: fn(&'static str) -> &'static str) {
         if let Some(file) = self.value(prefix, "SSL_CA_FILE") {
             settings.set(named("schema.registry.ssl.truststore.type"), "PEM");
