@@ -1,7 +1,5 @@
 //! Prepares and prints plans, for every command that shows or applies one. [`operate::plan`] computes them.
 
-mod stores;
-
 use operate::internal::plan;
 use operate::plan::PlanRequest;
 use provision::runs::{Run, Runs};
@@ -9,7 +7,6 @@ use provision::{Connection, Desired, Observed, Plan};
 use topology::Topology;
 use topology::ir::Environment;
 
-pub(crate) use self::stores::stores;
 use crate::args::Format;
 use crate::failure::Failure;
 use crate::project::Project;
@@ -23,7 +20,7 @@ pub(crate) fn request<'a>(
     topology: &'a Topology,
     environment: &'a Environment,
 ) -> PlanRequest<'a> {
-    PlanRequest::new(topology, environment, &project.sources, &project.root, stores)
+    PlanRequest::new(topology, environment, &project.sources, &project.root)
 }
 
 /// Prints the findings about schemas that differ from their registered versions.

@@ -13,8 +13,8 @@ use crate::args::{ConsoleArgs, Endpoints};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::interrupt;
 use crate::session::{self, Session};
-use crate::{interrupt, planning};
 
 const WRITES_NOTICE: &str = "anyone with access can reset offsets, reassign partitions, restart services, \
                              produce records, replay dead letters and elect leaders";
@@ -36,7 +36,6 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
         target: target.recorded(),
         is_overridden: endpoints.bootstrap_servers.is_some(),
         service_addresses: service_addresses(&args.services, loaded.context.topology())?,
-        stores: planning::stores,
         actions: actions.clone(),
     };
     let served = interrupt::block_on(async {

@@ -5,7 +5,10 @@
 //!
 //! ```no_run
 //! # use topology_operate::{failure::Failure, plan::PlanRequest};
-//! # async fn check(request: PlanRequest<'_>, connection: provision::Connection) -> Result<(), Failure> {
+//! # use topology::{Topology, ir::Environment, source::Sources};
+//! # async fn check(topology: &Topology, environment: &Environment, sources: &Sources, root: &std::path::Path,
+//! #     connection: provision::Connection) -> Result<(), Failure> {
+//! let request = PlanRequest::new(topology, environment, sources, root);
 //! let report = request.plan(&connection).await?;
 //! println!("{}", report.plan.to_text(false));
 //! request.require_deployable(&report.plan)
@@ -46,7 +49,6 @@ use topology::Topology;
 use topology::ir::Environment;
 use topology::source::Sources;
 
-pub use self::state::{StateStore, StateStores};
 use crate::failure::Failure;
 
 /// The manifest and the environment to plan for.
@@ -61,8 +63,6 @@ pub struct PlanRequest<'a> {
     pub sources: &'a Sources,
     /// The canonical path of the project directory, which distinguishes two manifests with the same name.
     pub root: &'a Path,
-    /// Lists the state stores of the manifest.
-    pub stores: StateStores,
     /// The deletions that are allowed, as with `--delete` or `--destroy`. Default: none.
     pub deletion: Option<Deletion>,
 }
@@ -81,14 +81,8 @@ pub struct PlanReport {
 
 impl<'a> PlanRequest<'a> {
     /// A request that deletes nothing.
-    pub fn new(
-        topology: &'a Topology,
-        environment: &'a Environment,
-        sources: &'a Sources,
-        root: &'a Path,
-        stores: StateStores,
-    ) -> Self {
-        Self { topology, environment, sources, root, stores, deletion: None }
+    pub fn new(topology: &'a Topology, environment: &'a Environment, sources: &'a Sources, root: &'a Path) -> Self {
+        Self { topology, environment, sources, root, deletion: None }
     }
 
     /// Observes the cluster, plans, and runs every check. It changes no resource.
@@ -108,6 +102,6 @@ impl<'a> PlanRequest<'a> {
         if plan.is_blocked() {
             return Err(compare::blocked(plan));
         }
-        state::refuse_incompatible_state(self, plan)
+        state::refuse_incompatible_state(self.topology, plan)
     }
 }

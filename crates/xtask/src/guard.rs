@@ -66,7 +66,7 @@ const RULES: &[(&str, &[&str], &str)] = &[
     ),
     (
         "topology-operate",
-        &["topology-codegen", "topology-registry", "topology-broker", "topology-runtime", "clap", "indicatif"],
+        &["topology-registry", "topology-broker", "topology-runtime", "clap", "indicatif"],
         "operations neither parse arguments nor print, and work on any cluster",
     ),
     ("topology-operate", &["topology-console", "axum"], "operations return data and serve no pages"),

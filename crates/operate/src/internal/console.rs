@@ -28,7 +28,6 @@ pub use self::manifest::Loaded;
 use self::reassignment::Reassignment;
 use crate::failure::Failure;
 use crate::monitor::{self, LagHistory, ServiceAddress};
-use crate::plan::StateStores;
 
 /// The reason why a process is unavailable.
 const UP_EXITED: &str = "`topology up` is not running";
@@ -42,7 +41,6 @@ pub struct Config {
     pub is_overridden: bool,
     /// The addresses of `--service`.
     pub service_addresses: Vec<ServiceAddress>,
-    pub stores: StateStores,
     pub actions: ActionTracker,
 }
 

@@ -3,16 +3,15 @@
 mod identity;
 mod pending;
 mod recorded;
-mod store;
 
 use codec::state_schema::WRITER_KEY;
+use codegen::services::{Store, stores};
 use provision::plan::Notice;
 use provision::{Connection, Observed, Plan};
 use records::Record;
 use topology::Topology;
 use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
 
-pub use self::store::{StateStore, StateStores};
 use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;
 use crate::plan::PlanRequest;
@@ -20,18 +19,20 @@ use crate::plan::PlanRequest;
 /// A notice for each stage whose state is converted or must be rebuilt.
 pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let PlanRequest { topology, environment, .. } = *request;
-    let stores = (request.stores)(topology);
-    let (latest, denied) = sample::records(stores.iter().map(|store| store.changelog()), observed, connection).await;
+    let stores = stores(topology);
+    let (latest, denied) =
+        sample::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
     let identities = identity::declared(topology, environment, &stores);
     let (recorded, mut notices) = (Box::pin(identity::recorded(&latest, observed, connection)).await, Vec::new());
-    for store in stores.iter().map(Box::as_ref) {
-        let own = identities.get(store.changelog());
-        let edit =
-            own.zip(recorded.get(store.changelog())).and_then(|(own, records)| identity::check(store, own, records));
-        let partitions = latest.get(store.changelog()).into_iter().flat_map(|partitions| partitions.values());
+    for store in &stores {
+        let own = identities.get(store.changelog.as_str());
+        let edit = own
+            .zip(recorded.get(store.changelog.as_str()))
+            .and_then(|(own, records)| identity::check(store, own, records));
+        let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
         let tails = partitions.map(|records| ChangelogTail::of(records));
         let mut values = tails.clone().filter_map(|tail| tail.value);
-        let outdated = if let Some((rows, id)) = store.rows() {
+        let outdated = if let Some((rows, id)) = &store.rows {
             let is_current = |tail: ChangelogTail<'_>| match tail.writer {
                 Some(writer) => writer == id.to_be_bytes(),
                 None => tail.value.is_none_or(|value| store.can_read(value)),
@@ -52,21 +53,21 @@ pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, con
             notices.extend((!notices.contains(&edit)).then_some(edit));
             continue;
         }
-        let has_identity = recorded.get(store.changelog()).is_some_and(|records| !records.is_empty());
-        if let Some(own) = own.filter(|_| !has_identity && identity::is_used(latest.get(store.changelog()))) {
+        let has_identity = recorded.get(store.changelog.as_str()).is_some_and(|records| !records.is_empty());
+        if let Some(own) = own.filter(|_| !has_identity && identity::is_used(latest.get(store.changelog.as_str()))) {
             for notice in identity::adoption(store, own) {
                 notices.extend((!notices.contains(&notice)).then_some(notice));
             }
         }
         notices.extend(outdated.or_else(|| {
-            let (processor, stage) = (store.service().name.to_string(), store.stage().name.to_string());
+            let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
             values
                 .any(|value| store.lacks_retractions(value))
                 .then_some(Notice::RetractionsMissing { processor, stage })
         }));
     }
     let may_have_records =
-        |topic: &str| latest.contains_key(topic) || stores.iter().all(|store| store.changelog() != topic);
+        |topic: &str| latest.contains_key(topic) || stores.iter().all(|store| store.changelog.as_str() != topic);
     let topics = observed.topics.keys().map(String::as_str);
     let changelogs: Vec<&str> =
         topics.filter(|topic| topic.ends_with("-changelog") && may_have_records(topic)).collect();
@@ -77,9 +78,8 @@ pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, con
 
 /// Fails if a service would refuse its state, unless the manifest allows that. `apply` does not check this, because a rebuild needs
 /// the new schemas and topics.
-pub(super) fn refuse_incompatible_state(request: &PlanRequest<'_>, plan: &Plan) -> Result<(), Failure> {
-    let topology = request.topology;
-    refuse_incompatible_schemas(topology, &(request.stores)(topology), plan)?;
+pub(super) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
+    refuse_incompatible_schemas(topology, plan)?;
     for notice in &plan.notices {
         if let Notice::ResultsStranded { processor, remedy, .. } = notice
             && topology
@@ -104,24 +104,19 @@ pub(super) fn refuse_incompatible_state(request: &PlanRequest<'_>, plan: &Plan) 
     Ok(())
 }
 
-fn refuse_incompatible_schemas(
-    topology: &Topology,
-    stores: &[Box<dyn StateStore + '_>],
-    plan: &Plan,
-) -> Result<(), Failure> {
-    let is_incompatible = |store: &dyn StateStore| {
+fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
+    let is_incompatible = |store: &Store<'_>| {
         plan.notices.iter().any(|notice| {
             matches!(notice, Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) }
-                if service == store.service().name.as_str() && stage.as_ref().is_none_or(|stage| stage == store.stage().name.as_str()))
+                if service == store.service.name.as_str() && stage.as_ref().is_none_or(|stage| stage == store.stage.name.as_str()))
         })
     };
-    let mut stores = stores.iter().map(Box::as_ref);
-    let Some(store) = stores.find(|store| is_incompatible(*store) && !allows_state_change(topology, store.stage()))
-    else {
+    let mut stores = stores(topology).into_iter();
+    let Some(store) = stores.find(|store| is_incompatible(store) && !allows_state_change(topology, store.stage)) else {
         return Ok(());
     };
     let (service, command) =
-        (&store.service().name, if store.service().is_aggregate() { "aggregates rebuild" } else { "replay" });
+        (&store.service.name, if store.service.is_aggregate() { "aggregates rebuild" } else { "replay" });
     Err(Failure::findings(format!("the new version of `{service}` cannot read its state")).help(format!(
         "make the schema change compatible; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{service}`, and run `topology apply` \
          and `topology {command} {service}` before you deploy it"
@@ -145,8 +140,8 @@ impl<'r> ChangelogTail<'r> {
     }
 }
 
-fn notice(store: &dyn StateStore) -> Notice {
-    let (service, stage) = (store.service(), store.stage());
+fn notice(store: &Store<'_>) -> Notice {
+    let (service, stage) = (store.service, store.stage);
     if service.is_aggregate() {
         return Notice::StateOutdated { aggregate: service.name.to_string() };
     }

@@ -99,7 +99,7 @@ impl Backend {
         else {
             return Err(Failure::usage("the console was started without a manifest"));
         };
-        Ok(PlanRequest::new(topology, environment, &project.sources, &project.root, self.config.stores))
+        Ok(PlanRequest::new(topology, environment, &project.sources, &project.root))
     }
 
     /// The manifest as it is on disk now. A plan for an earlier version would be wrong, so errors are not skipped.

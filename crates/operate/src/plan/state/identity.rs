@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use codec::state_identity::{KEY, StateIdentity};
+use codegen::services::Store;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use records::Record;
@@ -10,7 +11,6 @@ use topology::Topology;
 use topology::compatibility::StateIdentities;
 use topology::ir::Environment;
 
-use crate::plan::StateStore;
 use crate::plan::sample::{self, CHECKPOINT, Sample};
 
 /// The key of the checkpoint that a store's own task writes with every commit.
@@ -20,15 +20,15 @@ const STORE_CHECKPOINT: &[u8] = b"\xff\xfftopology-offsets";
 pub(super) fn declared<'s>(
     topology: &Topology,
     environment: &Environment,
-    stores: &'s [Box<dyn StateStore + '_>],
+    stores: &'s [Store<'_>],
 ) -> BTreeMap<&'s str, StateIdentity> {
     let (mut services, mut all) = (BTreeMap::<_, StateIdentities>::new(), BTreeMap::new());
     for store in stores {
-        let (service, stage) = (store.service(), store.stage());
+        let (service, stage) = (store.service, store.stage);
         let identities =
             services.entry(&service.name).or_insert_with(|| topology.state_identities(service, Some(environment)));
         let own = identities.values().find(|identity| identity.stage == stage.name.as_str());
-        all.extend(own.map(|own| (store.changelog(), own.clone())));
+        all.extend(own.map(|own| (store.changelog.as_str(), own.clone())));
     }
     all
 }
@@ -59,19 +59,15 @@ pub(super) fn is_used(sample: Option<&BTreeMap<i32, Vec<Record>>>) -> bool {
 }
 
 /// The notices for a store whose state has no identity.
-pub(super) fn adoption(store: &dyn StateStore, own: &StateIdentity) -> Vec<Notice> {
-    let (processor, stage) = (store.service().name.to_string(), store.stage().name.to_string());
+pub(super) fn adoption(store: &Store<'_>, own: &StateIdentity) -> Vec<Notice> {
+    let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
     let mut notices = vec![Notice::StateIdentityNotChecked { processor: processor.clone() }];
     notices.extend(own.deletes_empty_groups().then_some(Notice::EmptyGroupsRemain { processor, stage }));
     notices
 }
 
 /// The notice for the first recorded identity that the store cannot continue from.
-pub(super) fn check(store: &dyn StateStore, own: &StateIdentity, records: &[Vec<u8>]) -> Option<Notice> {
+pub(super) fn check(store: &Store<'_>, own: &StateIdentity, records: &[Vec<u8>]) -> Option<Notice> {
     let edit = records.iter().find_map(|record| own.adopt_record(record, None).err())?;
-    Some(Notice::RebuildRequired {
-        processor: store.service().name.to_string(),
-        stage: edit.stage,
-        reason: edit.reason,
-    })
+    Some(Notice::RebuildRequired { processor: store.service.name.to_string(), stage: edit.stage, reason: edit.reason })
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use codec::state_identity::{self, StateIdentity};
 use codec::state_schema::{Chunk, ELEMENT_KEY, Mismatch, SCHEMA_KEY, StateSchema, are_equivalent};
+use codegen::services::Store;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use records::Record;
@@ -17,8 +18,8 @@ use topology::Topology;
 use topology::compatibility::{RowSchemas, Unreadable};
 use topology::ir::StoredRows;
 
+use crate::plan::read;
 use crate::plan::sample::CHECKPOINT;
-use crate::plan::{StateStore, read};
 
 /// The time limit for one changelog.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
@@ -36,12 +37,12 @@ struct PartitionContent {
 
 /// The notice about what happens to a store's state at its next start; `None` if the state is read unchanged.
 pub(super) async fn check(
-    (topology, store, rows): (&Topology, &dyn StateStore, &StoredRows),
+    (topology, store, rows): (&Topology, &Store<'_>, &StoredRows),
     identity: Option<&StateIdentity>,
     observed: &Observed,
     connection: &Connection,
 ) -> Option<Notice> {
-    let topic = store.changelog().to_owned();
+    let topic = store.changelog.to_string();
     let partitions = read::partitions([topic.as_str()].into_iter(), observed, usize::MAX);
     let Ok(Ok(mut contents)) = tokio::time::timeout(READ_TIMEOUT, contents(store, &partitions, connection)).await
     else {
@@ -65,11 +66,10 @@ pub(super) async fn check(
             versions.push((recorded, RowSchemas::recorded(recorded)));
         }
     }
-    let writers: Vec<&StateSchema> =
-        contents.values().flat_map(|content| content.writers(store.fingerprint())).collect();
+    let writers: Vec<&StateSchema> = contents.values().flat_map(|content| content.writers(store.form)).collect();
     let mut incompatibility = None;
     for (writer, schemas) in versions.iter().filter(|(version, _)| writers.contains(version)) {
-        let is_unconverted = are_equivalent(writer.fingerprint, store.fingerprint());
+        let is_unconverted = are_equivalent(writer.fingerprint, store.form);
         let outcome = if is_unconverted { reader.reads_unconverted(schemas) } else { reader.reads(schemas) };
         let aliases = |_| versions.iter().try_for_each(|(_, renamer)| reader.retains_aliases(schemas, renamer));
         let reason = match outcome.and_then(aliases) {
@@ -84,16 +84,16 @@ pub(super) async fn check(
     }
     let is_converted =
         contents.values().any(|content| content.outdated.values().any(|fingerprint| content.is_recorded(*fingerprint)));
-    let stage = (!store.service().is_aggregate()).then(|| store.stage().name.to_string());
+    let stage = (!store.service.is_aggregate()).then(|| store.stage.name.to_string());
     (is_converted || incompatibility.is_some()).then(|| Notice::StateSchemaChanged {
-        service: store.service().name.to_string(),
+        service: store.service.name.to_string(),
         stage,
         incompatibility,
     })
 }
 
 async fn contents(
-    store: &dyn StateStore,
+    store: &Store<'_>,
     partitions: &[PartitionId],
     connection: &Connection,
 ) -> Result<BTreeMap<i32, PartitionContent>, records::Error> {
@@ -106,7 +106,7 @@ async fn contents(
 }
 
 impl PartitionContent {
-    fn add(&mut self, Record { key, value, .. }: Record, store: &dyn StateStore) {
+    fn add(&mut self, Record { key, value, .. }: Record, store: &Store<'_>) {
         let key = key.unwrap_or_default();
         if key.starts_with(SCHEMA_KEY) {
             match value.as_deref().and_then(StateSchema::read) {
@@ -117,7 +117,7 @@ impl PartitionContent {
             self.identity = value.as_deref().and_then(StateIdentity::read);
         } else if key.starts_with(ELEMENT_KEY) {
             let fingerprint = value.and_then(|value| Chunk::split(&value).fingerprint);
-            match fingerprint.filter(|fingerprint| !are_equivalent(*fingerprint, store.fingerprint())) {
+            match fingerprint.filter(|fingerprint| !are_equivalent(*fingerprint, store.form)) {
                 Some(fingerprint) => self.outdated.insert(self.hasher.hash_one(&key), Some(fingerprint)),
                 None => self.outdated.remove(&self.hasher.hash_one(&key)),
             };
@@ -139,7 +139,7 @@ impl PartitionContent {
         self.schemas.values().any(has_it)
     }
 
-    fn has_unknown_schema(&self, store: &dyn StateStore) -> bool {
+    fn has_unknown_schema(&self, store: &Store<'_>) -> bool {
         let is_known = |fingerprint: Option<u32>| {
             self.is_recorded(fingerprint) || fingerprint.is_some_and(|fingerprint| store.is_unversioned(fingerprint))
         };
