@@ -2,7 +2,7 @@
 
 use operate::context::{ClusterContext, require_in_environment};
 use operate::internal::connect;
-use schema::near::nearest;
+use schema::suggest::nearest;
 use topology::Topology;
 use topology::ir::Service;
 

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use provision::claims::{Claim, ClaimLog, Claimant, Claimed, Deletion};
 use provision::desired::DesiredTopic;
-use provision::observed::{ObservedAccess, ObservedClients, ObservedRight, ObservedTopic};
+use provision::observed::{ObservedAccess, ObservedAcl, ObservedClients, ObservedTopic};
 use provision::plan::Notice;
 use provision::{Connection, Desired, Invocation, Observed, Parallelism, Passwords, Plan, Purpose, Timeouts};
 use rdkafka::config::ClientConfig;
@@ -17,7 +17,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
 
 /// The topics, ACLs, users and quotas of a cluster, and their ownership records.
-type State = (BTreeMap<String, ObservedTopic>, BTreeSet<ObservedRight>, ObservedClients, BTreeMap<Claimed, Claim>);
+type State = (BTreeMap<String, ObservedTopic>, BTreeSet<ObservedAcl>, ObservedClients, BTreeMap<Claimed, Claim>);
 
 pub(crate) fn connection(cluster: &Cluster) -> Connection {
     let timeouts = Timeouts { request: Duration::from_millis(500), call: Duration::from_secs(10) };
@@ -118,7 +118,7 @@ fn write_record(cluster: &Cluster, topic: &str) {
 
 /// Applies a hundred steps of every kind, with a fault in the request with this number. Returns the final state, and
 /// whether the apply had that many requests.
-async fn with_fault(call: u32, effect: &Mishap) -> (State, bool) {
+async fn with_fault(call: u32, effect: &FaultEffect) -> (State, bool) {
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let builder = Cluster::builder().brokers(1).config("authorizer.class.name", authorizer);
     let cluster = builder.config("super.users", "User:ANONYMOUS").start().expect("a cluster starts");
@@ -140,13 +140,13 @@ async fn with_fault(call: u32, effect: &Mishap) -> (State, bool) {
     write_record(&cluster, "topic-0");
     goal.topics.extend(before.topics.into_iter().take(1));
 
-    let inject = |effect: Mishap, times| {
+    let inject = |effect: FaultEffect, times| {
         let fault = RequestFault { client_id: Some("topology-provision".into()), ..RequestFault::any(effect) };
         cluster.inject(Fault::Requests(fault.times(times))).expect("a valid fault");
     };
     // Only the first matching fault applies, so this delay of zero lets the earlier requests pass.
     if call > 1 {
-        inject(Mishap::Delay { millis: 0 }, call - 1);
+        inject(FaultEffect::Delay { millis: 0 }, call - 1);
     }
     inject(effect.clone(), 1);
     // The result does not matter: the next run finds the remaining steps.
@@ -166,7 +166,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
 
 /// Injects the fault into the request `from` and every `step` requests after it, one per apply, until the apply has no
 /// such request.
-fn try_fault(from: u32, step: usize, effect: &Mishap, expected: &State) {
+fn try_fault(from: u32, step: usize, effect: &FaultEffect, expected: &State) {
     for call in (from..).step_by(step) {
         let (state, was_injected) = block_on(with_fault(call, effect));
         assert_eq!(&state, expected, "{effect:?} at call {call}");
@@ -190,15 +190,15 @@ fn a_fault_at_every_fourth_call_leads_to_the_same_final_state() {
 /// Injects each kind of fault into one of every `stride` requests. Each kind starts at another request, so that every
 /// request gets a fault.
 fn try_faults(stride: u32) {
-    let (expected, _) = &block_on(with_fault(u32::MAX, &Mishap::Disconnect));
+    let (expected, _) = &block_on(with_fault(u32::MAX, &FaultEffect::Disconnect));
     let (topics, acls, _, claims) = expected;
     assert_eq!((topics.len(), acls.len(), claims.len()), (15, 65, 14 + 65 + 8 + 1));
-    let timeout = Mishap::Fail { error: "REQUEST_TIMED_OUT".into() };
-    let effects = [Mishap::Disconnect, Mishap::LoseAnswer, timeout, Mishap::Delay { millis: 600 }];
+    let timeout = FaultEffect::Fail { error: "REQUEST_TIMED_OUT".into() };
+    let effects = [FaultEffect::Disconnect, FaultEffect::LoseAnswer, timeout, FaultEffect::Delay { millis: 600 }];
     std::thread::scope(|scope| {
         for (index, effect) in (0..).zip(&effects) {
             // Runs with a delay mostly wait, so they get more threads.
-            let threads = if matches!(effect, Mishap::Delay { .. }) { 4_u32 } else { 2 }.div_ceil(stride);
+            let threads = if matches!(effect, FaultEffect::Delay { .. }) { 4_u32 } else { 2 }.div_ceil(stride);
             for thread in 0..threads {
                 scope.spawn(move || {
                     try_fault(1 + index % stride + thread * stride, (threads * stride) as usize, effect, expected);

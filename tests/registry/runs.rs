@@ -3,7 +3,7 @@
 use std::process::Stdio;
 use std::sync::Arc;
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use serde_json::Value;
 use topology_tests::binary::{self, Outcome};
 use topology_tests::process::ChildGuard;
@@ -68,9 +68,9 @@ fn a_run_excludes_other_runs_and_is_completed_after_a_kill() {
 
     // The validation passes, and the creation gets no response. `apply` then polls for the topic for a while, because
     // the controller may still be creating it.
-    let validation = RequestFault::api("CreateTopics", Mishap::Delay { millis: 0 }).times(1);
+    let validation = RequestFault::api("CreateTopics", FaultEffect::Delay { millis: 0 }).times(1);
     cluster.inject(Fault::Requests(validation)).expect("a valid fault");
-    let fault = Fault::Requests(RequestFault::api("CreateTopics", Mishap::Disconnect));
+    let fault = Fault::Requests(RequestFault::api("CreateTopics", FaultEffect::Disconnect));
     cluster.inject(fault.clone()).expect("a valid fault");
     let mut command = binary::command();
     command.args(["apply", "--yes"]).current_dir(folder.path()).envs(variables);

@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use std::thread;
 use std::time::Duration;
 
-use broker::{Fault, Mishap, RequestFault};
+use broker::{Fault, FaultEffect, RequestFault};
 use fastrand::Rng;
 use runtime::format::{Nothing, Utf8};
 use runtime::stream::{Aggregates, Decider, Rejection, State, Store, SubTopology};
@@ -222,7 +222,7 @@ pub(crate) fn commands_in_any_partition_reach_the_aggregate_of_their_key() {
 pub(crate) fn a_delayed_commit_does_not_rewind_revoked_partitions() {
     let cluster = admin::cluster();
     create_topics(&cluster);
-    let refusal = RequestFault::api("TxnOffsetCommit", Mishap::Fail { error: "ILLEGAL_GENERATION".to_owned() });
+    let refusal = RequestFault::api("TxnOffsetCommit", FaultEffect::Fail { error: "ILLEGAL_GENERATION".to_owned() });
     let refusal = Fault::Requests(RequestFault { client_id: Some("account-0".to_owned()), ..refusal });
     cluster.inject(refusal.clone()).expect("a fault can be injected");
     let first = Service::start("account", &cluster, &[SHORT_SESSION[1], ("TOPOLOGY_INSTANCE", "0")]);

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use broker::remote::Client;
-use broker::{Action, Cluster, Coordinator, Fault, Mishap, RequestFault, remote};
+use broker::{Action, Cluster, Coordinator, Fault, FaultEffect, RequestFault, remote};
 use fastrand::Rng;
 use tempfile::TempDir;
 use topology_tests::kafka::Kafka;
@@ -87,9 +87,9 @@ impl Embedded {
         let mut cluster = Client::of_folder(self.folder.path()).expect("the cluster listens");
         let times = random.u32(1..4);
         let effect = match random.usize(..6) {
-            0 => Mishap::Delay { millis: random.u64(10..1500) },
-            1 => Mishap::Disconnect,
-            2 | 3 => Mishap::LoseAnswer,
+            0 => FaultEffect::Delay { millis: random.u64(10..1500) },
+            1 => FaultEffect::Disconnect,
+            2 | 3 => FaultEffect::LoseAnswer,
             4 => {
                 let key = (*random.choice(groups).expect("the list is not empty")).to_owned();
                 let action = Action::ForgetCoordinator { coordinator: Coordinator::Group, key };

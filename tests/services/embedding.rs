@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use broker::{Fault, Mishap, RequestFault};
+use broker::{Fault, FaultEffect, RequestFault};
 use runtime::embed::{Config, Connected, Error, ServiceHandle};
 use runtime::format::{Long, Nothing, Utf8};
 use runtime::producer::Payload;
@@ -130,7 +130,7 @@ pub(crate) fn a_queued_record_is_delivered_or_reported() {
     assert!(matches!(late, Err(SendError::Closed { .. })), "{late:?}");
     assert_eq!(admin::committed_values(&cluster, "orders").len(), 100);
 
-    let refusal = RequestFault::api("Produce", Mishap::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() });
+    let refusal = RequestFault::api("Produce", FaultEffect::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() });
     cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
     let lost = runtime.block_on(async {
         let checkout = connect(config).await.expect("the service connects");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::{Action, Fault, Mishap, RequestFault};
+use broker::{Action, Fault, FaultEffect, RequestFault};
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::producer::{BaseProducer, Producer as _};
 use rdkafka::{Offset, TopicPartitionList};
@@ -107,7 +107,7 @@ pub(crate) fn a_copier_recovers_from_a_transaction_timeout() {
     let copied = || admin::committed_values(&cluster, "copies").len();
     poll::until("the copier commits", 30, || if copied() > 0 { Ok(()) } else { Err(copier.output()) });
     // Simulate a long broker outage: the coordinator has aborted the open transaction and fenced its producer.
-    let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 3_000 }).times(1);
+    let slow = RequestFault::api("EndTxn", FaultEffect::Delay { millis: 3_000 }).times(1);
     cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
     std::thread::sleep(Duration::from_secs(1));
     cluster.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can jump");
@@ -130,7 +130,7 @@ pub(crate) fn a_copier_recovers_promptly_after_losing_its_partitions() {
     };
     wait_for_copies(0);
     // Many records are processed during a slow commit. When the session expires, they all belong to another member.
-    let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 4_000 }).times(1);
+    let slow = RequestFault::api("EndTxn", FaultEffect::Delay { millis: 4_000 }).times(1);
     cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
     std::thread::sleep(Duration::from_secs(2));
     cluster.perform(Action::ShiftClock { millis: 15_000 }).expect("the clock can jump");

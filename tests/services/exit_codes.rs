@@ -1,6 +1,6 @@
 //! A service that cannot work exits with code 1 and reports the cause. A static member restarts without a rebalance.
 
-use broker::{Fault, Mishap, RequestFault};
+use broker::{Fault, FaultEffect, RequestFault};
 
 use crate::admin;
 use crate::fixtures::WRITE;
@@ -33,7 +33,7 @@ pub(crate) fn a_producer_exits_on_a_fatal_authorization_error() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     // A broker returns this error to a client that has no `Write` ACL on any topic.
-    let refused = Mishap::Fail { error: "CLUSTER_AUTHORIZATION_FAILED".to_owned() };
+    let refused = FaultEffect::Fail { error: "CLUSTER_AUTHORIZATION_FAILED".to_owned() };
     cluster.inject(Fault::Requests(RequestFault::api("InitProducerId", refused))).expect("a fault can be injected");
     let mut service = Service::start("writer", &cluster, &[(WRITE, "1:10")]);
     assert_eq!(service.wait_exit(), 1);

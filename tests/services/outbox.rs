@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use std::{slice, thread};
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use fastrand::Rng;
 use runtime::codec::{Contract, Cursor, Decode as _, Encode as _, Event, ReadError};
 use runtime::format::{Avro, Utf8};
@@ -189,7 +189,7 @@ impl BankFixture {
         const APIS: [&str; 5] = ["Produce", "AddPartitionsToTxn", "TxnOffsetCommit", "EndTxn", "InitProducerId"];
         let api = random.choice(APIS).expect("the list is not empty");
         // This fails if the same fault is still active.
-        drop(self.cluster.inject(Fault::Requests(RequestFault::api(api, Mishap::LoseAnswer).times(1))));
+        drop(self.cluster.inject(Fault::Requests(RequestFault::api(api, FaultEffect::LoseAnswer).times(1))));
     }
 
     /// Waits until the topic has more than `seen` payments, and returns their number.

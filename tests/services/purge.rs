@@ -1,6 +1,6 @@
 //! A repartition topic has unlimited retention, so a service reports when it may not delete its processed records.
 
-use broker::{Fault, Mishap, RequestFault};
+use broker::{Fault, FaultEffect, RequestFault};
 use topology_tests::poll;
 
 use crate::admin;
@@ -17,7 +17,7 @@ pub(crate) fn a_refused_purge_of_a_repartition_topic_is_reported() {
         &[("cleanup.policy", "compact")],
     );
     admin::write(&cluster, "orders", 0, &["1"]);
-    let refusal = Mishap::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() };
+    let refusal = FaultEffect::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() };
     cluster.inject(Fault::Requests(RequestFault::api("DeleteRecords", refusal))).expect("a fault can be injected");
     let state = tempfile::tempdir().expect("a temporary directory can be created");
     let counter = Service::start(

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use broker::{Action, Cluster, Fault, Mishap, RequestFault};
+use broker::{Action, Cluster, Fault, FaultEffect, RequestFault};
 use rustix::process::Signal;
 use topology_tests::poll;
 
@@ -52,7 +52,7 @@ pub(crate) fn a_copier_recovers_from_repeated_fencing() {
 
 pub(crate) fn a_copier_recovers_from_end_txn_timeouts() {
     copies_once_despite(&[], |cluster, copier| {
-        let timeout = RequestFault::api("EndTxn", Mishap::Fail { error: "REQUEST_TIMED_OUT".to_owned() });
+        let timeout = RequestFault::api("EndTxn", FaultEffect::Fail { error: "REQUEST_TIMED_OUT".to_owned() });
         cluster.inject(Fault::Requests(timeout.times(4))).expect("a fault can be injected");
         copier.wait_for(REPLACED, 2);
     });
@@ -66,7 +66,7 @@ pub(crate) fn a_copier_reconnects_after_metadata_without_brokers() {
         ("TOPOLOGY_KAFKA_CONNECTIONS_MAX_IDLE_MS", "2000"),
     ];
     copies_once_despite(&environment, |cluster, copier| {
-        let empty = RequestFault::api("Metadata", Mishap::Fail { error: "LEADER_NOT_AVAILABLE".to_owned() });
+        let empty = RequestFault::api("Metadata", FaultEffect::Fail { error: "LEADER_NOT_AVAILABLE".to_owned() });
         let empty = Fault::Requests(RequestFault { client_id: Some("copier-0".to_owned()), ..empty });
         cluster.inject(empty.clone()).expect("a fault can be injected");
         poll::until("all of its clients have had time to refresh their metadata", 60, || {
@@ -81,7 +81,7 @@ pub(crate) fn services_report_a_hanging_broker_and_shut_down_in_time() {
     admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
     let mut services = ["reader", "copier once"].map(|role| Service::start(role, &cluster, &[]));
     services.iter().for_each(Service::wait_ready);
-    let refusal = RequestFault::api("EndTxn", Mishap::Fail { error: "COORDINATOR_LOAD_IN_PROGRESS".to_owned() });
+    let refusal = RequestFault::api("EndTxn", FaultEffect::Fail { error: "COORDINATOR_LOAD_IN_PROGRESS".to_owned() });
     cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
     admin::write(&cluster, "orders", 0, &["first"]);
     admin::wait_caught_up(&cluster, "readers", "orders");
@@ -102,7 +102,7 @@ pub(crate) fn services_report_a_hanging_broker_and_shut_down_in_time() {
 pub(crate) fn a_producer_that_blocks_its_thread_exits_in_time_and_reports_its_lost_record() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
-    let refusal = RequestFault::api("Produce", Mishap::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() });
+    let refusal = RequestFault::api("Produce", FaultEffect::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() });
     cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
     let mut blocker = Service::start("blocker", &cluster, &[]);
     blocker.wait_ready();
@@ -117,7 +117,7 @@ pub(crate) fn a_service_whose_fetches_fail_is_not_ready() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     let failing =
-        Fault::Requests(RequestFault::api("Fetch", Mishap::Fail { error: "NOT_LEADER_OR_FOLLOWER".to_owned() }));
+        Fault::Requests(RequestFault::api("Fetch", FaultEffect::Fail { error: "NOT_LEADER_OR_FOLLOWER".to_owned() }));
     cluster.inject(failing.clone()).expect("a fault can be injected");
     admin::write(&cluster, "orders", 0, &["order"]);
     let reader = Service::start("reader", &cluster, &[]);

@@ -157,7 +157,7 @@ pub(crate) struct ProduceArgs {
 }
 
 fn moment(text: &str) -> Result<i64, &'static str> {
-    records::moment::parse(text).ok_or("expected a timestamp such as `2026-03-01T09:30:00Z`")
+    records::timestamp::parse(text).ok_or("expected a timestamp such as `2026-03-01T09:30:00Z`")
 }
 
 fn header(text: &str) -> Result<(String, String), &'static str> {

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use operate::internal::connect;
 use provision::Desired;
 use provision::desired::DesiredAccess;
-use provision::observed::{Decision, ObservedAccess, ObservedRight, decision};
+use provision::observed::{Decision, ObservedAccess, ObservedAcl, decision};
 use provision::status::LAG_TIMEOUTS;
-use schema::near::nearest;
+use schema::suggest::nearest;
 use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::access::{Acl, DeclaredAcl, Operation, Right, declared};
@@ -136,7 +136,7 @@ fn cluster_acls(
     project: &Project,
     topology: &Topology,
     scope: &Scope,
-) -> Option<Vec<ObservedRight>> {
+) -> Option<Vec<ObservedAcl>> {
     let observe = || {
         let environment = scope.global.environment(topology)?;
         let connection = connect::connection(project, environment, endpoints.overrides())?.with_timeouts(LAG_TIMEOUTS);

@@ -1,6 +1,6 @@
 //! `explain CODE`: the meaning of a lint code, with an example and its fix.
 
-use schema::near::nearest;
+use schema::suggest::nearest;
 use topology::explain::{Rule, explain, rules};
 
 use crate::args::ExplainArgs;

@@ -1,6 +1,6 @@
 //! `graph`: diagrams of the system.
 
-use schema::near::nearest;
+use schema::suggest::nearest;
 use topology::Topology;
 use topology::graph::{self, Entry, Graph};
 use topology::ir::TopicId;

@@ -5,7 +5,7 @@ use operate::local;
 use operate::processor::{
     self, Instances, ProcessorReport, ProcessorReset, Repartition, RepartitionReport, ResetReport, Wait, Watermark,
 };
-use records::moment;
+use records::timestamp;
 use serde::Serialize;
 use topology::Topology;
 use topology::ir::{FlowRole, FlowTopic, Service};
@@ -144,7 +144,7 @@ fn watermark_table(watermarks: &[Watermark]) -> String {
         table.row(vec![
             harmless(&watermark.stage),
             watermark.partition.to_string(),
-            watermark.time.map_or_else(|| "none yet".to_owned(), moment::text),
+            watermark.time.map_or_else(|| "none yet".to_owned(), timestamp::text),
             held_by.unwrap_or_else(|| "-".to_owned()),
             watermark.instance.clone(),
         ]);

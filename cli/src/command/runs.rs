@@ -2,7 +2,7 @@
 
 use provision::claims::CLAIMS_TOPIC;
 use provision::runs::{Run, RunState, Runs};
-use records::moment;
+use records::timestamp;
 use serde_json::{Value, json};
 
 use crate::args::{Format, RunsArgs, RunsCommand, RunsListing};
@@ -48,7 +48,7 @@ fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, 
     scope.terminal.result(&match listing.format {
         Format::Json => format!("{:#}\n", document(run)),
         Format::Human => {
-            let (id, invocation, began, state) = (&run.id, &run.errand, moment::text(run.began), state(run));
+            let (id, invocation, began, state) = (&run.id, &run.errand, timestamp::text(run.began), state(run));
             let steps = run.to_text(scope.terminal.color_stdout);
             format!("Run {id}, {invocation}, started {began}: {state}\n\n{steps}")
         }
@@ -67,7 +67,7 @@ fn recorded(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
 fn row(run: &Run) -> Vec<String> {
     let invocation = &run.errand;
     let done = format!("{} of {}", run.done(), run.steps.len());
-    let began = moment::text(run.began);
+    let began = timestamp::text(run.began);
     vec![
         run.id.to_string(),
         began,
@@ -92,9 +92,9 @@ fn state(run: &Run) -> String {
 /// A run as JSON, with RFC 3339 timestamps.
 fn document(run: &Run) -> Value {
     let mut document = json!(run);
-    document["began"] = moment::text(run.began).into();
+    document["began"] = timestamp::text(run.began).into();
     if let Some(ended) = run.ended {
-        document["ended"] = moment::text(ended).into();
+        document["ended"] = timestamp::text(ended).into();
     }
     document
 }

@@ -5,7 +5,7 @@ pub(crate) use operate::text::harmless;
 use records::Record;
 use records::decode::Part;
 use records::headers::Header;
-use records::moment;
+use records::timestamp;
 use serde_json::Value;
 
 /// How many bytes of an undecodable key or value are shown.
@@ -14,7 +14,7 @@ const SHOWN_BYTES: usize = 16;
 /// The line, with a final line feed.
 pub(crate) fn line(record: &Record, decoded: &Decoded, color: bool) -> String {
     let (dim, red, plain) = if color { ("\x1b[2m", "\x1b[31m", "\x1b[0m") } else { ("", "", "") };
-    let time = record.timestamp.map_or_else(|| "-".to_owned(), moment::text);
+    let time = record.timestamp.map_or_else(|| "-".to_owned(), timestamp::text);
     let part = |part: &Part, absent: &str| match part {
         Part::Null => format!("{dim}{absent}{plain}"),
         Part::Value { value, .. } => text(value),

@@ -17,7 +17,7 @@ use provision::Connection;
 use records::partitions::PartitionId;
 use records::read::Range;
 use records::{Cluster, Partitions, Payload, Reader, Record};
-use schema::near::nearest;
+use schema::suggest::nearest;
 use topology::Topology;
 use topology::ir;
 

@@ -5,11 +5,11 @@ mod replay;
 use std::collections::{BTreeMap, BTreeSet};
 
 use records::decode::{Decoder, Schemas};
-use records::letters::Letter;
-use records::mailbox::{Mailbox, delete_before};
+use records::dlq::{self, delete_before};
+use records::dlq_headers::DeadLetterHeaders;
 use records::partitions::PartitionId;
 use records::read::Range;
-use records::{Partitions, Place, Reader, Record, moment};
+use records::{Partitions, Place, Reader, Record, timestamp};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use topology::ir::Service;
@@ -30,7 +30,7 @@ pub struct DeadLetterQueue<'c> {
     context: &'c ClusterContext,
     /// The group and its service.
     pub owner: Owner,
-    mailbox: Mailbox,
+    queue: dlq::DeadLetterQueue,
     /// For a stateful processor, the only topics whose dead letters it can process again.
     stateless_inputs: Option<BTreeSet<String>>,
 }
@@ -112,15 +112,15 @@ impl<'c> DeadLetterQueue<'c> {
     }
 
     fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
-        let mailbox = Mailbox::open(&context.cluster, &owner.dead_letter_topic(), &owner.retry_topic())?;
+        let queue = dlq::DeadLetterQueue::open(&context.cluster, &owner.dead_letter_topic(), &owner.retry_topic())?;
         let stateless_inputs = context.stateless_inputs(&owner);
-        Ok(mailbox.map(|mailbox| Self { context, owner, mailbox, stateless_inputs }))
+        Ok(queue.map(|queue| Self { context, owner, queue, stateless_inputs }))
     }
 
     /// Calls `each` with every matching dead letter, without its content.
     pub fn list(&self, filter: DlqFilter<'_>, mut each: impl FnMut(DeadLetter)) -> Result<(), Failure> {
-        interrupt::block_on(self.read(filter, |record, letter| {
-            each(self.summary(&record, letter));
+        interrupt::block_on(self.read(filter, |record, headers| {
+            each(self.summary(&record, headers));
             Ok(())
         }))
     }
@@ -129,13 +129,13 @@ impl<'c> DeadLetterQueue<'c> {
     pub fn show(&self, filter: DlqFilter<'_>, mut each: impl FnMut(DeadLetter)) -> Result<(), Failure> {
         let mut decoder = Decoder::new(self.context.schemas()?);
         interrupt::block_on(
-            self.read(filter, |record, letter| self.decode(&mut decoder, &record, letter).map(&mut each)),
+            self.read(filter, |record, headers| self.decode(&mut decoder, &record, headers).map(&mut each)),
         )
     }
 
     /// Deletes the dead letters permanently. Those that arrived after the queue was opened are kept.
     pub fn purge(&self) -> Result<(), Failure> {
-        let ends = self.mailbox.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect();
+        let ends = self.queue.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect();
         interrupt::block_on(async { Ok(delete_before(&self.context.cluster, &ends).await?) })
     }
 
@@ -143,12 +143,12 @@ impl<'c> DeadLetterQueue<'c> {
     pub(crate) async fn read(
         &self,
         filter: DlqFilter<'_>,
-        mut each: impl FnMut(Record, Letter) -> Result<(), Failure>,
+        mut each: impl FnMut(Record, DeadLetterHeaders) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        let mut reader = Reader::open(&self.context.cluster, self.mailbox.ranges())?;
+        let mut reader = Reader::open(&self.context.cluster, self.queue.ranges())?;
         while let Some(record) = reader.next().await? {
-            if let Some(letter) = Letter::of(&record).filter(|letter| filter.matches(letter)) {
-                each(record, letter)?;
+            if let Some(headers) = DeadLetterHeaders::of(&record).filter(|headers| filter.matches(headers)) {
+                each(record, headers)?;
             }
         }
         Ok(())
@@ -156,16 +156,16 @@ impl<'c> DeadLetterQueue<'c> {
 
     /// The offsets of the queue at the time it was opened.
     pub(crate) fn ranges(&self) -> BTreeMap<PartitionId, Range> {
-        self.mailbox.ranges()
+        self.queue.ranges()
     }
 
     pub(crate) fn is_replayed(&self, Record { place, .. }: &Record) -> bool {
-        self.mailbox.is_replayed(&(place.topic.clone(), place.partition), place.offset)
+        self.queue.is_replayed(&(place.topic.clone(), place.partition), place.offset)
     }
 
     /// Whether a dead letter comes from a stateful task, which would refuse it in a replay.
-    pub(crate) fn needs_state(&self, letter: &Letter) -> bool {
-        needs_state(self.stateless_inputs.as_ref(), letter)
+    pub(crate) fn needs_state(&self, headers: &DeadLetterHeaders) -> bool {
+        needs_state(self.stateless_inputs.as_ref(), headers)
     }
 
     /// Decodes a dead letter, with the headers that its record had before it failed.
@@ -173,28 +173,28 @@ impl<'c> DeadLetterQueue<'c> {
         &self,
         decoder: &mut Decoder<impl Schemas<Error = Failure>>,
         record: &Record,
-        letter: Letter,
+        headers: DeadLetterHeaders,
     ) -> Result<DeadLetter, Failure> {
         let mut original = record.clone();
         original.headers.retain(|header| !header.name.starts_with(b"topology-"));
         let document = Decoded::of(self.context, decoder, record)?.document(&original);
         let fields = ["key", "value", "headers", "key_schema", "value_schema", VALUE_TYPE, "unreadable"];
         let content = fields.into_iter().filter_map(|field| Some((field.to_owned(), document.get(field)?.clone())));
-        Ok(DeadLetter { content: content.collect(), ..self.summary(record, letter) })
+        Ok(DeadLetter { content: content.collect(), ..self.summary(record, headers) })
     }
 
-    pub(crate) fn summary(&self, record: &Record, letter: Letter) -> DeadLetter {
+    pub(crate) fn summary(&self, record: &Record, headers: DeadLetterHeaders) -> DeadLetter {
         DeadLetter {
             service: self.owner.service.clone(),
             group: self.owner.group.to_string(),
-            topic: letter.origin.topic,
-            partition: letter.origin.partition,
-            offset: letter.origin.offset,
-            timestamp: letter.timestamp.map(moment::text),
-            failed_at: letter.failed_at.map(moment::text),
-            kind: letter.kind,
-            tries: letter.tries,
-            error: letter.error,
+            topic: headers.origin.topic,
+            partition: headers.origin.partition,
+            offset: headers.origin.offset,
+            timestamp: headers.timestamp.map(timestamp::text),
+            failed_at: headers.failed_at.map(timestamp::text),
+            kind: headers.kind,
+            tries: headers.tries,
+            error: headers.error,
             replayed: self.is_replayed(record),
             content: Map::new(),
         }
@@ -205,13 +205,13 @@ fn is_generated(service: &Service) -> bool {
     service.command().is_none() && !service.is_external()
 }
 
-fn needs_state(stateless_inputs: Option<&BTreeSet<String>>, letter: &Letter) -> bool {
-    stateless_inputs.is_some_and(|topics| !topics.contains(&letter.origin.topic))
+fn needs_state(stateless_inputs: Option<&BTreeSet<String>>, headers: &DeadLetterHeaders) -> bool {
+    stateless_inputs.is_some_and(|topics| !topics.contains(&headers.origin.topic))
 }
 
 impl DlqFilter<'_> {
-    fn matches(self, letter: &Letter) -> bool {
-        (self.records.is_empty() || self.records.contains(&letter.origin))
-            && (self.kinds.is_empty() || self.kinds.contains(&letter.kind))
+    fn matches(self, headers: &DeadLetterHeaders) -> bool {
+        (self.records.is_empty() || self.records.contains(&headers.origin))
+            && (self.kinds.is_empty() || self.kinds.contains(&headers.kind))
     }
 }

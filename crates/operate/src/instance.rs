@@ -1,7 +1,7 @@
 //! Calls the HTTP API of a running service instance.
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use records::moment;
+use records::timestamp;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use ureq::{Agent, RequestBuilder};
@@ -100,8 +100,8 @@ pub(crate) fn query_with(agent: &Agent, address: &str, query: StateQuery<'_>) ->
         ("key", query.key.map(str::to_owned)),
         ("prefix", query.prefix.map(str::to_owned)),
         ("limit", query.limit.map(|limit| limit.to_string())),
-        ("since", query.since.map(moment::text)),
-        ("until", query.until.map(moment::text)),
+        ("since", query.since.map(timestamp::text)),
+        ("until", query.until.map(timestamp::text)),
     ];
     let path = query.stage.map(|stage| format!("/{}", utf8_percent_encode(stage, NON_ALPHANUMERIC)));
     let request = agent.get(format!("http://{address}/state{}", path.unwrap_or_default()));

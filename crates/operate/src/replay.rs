@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use records::copy::Copier;
-use records::letters::again;
+use records::dlq_headers::retry_record;
 use records::read::Range;
 use records::{Point, Reader, Writer};
 use serde::Serialize;
@@ -106,7 +106,7 @@ async fn copy(context: &ClusterContext, group: &Group, ranges: &[PartitionRange]
     let ranges = ranges.iter().map(|it| ((it.topic.clone(), it.partition), Range { from: it.from, to: Some(it.to) }));
     let mut copier = Copier::new(Reader::open(&context.cluster, ranges.collect::<BTreeMap<_, _>>())?);
     let (writer, retry, mut count) = (Writer::connect(&context.cluster)?, group.owner.retry_topic(), 0);
-    while let Some(batch) = copier.next(|record| Some(again(record, group.name(), &retry))).await? {
+    while let Some(batch) = copier.next(|record| Some(retry_record(record, group.name(), &retry))).await? {
         writer.write(&batch.copies, |_| {}).await?;
         count += batch.copies.len();
     }

@@ -13,7 +13,7 @@ mod runner;
 mod comparison;
 mod report;
 
-use schema::near::nearest;
+use schema::suggest::nearest;
 use topology::ir::{NEEDS_ONE_PARTITION, Service, Test, TestPartitions};
 use topology::{Diagnostic, Topology};
 

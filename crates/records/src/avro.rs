@@ -10,7 +10,7 @@ mod tests;
 
 use codec::dynamic::{Cause, Dialect, JsonCodec, Logical, Node, Primitive, Problem, Segment, Time};
 use schema::avro::Document;
-use schema::near::nearest;
+use schema::suggest::nearest;
 use serde_json::Value;
 
 use crate::timestamp;

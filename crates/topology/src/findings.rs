@@ -4,7 +4,7 @@
 //! the rest of the manifest is unread, so findings about missing declarations are suppressed.
 
 use indexmap::IndexSet;
-use schema::near::Search;
+use schema::suggest::Search;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::limit;

@@ -1,6 +1,6 @@
 //! Tests `access.acls`: every kind of Kafka ACL in `lint`, `plan`, `apply`, `drift`, `access` and `import`.
 
-use broker::{Fault, Mishap, RequestFault};
+use broker::{Fault, FaultEffect, RequestFault};
 use topology_tests::scenarios::acls;
 use topology_tests::team::Team;
 
@@ -17,7 +17,7 @@ fn an_allow_acl_is_not_created_if_its_deny_acl_fails() {
     let servers = cluster.bootstrap_servers();
     let acls = r#"[{ principal: "User:bi", allow: read, topic: "hr.*" }, { principal: "User:bi", deny: read, topic: hr.pay }]"#;
     let team = Team::new("people", &servers, &format!("access: {{ acls: {acls} }}\n"));
-    let fault = RequestFault::api("CreateAcls", Mishap::Fail { error: "INVALID_REQUEST".into() }).times(1);
+    let fault = RequestFault::api("CreateAcls", FaultEffect::Fail { error: "INVALID_REQUEST".into() }).times(1);
     cluster.inject(Fault::Requests(fault)).expect("a valid fault");
     team.expect(&["apply", "--yes"], 3, &["not attempted: access/grant/User:bi may read topic hr.*"]);
     team.expect(&["plan"], 0, &["+ User:bi may read topic hr.*", "+ User:bi may not read topic hr.pay"]);

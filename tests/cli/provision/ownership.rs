@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::mock_server::{MockServer, Response};
@@ -22,7 +22,7 @@ fn inject(cluster: &Cluster, fault: RequestFault) {
 }
 
 fn failure(api: &str, error: &str) -> RequestFault {
-    RequestFault::api(api, Mishap::Fail { error: error.into() })
+    RequestFault::api(api, FaultEffect::Fail { error: error.into() })
 }
 
 /// Writes the ownership record of the topic `notes`.
@@ -53,8 +53,8 @@ fn a_copy_killed_before_it_commits_its_progress_duplicates_no_records() {
     drop(renames::fill(&servers));
     post.declare(renames::NEW);
     // The progress commit before the first batch succeeds, and the commit after the batch never arrives.
-    inject(&cluster, RequestFault::api("OffsetCommit", Mishap::Delay { millis: 0 }).times(1));
-    inject(&cluster, RequestFault::api("OffsetCommit", Mishap::Delay { millis: 600_000 }));
+    inject(&cluster, RequestFault::api("OffsetCommit", FaultEffect::Delay { millis: 0 }).times(1));
+    inject(&cluster, RequestFault::api("OffsetCommit", FaultEffect::Delay { millis: 600_000 }));
     let mut command = binary::command();
     command.args(["apply", "--yes", "--quiet"]).current_dir(post.folder()).stdout(std::process::Stdio::null());
     let mut apply = command.spawn().expect("the binary starts");
@@ -92,7 +92,7 @@ fn nothing_is_deleted_after_a_failed_step_or_with_an_unreadable_group() {
     desk.declare(LETTERS);
     let args = ["apply", "--yes", "--delete", "--accept-loss", "parcels"];
     // The validation passes, and the creation fails.
-    inject(&cluster, RequestFault::api("CreateTopics", Mishap::Delay { millis: 0 }).times(1));
+    inject(&cluster, RequestFault::api("CreateTopics", FaultEffect::Delay { millis: 0 }).times(1));
     inject(&cluster, failure("CreateTopics", "POLICY_VIOLATION"));
     desk.expect(&args, 3, &["not attempted: topic/parcels/delete: an earlier step failed"]);
     cluster.lift_all().expect("faults can be cleared");

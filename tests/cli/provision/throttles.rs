@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use rdkafka::admin::ResourceSpecifier::{Broker, Topic};
 use topology_tests::scenarios::risks::{self, Operator, RATE, THROTTLED};
 use topology_tests::team::Team;
@@ -28,7 +28,7 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
     team.expect(&["topic", "reassign", "orders", "--brokers", "1", "--yes"], 0, &[]);
     operator.set(Broker(1), RATE, "7000");
     // After an error the run would remove the throttle itself, so the request has to hang until the kill.
-    let fault = RequestFault::api("AlterPartitionReassignments", Mishap::Delay { millis: 600_000 });
+    let fault = RequestFault::api("AlterPartitionReassignments", FaultEffect::Delay { millis: 600_000 });
     cluster.inject(Fault::Requests(fault)).expect("a valid fault");
     let mut command = binary::command();
     command.args(["topic", "reassign", "orders", "--brokers", "2", "--throttle", "50MB", "--yes"]);

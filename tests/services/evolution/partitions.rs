@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use broker::{Fault, Mishap, RequestFault};
+use broker::{Fault, FaultEffect, RequestFault};
 use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{poll, project};
 
@@ -179,7 +179,7 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     assert_eq!(admin::committed_offset(&cluster, "site-counter", "visits", 4), None);
     fleet.kill_all();
     // The first partition's commit is sent twice, so the other partitions need a new producer epoch.
-    let lost = RequestFault::api("EndTxn", Mishap::LoseAnswer).times(1);
+    let lost = RequestFault::api("EndTxn", FaultEffect::LoseAnswer).times(1);
     cluster.inject(Fault::Requests(lost)).expect("a fault can be injected");
     // The command builds the services, and runs one from the target directory.
     let lock = project::build_lock();

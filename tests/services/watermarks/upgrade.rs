@@ -13,7 +13,7 @@ use std::hash::{DefaultHasher, Hasher as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -114,7 +114,7 @@ fn record() {
 
     // Delay fetches, so that the process repartitions and commits the orders, but is killed before it reads them back.
     cluster
-        .inject(Fault::Requests(RequestFault::api("Fetch", Mishap::Delay { millis: 5000 })))
+        .inject(Fault::Requests(RequestFault::api("Fetch", FaultEffect::Delay { millis: 5000 })))
         .expect("a fault can be injected");
     let orders: Vec<Order> = input.during(&(IN_CHANGELOGS..REPARTITIONED)).orders;
     write(&producer(&cluster), &Input::of(orders));

@@ -1,7 +1,7 @@
 //! `cluster fault`: injects faults into the running cluster and clears them.
 
 use broker::remote::{Client, ClientError};
-use broker::{Action, Coordinator, Fault, FaultInForce, Mishap, RequestFault};
+use broker::{Action, Coordinator, Fault, FaultEffect, FaultInForce, RequestFault};
 
 use super::data_dir;
 use crate::args::{ClusterFaultArgs, CoordinatorKind, FaultCommand, Format, RequestArgs};
@@ -61,13 +61,13 @@ impl ControlRequest {
             FaultCommand::FreeDisk { broker } => Self::Lift(Fault::DiskFull { broker: *broker }),
             FaultCommand::Delay { by, requests } => {
                 let millis = u64::try_from(by.as_millis()).unwrap_or(u64::MAX);
-                Self::Inject(on_requests(requests, Mishap::Delay { millis }))
+                Self::Inject(on_requests(requests, FaultEffect::Delay { millis }))
             }
             FaultCommand::Fail { error, requests } => {
-                Self::Inject(on_requests(requests, Mishap::Fail { error: error.clone() }))
+                Self::Inject(on_requests(requests, FaultEffect::Fail { error: error.clone() }))
             }
-            FaultCommand::Disconnect { requests } => Self::Inject(on_requests(requests, Mishap::Disconnect)),
-            FaultCommand::LoseAnswer { requests } => Self::Inject(on_requests(requests, Mishap::LoseAnswer)),
+            FaultCommand::Disconnect { requests } => Self::Inject(on_requests(requests, FaultEffect::Disconnect)),
+            FaultCommand::LoseAnswer { requests } => Self::Inject(on_requests(requests, FaultEffect::LoseAnswer)),
             FaultCommand::MoveLeader { topic, partition, to } => {
                 Self::Perform(Action::MoveLeader { topic: topic.clone(), partition: *partition, to: *to })
             }
@@ -111,9 +111,9 @@ impl ControlRequest {
     }
 }
 
-fn on_requests(requests: &RequestArgs, mishap: Mishap) -> Fault {
+fn on_requests(requests: &RequestArgs, effect: FaultEffect) -> Fault {
     let RequestArgs { api, broker, client, times } = requests.clone();
-    Fault::Requests(RequestFault { api, broker, client_id: client, times, mishap })
+    Fault::Requests(RequestFault { api, broker, client_id: client, times, mishap: effect })
 }
 
 fn coordinator(kind: CoordinatorKind) -> Coordinator {
@@ -172,10 +172,10 @@ fn describe_requests(requests: &RequestFault) -> String {
         text += &format!(" of client `{client}`");
     }
     text + &match &requests.mishap {
-        Mishap::Delay { millis } => format!(" are delayed by {millis} ms"),
-        Mishap::Fail { error } => format!(" fail with {error}"),
-        Mishap::Disconnect => " are disconnected".to_owned(),
-        Mishap::LoseAnswer => " are processed, but their responses are dropped".to_owned(),
+        FaultEffect::Delay { millis } => format!(" are delayed by {millis} ms"),
+        FaultEffect::Fail { error } => format!(" fail with {error}"),
+        FaultEffect::Disconnect => " are disconnected".to_owned(),
+        FaultEffect::LoseAnswer => " are processed, but their responses are dropped".to_owned(),
         other => format!(": {other:?}"),
     }
 }

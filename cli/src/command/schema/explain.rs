@@ -1,7 +1,7 @@
 //! `schema explain RULE`: explains a compatibility rule.
 
 use schema::compatibility::{rule, rules};
-use schema::near::nearest;
+use schema::suggest::nearest;
 
 use crate::args::SchemaExplainArgs;
 use crate::exit::ExitStatus;

@@ -6,7 +6,7 @@ use provision::Desired;
 use provision::registry::{Client, Refusal};
 use records::Payload;
 use records::encode::Encoder;
-use records::sample::Dice;
+use records::sample::Rng;
 use records::validation::ValidationError;
 use schema::Document;
 use serde_json::Value;
@@ -174,7 +174,7 @@ impl Encoders {
     }
 
     /// Generates a sample value.
-    pub fn sample(&self, name: &str, rng: &mut Dice) -> Result<Value, ValidationError> {
+    pub fn sample(&self, name: &str, rng: &mut Rng) -> Result<Value, ValidationError> {
         rng.one_of(&self.choices).encoder.sample(name, rng)
     }
 

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use provision::GroupStatus;
+use records::offsets::Position;
 use records::partitions::PartitionId;
-use records::positions::Position;
-use schema::near::nearest;
+use schema::suggest::nearest;
 use topology::ir::{FailureRole, Processor, Service, Start};
 use topology::name::GroupId;
 

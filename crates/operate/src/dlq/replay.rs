@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use records::copy::Copier;
-use records::letters::{Letter, again};
+use records::dlq_headers::{DeadLetterHeaders, retry_record};
 use records::{Place, Reader, Record, Writer};
 use serde::Serialize;
 
@@ -45,14 +45,14 @@ impl DeadLetterQueue<'_> {
         self.check_replayable()?;
         let (name, mut replayed, mut skipped) = (self.owner.name().to_owned(), 0, 0);
         let mut stateful = BTreeSet::new();
-        interrupt::block_on(self.read(options.filter, |record, letter| {
-            if letter.lacks_value() {
-                let text = format!("not replayed: the value of {} was too large to be dead-lettered", letter.origin);
+        interrupt::block_on(self.read(options.filter, |record, headers| {
+            if headers.lacks_value() {
+                let text = format!("not replayed: the value of {} was too large to be dead-lettered", headers.origin);
                 observer.notify(Event::Warning(&text));
             } else if self.is_replayed(&record) && !options.again {
                 skipped += 1;
-            } else if self.needs_state(&letter) {
-                stateful.insert(format!("`{}`", letter.origin.topic));
+            } else if self.needs_state(&headers) {
+                stateful.insert(format!("`{}`", headers.origin.topic));
             } else {
                 replayed += 1;
             }
@@ -94,7 +94,7 @@ impl DeadLetterQueue<'_> {
         let name = self.owner.name();
         let refusal = |why: &str| Failure::usage(format!("cannot replay the dead letters of `{name}`: {why}"));
         self.context.require_retry_support(name)?;
-        if !self.mailbox.has_retry_topic {
+        if !self.queue.has_retry_topic {
             let why = format!("retry topic `{}` does not exist", self.owner.retry_topic());
             return Err(refusal(&why).help("run `topology apply` to create it"));
         }
@@ -110,23 +110,24 @@ impl DeadLetterQueue<'_> {
 
     /// Copies the matching dead letters, and returns how many were sent.
     async fn send(&mut self, options: DlqReplayOptions<'_>) -> Result<usize, Failure> {
-        let Self { context, owner, mailbox, stateless_inputs } = self;
-        let mut copier = Copier::new(Reader::open(&context.cluster, mailbox.ranges())?);
+        let Self { context, owner, queue, stateless_inputs } = self;
+        let mut copier = Copier::new(Reader::open(&context.cluster, queue.ranges())?);
         let writer = Writer::connect(&context.cluster)?;
-        let (retry_topic, before) = (owner.retry_topic(), mailbox.replayed.clone());
+        let (retry_topic, before) = (owner.retry_topic(), queue.replayed.clone());
         let is_replayed = |place: &Place| {
             before.get(&(place.topic.clone(), place.partition)).is_some_and(|replayed| replayed.contains(place.offset))
         };
         let copy = |record: Record| {
-            let letter = Letter::of(&record).filter(|letter| options.filter.matches(letter) && !letter.lacks_value());
-            letter.filter(|letter| !needs_state(stateless_inputs.as_ref(), letter))?;
-            (options.again || !is_replayed(&record.place)).then(|| again(record, owner.name(), &retry_topic))
+            let headers = DeadLetterHeaders::of(&record)
+                .filter(|headers| options.filter.matches(headers) && !headers.lacks_value());
+            headers.filter(|headers| !needs_state(stateless_inputs.as_ref(), headers))?;
+            (options.again || !is_replayed(&record.place)).then(|| retry_record(record, owner.name(), &retry_topic))
         };
         let mut sent = 0;
         while let Some(batch) = copier.next(copy).await? {
-            let trackable = mailbox.room(&batch.originals)?;
+            let trackable = queue.room(&batch.originals)?;
             writer.write(&batch.copies[..trackable], |_| {}).await?;
-            mailbox.remember(&batch.originals[..trackable])?;
+            queue.remember(&batch.originals[..trackable])?;
             sent += trackable;
             if trackable < batch.copies.len() {
                 break;

@@ -19,7 +19,7 @@ use launch::state::State;
 use launch::status::Status;
 use monitoring::Sample;
 use provision::observed::ObservedTopic;
-use provision::{BrokerFollower, ClusterLiveness, Follower, Layout, Target};
+use provision::{ClusterLiveness, ClusterPoller, Layout, LivenessPoller, Target};
 use tokio::runtime::{Builder, Runtime};
 
 pub use self::actions::{ActionTracker, Mode, invalid, parse};
@@ -52,8 +52,8 @@ pub struct Backend {
     /// Replays run one at a time, because each skips only the dead letters that earlier ones have recorded.
     replay: Mutex<()>,
     client_runtime: &'static Runtime,
-    poller: Arc<Follower>,
-    brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,
+    poller: Arc<ClusterPoller>,
+    brokers: Arc<tokio::sync::Mutex<LivenessPoller>>,
     reassignment: Mutex<Reassignment>,
     applies: Mutex<Option<changes::CachedApplies>>,
 }
@@ -65,8 +65,8 @@ impl Backend {
             config,
             replay: Mutex::default(),
             client_runtime: client_runtime()?,
-            poller: Arc::new(Follower::new(connection)),
-            brokers: Arc::new(tokio::sync::Mutex::new(BrokerFollower::new(connection))),
+            poller: Arc::new(ClusterPoller::new(connection)),
+            brokers: Arc::new(tokio::sync::Mutex::new(LivenessPoller::new(connection))),
             reassignment: Mutex::default(),
             applies: Mutex::default(),
             loaded: Mutex::new(Arc::new(loaded)),

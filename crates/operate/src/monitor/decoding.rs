@@ -7,8 +7,8 @@ use std::sync::{Arc, OnceLock};
 use monitoring::messages::DETAILS;
 use provision::status::LAG_TIMEOUTS;
 use records::decode::{Decoder, Part, Schemas};
+use records::dlq_headers::DeadLetterHeaders;
 use records::frame::Frame;
-use records::letters::Letter;
 use records::{Payload, Record};
 use schema::Document;
 use serde::Serialize;
@@ -79,7 +79,8 @@ impl<'a> RecordDecoder<'a> {
         if let Some(alias) = self.key_alias(record, &document) {
             details["key_alias"] = alias.into();
         }
-        let topic = Letter::of(record).map_or_else(|| record.place.topic.clone(), |letter| letter.origin.topic);
+        let topic =
+            DeadLetterHeaders::of(record).map_or_else(|| record.place.topic.clone(), |headers| headers.origin.topic);
         for (field, side) in [("key_schema", Side::Key), ("value_schema", Side::Value)] {
             let id = document[field].as_u64();
             if let Some(version) = id.and_then(|id| self.versions.find(self.context, &topic, side, id)) {

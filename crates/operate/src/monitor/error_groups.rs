@@ -7,8 +7,8 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use monitoring::messages::{DETAILS, DlqErrors, DlqQuery, ErrorGroup};
-use records::letters::Letter;
-use records::{Reader, Record, moment};
+use records::dlq_headers::DeadLetterHeaders;
+use records::{Reader, Record, timestamp};
 use serde_json::json;
 use tokio::time::timeout;
 use topology::name::TopicName;
@@ -60,18 +60,18 @@ fn read(
     let reading = async {
         let mut reader = Reader::open(&context.cluster, queue.ranges())?;
         while let Some(record) = reader.next().await? {
-            let Some(letter) = Letter::of(&record) else {
+            let Some(headers) = DeadLetterHeaders::of(&record) else {
                 unrecognized += 1;
                 continue;
             };
-            let (mut error, is_replayed) = (first_line(&letter.error), queue.is_replayed(&record));
-            if groups.len() >= MAX_GROUPS && !groups.contains_key(&group_id(&letter.kind, &error)) {
+            let (mut error, is_replayed) = (first_line(&headers.error), queue.is_replayed(&record));
+            if groups.len() >= MAX_GROUPS && !groups.contains_key(&group_id(&headers.kind, &error)) {
                 OTHER_ERRORS.clone_into(&mut error);
             }
-            let group = groups.entry(group_id(&letter.kind, &error));
-            let group = group.or_insert_with_key(|id| PendingGroup::new(id, &letter.kind, query));
-            group.count(queue, &letter, error, is_replayed);
-            group.sample(record, letter);
+            let group = groups.entry(group_id(&headers.kind, &error));
+            let group = group.or_insert_with_key(|id| PendingGroup::new(id, &headers.kind, query));
+            group.count(queue, &headers, error, is_replayed);
+            group.sample(record, headers);
             // The timeout applies only when the task yields.
             tokio::task::consume_budget().await;
         }
@@ -94,7 +94,7 @@ struct PendingGroup {
     last: Option<i64>,
     max_records: usize,
     /// The newest records, each with its original size.
-    records: VecDeque<(Record, Letter, usize)>,
+    records: VecDeque<(Record, DeadLetterHeaders, usize)>,
 }
 
 impl PendingGroup {
@@ -108,39 +108,39 @@ impl PendingGroup {
         Self { summary, first: None, last: None, max_records, records: VecDeque::new() }
     }
 
-    fn count(&mut self, queue: &DeadLetterQueue<'_>, letter: &Letter, error: String, is_replayed: bool) {
+    fn count(&mut self, queue: &DeadLetterQueue<'_>, headers: &DeadLetterHeaders, error: String, is_replayed: bool) {
         let summary = &mut self.summary;
         summary.error = if summary.count == 0 || summary.error == error { error } else { pattern(&error) };
         summary.count += 1;
         summary.waiting += usize::from(!is_replayed);
-        self.first = self.first.into_iter().chain(letter.failed_at).min();
-        self.last = self.last.max(letter.failed_at);
-        if !is_replayed && is_replayable(queue, letter) && summary.replayable.len() < MAX_REPLAYABLE {
-            summary.replayable.push(letter.origin.to_string());
+        self.first = self.first.into_iter().chain(headers.failed_at).min();
+        self.last = self.last.max(headers.failed_at);
+        if !is_replayed && is_replayable(queue, headers) && summary.replayable.len() < MAX_REPLAYABLE {
+            summary.replayable.push(headers.origin.to_string());
         }
     }
 
-    fn sample(&mut self, mut record: Record, letter: Letter) {
+    fn sample(&mut self, mut record: Record, headers: DeadLetterHeaders) {
         let bytes = size(&record);
         if bytes > MAX_RECORD_BYTES {
             record.value = None;
         }
-        self.records.push_front((record, letter, bytes));
+        self.records.push_front((record, headers, bytes));
         self.records.truncate(self.max_records);
     }
 
     fn finish(self, queue: &DeadLetterQueue<'_>, decoder: &mut RecordDecoder<'_>) -> Result<ErrorGroup, Failure> {
-        let records = self.records.into_iter().map(|(record, letter, bytes)| {
+        let records = self.records.into_iter().map(|(record, headers, bytes)| {
             let mut document = decoder.detailed(&record)?;
             document[DETAILS]["bytes"] = bytes.into();
             document[DETAILS]["is_value_omitted"] = (bytes > MAX_RECORD_BYTES).into();
-            document[DETAILS]["is_replayable"] = (is_replayable(queue, &letter) && !queue.is_replayed(&record)).into();
-            document["dead_letter"] = json!(queue.summary(&record, letter));
+            document[DETAILS]["is_replayable"] = (is_replayable(queue, &headers) && !queue.is_replayed(&record)).into();
+            document["dead_letter"] = json!(queue.summary(&record, headers));
             Ok(document)
         });
         Ok(ErrorGroup {
-            first_failed_at: self.first.map(moment::text),
-            last_failed_at: self.last.map(moment::text),
+            first_failed_at: self.first.map(timestamp::text),
+            last_failed_at: self.last.map(timestamp::text),
             records: records.collect::<Result<_, Failure>>()?,
             ..self.summary
         })
@@ -149,10 +149,10 @@ impl PendingGroup {
 
 /// Whether a dead letter can be replayed. Its origin is validated, because it comes from headers that any producer can
 /// write, and becomes part of a command line.
-fn is_replayable(queue: &DeadLetterQueue<'_>, letter: &Letter) -> bool {
-    let origin = &letter.origin;
-    !letter.lacks_value()
-        && !queue.needs_state(letter)
+fn is_replayable(queue: &DeadLetterQueue<'_>, headers: &DeadLetterHeaders) -> bool {
+    let origin = &headers.origin;
+    !headers.lacks_value()
+        && !queue.needs_state(headers)
         && origin.topic.parse::<TopicName>().is_ok()
         && origin.partition >= 0
         && origin.offset >= 0

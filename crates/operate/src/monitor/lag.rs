@@ -4,20 +4,20 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use monitoring::Sample;
-use provision::{Follower, GroupStatus, Subscription};
+use provision::{ClusterPoller, GroupStatus, Subscription};
 use topology::Topology;
 use topology::ir::{FailureRole, Service, ServiceKind};
 
 /// Takes one sample. The caller adds the processes and any failed action.
-pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sample {
+pub async fn observe_lag(poller: &ClusterPoller, topology: Option<&Topology>) -> Sample {
     let subscriptions = topology.map(Subscription::all).unwrap_or_default();
     let start = Instant::now();
-    let mut groups = follower.poll_groups(&subscriptions).await.map_err(|error| error.to_string());
+    let mut groups = poller.poll_groups(&subscriptions).await.map_err(|error| error.to_string());
     if let Ok(groups) = &mut groups {
         clear_progress_groups(topology, groups);
     }
     let unread = groups.as_ref().map(|groups| unread(topology, groups)).unwrap_or_default();
-    let written = follower.written(&unread).await;
+    let written = poller.written(&unread).await;
     let (took, delayed) = (start.elapsed(), topology.map(delayed).unwrap_or_default());
     Sample { processes: None, groups, written, delayed, took, failure: None }
 }

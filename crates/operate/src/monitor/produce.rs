@@ -1,7 +1,7 @@
 //! Validates and produces one record for the console, in the same way as `topology topic produce`.
 
 use monitoring::messages::ProduceRequest;
-use records::{NewRecord, Place, Record, moment};
+use records::{NewRecord, Place, Record, timestamp};
 use serde_json::{Value, json};
 
 use super::decoding::RecordDecoder;
@@ -12,7 +12,7 @@ use crate::topic::{ProduceOptions, TopicProducer};
 /// A generated record with a `key` and a `value` that match the schemas of a topic.
 pub fn sample_record(context: &ClusterContext, topic: &str) -> Result<Value, Failure> {
     let options = ProduceOptions { topic, partition: None, key: None, timestamp: None, headers: &[] };
-    let seed = moment::ago(std::time::Duration::ZERO).unsigned_abs();
+    let seed = timestamp::ago(std::time::Duration::ZERO).unsigned_abs();
     Ok(json!(TopicProducer::new(context, options)?.samples(1, seed)?.first()))
 }
 

@@ -2,8 +2,8 @@
 
 use codec::offset_metadata::RetiredChangelogs;
 use records::Partitions;
+use records::offsets::Commit;
 use records::partitions::PartitionId;
-use records::positions::Commit;
 use serde::Serialize;
 
 use super::Offsets;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use records::Point;
+use records::offsets::Position;
 use records::partitions::PartitionId;
-use records::positions::Position;
 
 use super::Offsets;
 use crate::context::{ClusterContext, Group, no_partition};

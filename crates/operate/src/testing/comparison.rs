@@ -269,7 +269,7 @@ fn diff(
             });
         }
         if let Some(at) = expectation.at {
-            let moment = |at: Option<i64>| at.map_or(Value::Null, |at| records::moment::text(at).into());
+            let moment = |at: Option<i64>| at.map_or(Value::Null, |at| records::timestamp::text(at).into());
             let (expected, actual) = (moment(Some(at)), moment(actual.timestamp));
             fields.push(FieldDiff { name: "at".to_owned(), is_same: expected == actual, expected, actual });
         }

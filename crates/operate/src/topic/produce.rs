@@ -4,9 +4,9 @@
 
 use records::document::read_headers;
 use records::headers::Header;
-use records::sample::Dice;
+use records::sample::Rng;
 use records::validation::ValidationError;
-use records::{NewRecord, Place, Writer, moment};
+use records::{NewRecord, Place, Writer, timestamp};
 use serde::Serialize;
 use serde_json::{Value, json};
 use topology::ir::{Payload, Side};
@@ -113,7 +113,7 @@ impl<'a> TopicProducer<'a> {
 
     /// Generates sample records. A string key is the id field of the value, if it has one.
     pub fn samples(&self, count: u32, seed: u64) -> Result<Vec<Draft>, Failure> {
-        let mut rng = Dice::new(seed);
+        let mut rng = Rng::new(seed);
         let sample = |_| {
             let value = self.values.sample("value", &mut rng)?;
             let key = match (self.options.key, id_of(&value)) {
@@ -205,7 +205,7 @@ impl<'a> TopicProducer<'a> {
 /// The timestamp of a complete record, which is a string or milliseconds since the epoch.
 fn timestamp_of(record: &Value) -> Result<Option<i64>, ValidationError> {
     let written = &record["timestamp"];
-    let timestamp = written.as_str().and_then(moment::parse).or_else(|| written.as_i64());
+    let timestamp = written.as_str().and_then(timestamp::parse).or_else(|| written.as_i64());
     if timestamp.is_none() && !written.is_null() {
         let reason = format!("expected a time such as `2026-03-01T09:30:00Z`, found {written}");
         return Err(ValidationError::at("timestamp", reason));

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use schema::Span;
-use schema::near::nearest;
+use schema::suggest::nearest;
 
 use crate::diagnostic::{Diagnostic, Fix};
 use crate::source::{Location, Sources};

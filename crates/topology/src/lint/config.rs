@@ -4,7 +4,7 @@ mod conflicts;
 
 use std::collections::BTreeMap;
 
-use schema::near::nearest;
+use schema::suggest::nearest;
 
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};

@@ -134,7 +134,7 @@ impl<'t> Fields<'t> {
         let is_unknown = |text: &str| names().all(|name| name != alias::current_key(self.subject.noun, text));
         let mut unknown = self.entries().filter(|(key, _)| is_unknown(key.text())).take(COMPARED);
         unknown.find_map(|(key, value)| {
-            let meant = schema::near::nearest(key.text(), names()).filter(|meant| *meant == name)?;
+            let meant = schema::suggest::nearest(key.text(), names()).filter(|meant| *meant == name)?;
             Some((key.read_as(meant), value))
         })
     }

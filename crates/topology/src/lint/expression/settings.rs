@@ -1,6 +1,6 @@
 //! Checks the fields of the variable `settings`, and infers their types.
 
-use schema::near::nearest;
+use schema::suggest::nearest;
 use syn::{Expr, ExprField, Ident, Member};
 
 use super::infer::{Infer, Inferred};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use schema::near::nearest;
+use schema::suggest::nearest;
 use syn::spanned::Spanned as _;
 use syn::visit::{self, Visit};
 use syn::{Expr, Member, Pat};
