@@ -59,7 +59,7 @@ impl Backend {
     /// The plan of `topology apply`. Unlike the periodic comparison, it includes ACLs, users, quotas and ownership.
     pub fn full_plan(&self) -> Result<Plan, Failure> {
         let loaded = self.latest()?;
-        let request = self.plan_request(&loaded)?;
+        let request = plan_request(&loaded)?;
         let mut report = self.client_runtime.block_on(request.plan(&loaded.context.connection))?;
         add_schema_warnings(&mut report);
         Ok(report.plan)
@@ -68,7 +68,7 @@ impl Backend {
     /// What has changed on the cluster since it was applied.
     pub fn detect_drift(&self) -> Result<Drift, Failure> {
         let loaded = self.latest()?;
-        let request = self.plan_request(&loaded)?;
+        let request = plan_request(&loaded)?;
         let desired = declared(&request).claimed_by(request.topology);
         Ok(self.client_runtime.block_on(provision::drift(&loaded.context.connection, &desired))?)
     }
@@ -91,15 +91,6 @@ impl Backend {
         let applies: Vec<Apply> = self.run_history()?.runs.iter().rev().map(apply).collect();
         *lock(&self.applies) = Some(CachedApplies { end_offset, read_at: Instant::now(), applies: applies.clone() });
         Ok(applies)
-    }
-
-    fn plan_request<'a>(&self, loaded: &'a Loaded) -> Result<PlanRequest<'a>, Failure> {
-        let (Some(project), Some(topology), Some(environment)) =
-            (&loaded.project, loaded.context.topology(), &loaded.environment)
-        else {
-            return Err(Failure::usage("the console was started without a manifest"));
-        };
-        Ok(PlanRequest::new(topology, environment, &project.sources, &project.root))
     }
 
     /// The manifest as it is on disk now. A plan for an earlier version would be wrong, so errors are not skipped.
@@ -127,4 +118,13 @@ fn apply(run: &Run) -> Apply {
     let (command, manifest, user) = (invocation.again(), &invocation.manifest, &invocation.by);
     let summary = format!("{command} of {manifest} by {user}: {done} of {steps} steps done");
     Apply { at_ms: u64::try_from(run.began).unwrap_or_default(), summary }
+}
+
+fn plan_request(loaded: &Loaded) -> Result<PlanRequest<'_>, Failure> {
+    let (Some(project), Some(topology), Some(environment)) =
+        (&loaded.project, loaded.context.topology(), &loaded.environment)
+    else {
+        return Err(Failure::usage("the console was started without a manifest"));
+    };
+    Ok(PlanRequest::new(topology, environment, &project.sources, &project.root))
 }
