@@ -105,7 +105,8 @@ impl<'a> Reader<'a> {
         Some(tags)
     }
 
-    fn text(&mut self, length: usize) -> Option<String> {
+    /// Reads `length` bytes of UTF-8.
+    pub(crate) fn text(&mut self, length: usize) -> Option<String> {
         String::from_utf8(self.take(length)?.to_vec()).ok()
     }
 }

@@ -1,14 +1,13 @@
 //! Persists share partitions in `__share_group_state` in Kafka's format: a snapshot for each change, and a tombstone on
 //! deletion.
 
-use uuid::Uuid;
-
 use super::queue::{Queue, StateBatch};
 use super::{SharePartition, SharePartitionKey};
 use crate::api::controller::coordinator::{CoordinatorKind, partition_of};
 use crate::api::machine::Machine;
+use crate::protocol::primitives::{Reader, Writer};
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
-use crate::storage::log::replay::{Source, UnreadableRecord};
+use crate::storage::log::replay::Source;
 use crate::storage::metadata::TopicPartition;
 
 /// Writes a snapshot of a share partition, if its state has changed since the last one.
@@ -49,40 +48,18 @@ fn write(machine: &mut Machine, key: &SharePartitionKey, value: Option<&[u8]>) {
 }
 
 fn key_bytes((group, partition): &SharePartitionKey) -> Vec<u8> {
-    let mut out = vec![0, 0];
-    out.extend_from_slice(&u16::try_from(group.len()).unwrap_or(u16::MAX).to_be_bytes());
-    out.extend_from_slice(group.as_bytes());
-    out.extend_from_slice(partition.topic.as_bytes());
-    out.extend_from_slice(&partition.partition.to_be_bytes());
-    out
+    let length = u16::try_from(group.len()).unwrap_or(u16::MAX).cast_signed();
+    Writer::versioned(0).i16(length).raw(group.as_bytes()).uuid(partition.topic).i32(partition.partition).0
 }
 
 fn value(share_partition: &SharePartition, state_batches: &[StateBatch]) -> Vec<u8> {
-    let mut out = vec![0, 0];
-    out.extend_from_slice(&share_partition.snapshot_epoch.to_be_bytes());
-    out.extend_from_slice(&0_i32.to_be_bytes());
-    out.extend_from_slice(&0_i32.to_be_bytes());
-    out.extend_from_slice(&share_partition.queue.start().to_be_bytes());
-    out.extend_from_slice(&(-1_i64).to_be_bytes());
-    out.extend_from_slice(&(-1_i64).to_be_bytes());
-    unsigned(&mut out, state_batches.len() + 1);
+    // The state epoch and the leader epoch are 0, and the two timestamps are unknown.
+    let out = Writer::versioned(0).i32(share_partition.snapshot_epoch).i32(0).i32(0);
+    let mut out = out.i64(share_partition.queue.start()).i64(-1).i64(-1).varint(state_batches.len() + 1);
     for range in state_batches {
-        out.extend_from_slice(&range.first.to_be_bytes());
-        out.extend_from_slice(&range.last.to_be_bytes());
-        out.push(range.state);
-        out.extend_from_slice(&range.deliveries.to_be_bytes());
-        out.push(0);
+        out = out.i64(range.first).i64(range.last).i8(range.state.cast_signed()).i16(range.deliveries).varint(0);
     }
-    out.push(0);
-    out
-}
-
-fn unsigned(out: &mut Vec<u8>, mut rest: usize) {
-    while rest >= 0x80 {
-        out.push(u8::try_from(rest & 0x7f).unwrap_or(0) | 0x80);
-        rest >>= 7;
-    }
-    out.push(u8::try_from(rest).unwrap_or(0));
+    out.varint(0).0
 }
 
 /// Loads all share partitions. The last record of each key wins.
@@ -105,66 +82,29 @@ pub(super) fn load(machine: &mut Machine) {
 }
 
 fn read_partition(machine: &Machine, tp: TopicPartition) -> Vec<(SharePartitionKey, Option<SharePartition>)> {
-    let (Some(log), mut found) = (machine.logs.get(tp), Vec::new()) else { return Vec::new() };
     let topic = CoordinatorKind::Share.topic();
     let source = Source { topic, partition: tp.partition, contents: "share group acknowledgements" };
-    let (mut at, end) = (log.start_offset(), log.end_offset());
-    while at < end {
-        for record in log.replay(&source, &mut at, end).into_iter().flat_map(|(_, records)| records) {
-            let Some(key) = record.key.as_deref().and_then(read_key) else { continue };
-            match record.value.as_deref().map(read_value) {
-                Some(None) => source.warn_lost(record.offset, record.offset, &UnreadableRecord),
-                value => found.push((key, value.flatten())),
-            }
-        }
-    }
-    found
+    machine.logs.get(tp).map(|log| log.replay_decoded(&source, read_key, read_value)).unwrap_or_default()
 }
 
 fn read_key(bytes: &[u8]) -> Option<SharePartitionKey> {
-    let mut rest = bytes;
-    if take::<2>(&mut rest)? != [0, 0] {
-        return None;
-    }
-    let length = usize::from(u16::from_be_bytes(take(&mut rest)?));
-    let (group, tail) = rest.split_at_checked(length)?;
-    rest = tail;
-    let topic = Uuid::from_bytes(take(&mut rest)?);
-    let partition = i32::from_be_bytes(take(&mut rest)?);
-    Some((String::from_utf8(group.to_vec()).ok()?, TopicPartition { topic, partition }))
+    let mut read = Reader(bytes);
+    (read.i16()? == 0).then_some(())?;
+    let length = usize::from(read.i16()?.cast_unsigned());
+    Some((read.text(length)?, TopicPartition { topic: read.uuid()?, partition: read.i32()? }))
 }
 
 fn read_value(bytes: &[u8]) -> Option<SharePartition> {
-    let mut rest = bytes;
-    if take::<2>(&mut rest)? != [0, 0] {
-        return None;
-    }
-    let snapshot_epoch = i32::from_be_bytes(take(&mut rest)?);
-    take::<8>(&mut rest)?;
-    let start = i64::from_be_bytes(take(&mut rest)?);
-    take::<16>(&mut rest)?;
-    let (mut count, mut shift) = (0_usize, 0);
-    loop {
-        let [byte] = take(&mut rest)?;
-        count |= usize::from(byte & 0x7f).checked_shl(shift)?;
-        shift += 7;
-        if byte & 0x80 == 0 {
-            break;
-        }
-    }
+    let mut read = Reader(bytes);
+    (read.i16()? == 0).then_some(())?;
+    let (snapshot_epoch, _state_epoch, _leader_epoch) = (read.i32()?, read.i32()?, read.i32()?);
+    let (start, _created, _written) = (read.i64()?, read.i64()?, read.i64()?);
     let mut state_batches = Vec::new();
-    for _ in 1..count {
-        let (first, last) = (i64::from_be_bytes(take(&mut rest)?), i64::from_be_bytes(take(&mut rest)?));
-        let [state] = take(&mut rest)?;
-        state_batches.push(StateBatch { first, last, state, deliveries: i16::from_be_bytes(take(&mut rest)?) });
-        take::<1>(&mut rest)?;
+    for _ in 1..read.varint()? {
+        let (first, last, state) = (read.i64()?, read.i64()?, read.i8()?.cast_unsigned());
+        state_batches.push(StateBatch { first, last, state, deliveries: read.i16()? });
+        let _tag_count = read.i8()?;
     }
     let queue = Queue::restored(start, &state_batches);
     Some(SharePartition { queue, persisted: Some((start, state_batches)), snapshot_epoch })
-}
-
-fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
-    let (head, tail) = rest.split_first_chunk::<N>()?;
-    *rest = tail;
-    Some(*head)
 }

@@ -10,7 +10,7 @@ use crate::api::data;
 use crate::api::machine::Machine;
 use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
-use crate::storage::log::replay::{Source, UnreadableRecord};
+use crate::storage::log::replay::Source;
 use crate::storage::metadata::TopicPartition;
 
 /// The delay before failed marker writes are retried.
@@ -161,20 +161,13 @@ pub(super) fn load(machine: &mut Machine) {
 }
 
 fn read_partition(machine: &Machine, key: TopicPartition) -> Vec<(String, Option<Transaction>)> {
-    let (Some(log), mut found) = (machine.logs.get(key), Vec::new()) else { return Vec::new() };
     let topic = CoordinatorKind::Transaction.topic();
     let source = Source { topic, partition: key.partition, contents: "transactions" };
-    let (mut at, end) = (log.start_offset(), log.end_offset());
-    while at < end {
-        for record in log.replay(&source, &mut at, end).into_iter().flat_map(|(_, records)| records) {
-            let Some(id) = record.key.as_deref().and_then(record::read_key) else { continue };
-            match record.value.as_deref().map(record::read_value) {
-                Some(None) => source.warn_lost(record.offset, record.offset, &UnreadableRecord),
-                value => found.push((id, value.flatten())),
-            }
-        }
-    }
-    found
+    machine
+        .logs
+        .get(key)
+        .map(|log| log.replay_decoded(&source, record::read_key, record::read_value))
+        .unwrap_or_default()
 }
 
 /// Returns the time of the next check for timed-out transactions.

@@ -74,4 +74,25 @@ impl Log {
         }
         readable
     }
+
+    /// Decodes the whole log. A tombstone has no value. Skips records with another type of key, and warns about
+    /// unreadable values.
+    pub(crate) fn replay_decoded<K, V>(
+        &self,
+        source: &Source,
+        read_key: fn(&[u8]) -> Option<K>,
+        read_value: fn(&[u8]) -> Option<V>,
+    ) -> Vec<(K, Option<V>)> {
+        let (mut at, end, mut found) = (self.start_offset(), self.end_offset(), Vec::new());
+        while at < end {
+            for record in self.replay(source, &mut at, end).into_iter().flat_map(|(_, records)| records) {
+                let Some(key) = record.key.as_deref().and_then(read_key) else { continue };
+                match record.value.as_deref().map(read_value) {
+                    Some(None) => source.warn_lost(record.offset, record.offset, &UnreadableRecord),
+                    value => found.push((key, value.flatten())),
+                }
+            }
+        }
+        found
+    }
 }
