@@ -2,9 +2,8 @@
 
 mod dialects;
 
-use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::ops::ControlFlow;
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
@@ -18,44 +17,41 @@ use crate::client::connection::{RegistryEndpoint, Timeouts};
 
 /// A mock registry that sends these responses in order, and a channel with the requests that it received.
 fn registry(responses: &[(u16, &str)]) -> (Client, Receiver<String>) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    let mut responses: VecDeque<(u16, String)> =
-        responses.iter().map(|(status, text)| (*status, (*text).to_owned())).collect();
-    let (pending, requests) = channel();
+    let responses: Vec<_> = responses.iter().map(|(status, text)| (*status, (*text).to_owned())).collect();
+    let ((listener, client), (pending, requests)) = (listen(), channel());
     thread::spawn(move || {
-        while let Some((status, text)) = responses.pop_front() {
-            let Ok((mut stream, _)) = listener.accept() else { return };
-            let mut reader = BufReader::new(stream.try_clone().unwrap());
-            let mut head = Vec::new();
-            loop {
-                let mut line = String::new();
-                reader.read_line(&mut line).unwrap();
-                if line.trim().is_empty() {
-                    break;
-                }
-                head.push(line.trim().to_owned());
-            }
-            let length =
-                head.iter().find_map(|line| line.to_lowercase().strip_prefix("content-length: ")?.parse().ok());
-            let mut body = vec![0; length.unwrap_or(0)];
-            reader.read_exact(&mut body).unwrap();
-            let authorization = head.iter().find(|line| line.to_lowercase().starts_with("authorization: "));
-            let authorization = authorization.map(|line| format!(" [{}]", &line[15..])).unwrap_or_default();
-            let request = head[0].trim_end_matches(" HTTP/1.1");
-            drop(
-                pending.send(
-                    format!("{request}{authorization} {}", String::from_utf8(body).unwrap()).trim_end().to_owned(),
-                ),
-            );
-            let length = text.len();
-            let pause = if status == 429 { "Retry-After: 0\r\n" } else { "" };
-            let head = format!("HTTP/1.1 {status} X\r\n{pause}Content-Length: {length}\r\nConnection: close");
-            write!(stream, "{head}\r\n\r\n{text}").unwrap();
+        for ((status, text), stream) in responses.into_iter().zip(listener.incoming().flatten()) {
+            drop(pending.send(read_request(&stream)));
+            respond(&stream, (status, &text));
         }
     });
-    let client = Client::new(&RegistryEndpoint::new(&url, None), Timeouts::default(), None).unwrap();
     (client, requests)
+}
+
+/// The listener of a mock registry, and a client for it.
+fn listen() -> (TcpListener, Client) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    (listener, Client::new(&RegistryEndpoint::new(&url, None), Timeouts::default(), None).unwrap())
+}
+
+/// The method, the path, any credentials in brackets, and the body of a request.
+fn read_request(stream: &TcpStream) -> String {
+    let mut reader = BufReader::new(stream);
+    let head: Vec<String> = (&mut reader).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+    let header =
+        |name: &str| head.iter().find_map(|line| line.to_lowercase().starts_with(name).then(|| &line[name.len()..]));
+    let mut body = vec![0; header("content-length: ").map_or(0, |length| length.parse().unwrap())];
+    reader.read_exact(&mut body).unwrap();
+    let authorization = header("authorization: ").map(|value| format!(" [{value}]")).unwrap_or_default();
+    let request = head[0].trim_end_matches(" HTTP/1.1");
+    format!("{request}{authorization} {}", String::from_utf8(body).unwrap()).trim_end().to_owned()
+}
+
+fn respond(mut stream: &TcpStream, (status, text): (u16, &str)) {
+    let (length, pause) = (text.len(), if status == 429 { "Retry-After: 0\r\n" } else { "" });
+    write!(stream, "HTTP/1.1 {status} X\r\n{pause}Content-Length: {length}\r\nConnection: close\r\n\r\n{text}")
+        .unwrap();
 }
 
 #[test]

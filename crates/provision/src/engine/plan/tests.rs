@@ -56,16 +56,17 @@ fn registered(version: u32, schema: &str) -> Registered {
     Registered { id: version + 100, version, schema: schema.into(), metadata: None, rules: None }
 }
 
-/// A plan for one subject in the state `seen`, in a registry whose default level is `BACKWARD`.
+/// A registry whose default level is `BACKWARD`.
+fn registry(subjects: BTreeMap<Subject, ObservedSubject>) -> ObservedRegistry {
+    let url = "http://127.0.0.1:8081".into();
+    ObservedRegistry { url, compatibility: Level::Backward, policy: Policy::Strict, subjects }
+}
+
+/// A plan for one subject in the state `seen`.
 fn subject_plan(compatibility: Option<Level>, seen: Option<ObservedSubject>) -> Plan {
     let name = subject("orders-value");
     let wanted = DesiredSubject { compatibility, ..DesiredSubject::new(Format::Avro, "\"long\"") };
-    let registry = ObservedRegistry {
-        url: "http://127.0.0.1:8081".into(),
-        compatibility: Level::Backward,
-        policy: Policy::Strict,
-        subjects: seen.map(|seen| (name.clone(), seen)).into_iter().collect(),
-    };
+    let registry = registry(seen.map(|seen| (name.clone(), seen)).into_iter().collect());
     let desired = Desired { subjects: BTreeMap::from([(name, wanted)]), ..Desired::default() };
     plan(&desired, &Observed { registry: Some(registry), ..observed(&[]) })
 }
@@ -311,12 +312,7 @@ fn breaking_plan(level: Level, verdict: Option<Verdict>) -> Plan {
         verdict,
         ..ObservedSubject::default()
     };
-    let registry = ObservedRegistry {
-        url: "http://127.0.0.1:8081".into(),
-        compatibility: Level::Backward,
-        policy: Policy::Strict,
-        subjects: BTreeMap::from([(name.clone(), seen)]),
-    };
+    let registry = registry(BTreeMap::from([(name.clone(), seen)]));
     let desired = Desired { subjects: BTreeMap::from([(name, wanted)]), ..Desired::default() };
     plan(&desired, &Observed { registry: Some(registry), ..observed(&[]) })
 }
@@ -345,12 +341,7 @@ fn settings_change_before_the_schema_and_readonly_mode_comes_last() {
         mode: Some(Mode::ReadOnly),
         ..DesiredSubject::new(Format::Avro, ORDER)
     };
-    let registry = ObservedRegistry {
-        url: "http://127.0.0.1:8081".into(),
-        compatibility: Level::Backward,
-        policy: Policy::Strict,
-        subjects: BTreeMap::new(),
-    };
+    let registry = registry(BTreeMap::new());
     let desired = Desired { subjects: BTreeMap::from([(name, wanted)]), ..Desired::default() };
     let plan = plan(&desired, &Observed { registry: Some(registry), ..observed(&[]) });
     assert_eq!(

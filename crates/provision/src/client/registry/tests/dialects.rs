@@ -4,16 +4,12 @@
 //! single context with colons, adds fields to errors, and has no setting but the compatibility level. Redpanda cannot
 //! list schemas. Each rejects unsupported requests in its own format.
 
-use std::collections::HashMap;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
-use std::sync::Arc;
 use std::thread;
 
 use schema::Format;
 
+use super::{listen, read_request, respond};
 use crate::backup::Archive;
-use crate::client::connection::{RegistryEndpoint, Timeouts};
 use crate::client::registry::Client;
 use crate::client::registry::wire::{Against, Listing, NewSchema, SchemaVersion, Scope};
 
@@ -126,43 +122,19 @@ const REDPANDA: Dialect = Dialect {
 };
 
 /// A client for a mock registry of this dialect, which runs until the test ends.
-fn client(dialect: &Dialect) -> Client {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    let responses: HashMap<&str, MockResponse> =
-        dialect.responses.iter().map(|(request, status, text)| (*request, (*status, *text))).collect();
-    let (responses, unknown) = (Arc::new(responses), dialect.unknown);
+fn client(dialect: &'static Dialect) -> Client {
+    let (listener, client) = listen();
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let responses = responses.clone();
-            thread::spawn(move || respond(stream, &responses, unknown));
+            thread::spawn(move || {
+                // All of these registries ignore unknown query parameters.
+                let route = read_request(&stream).split(['?', ' ']).take(2).collect::<Vec<_>>().join(" ");
+                let known = dialect.responses.iter().rfind(|(request, ..)| *request == route);
+                respond(&stream, known.map_or(dialect.unknown, |(_, status, text)| (*status, *text)));
+            });
         }
     });
-    Client::new(&RegistryEndpoint::new(&url, None), Timeouts::default(), None).unwrap()
-}
-
-fn respond(mut stream: TcpStream, responses: &HashMap<&str, MockResponse>, unknown: MockResponse) {
-    let mut reader = BufReader::new(stream.try_clone().unwrap());
-    let (mut request, mut length) = (String::new(), 0);
-    loop {
-        let mut line = String::new();
-        reader.read_line(&mut line).unwrap();
-        if line.trim().is_empty() {
-            break;
-        }
-        if let Some(number) = line.to_lowercase().strip_prefix("content-length: ") {
-            length = number.trim().parse().unwrap();
-        }
-        if request.is_empty() {
-            request = line;
-        }
-    }
-    reader.read_exact(&mut vec![0; length]).unwrap();
-    // All of these registries ignore unknown query parameters.
-    let request = request.trim_end().trim_end_matches(" HTTP/1.1").split('?').next().unwrap_or_default();
-    let (status, text) = responses.get(request).copied().unwrap_or(unknown);
-    let length = text.len();
-    write!(stream, "HTTP/1.1 {status} X\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{text}").unwrap();
+    client
 }
 
 fn all_dialects() -> [Client; 3] {

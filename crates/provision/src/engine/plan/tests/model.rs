@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
-use schema::compatibility::{Level, Policy};
+use schema::compatibility::Level;
 use topology::access::{Acl, Operation, Pattern, Resource, Right};
 
 use super::{observed, registered, replicas, subject};
@@ -18,8 +18,7 @@ use crate::resource::replica::model::ReplicaChange;
 use crate::resource::run::{Fate, Owner, Run, RunState, RunStep};
 use crate::resource::state::{Desired, DesiredAccess, Observed};
 use crate::resource::subject::model::{
-    DeleteSubject, DeleteVersion, DesiredSubject, ObservedRegistry, ObservedSubject, RegisterSchema, SetCompatibility,
-    Subject,
+    DeleteSubject, DeleteVersion, DesiredSubject, ObservedSubject, RegisterSchema, SetCompatibility, Subject,
 };
 use crate::resource::topic::model::{AddPartitions, AlterConfig, CreateTopic, DesiredTopic, ObservedTopic};
 
@@ -176,14 +175,8 @@ impl Rng {
     }
 
     fn observed(&mut self, desired: &Desired) -> Observed {
-        let registry = ObservedRegistry {
-            url: "http://registry".into(),
-            compatibility: Level::Backward,
-            policy: Policy::Strict,
-            subjects: BTreeMap::new(),
-        };
         let access = Some(ObservedAccess::Told(self.acls()));
-        let mut state = Observed { registry: Some(registry), access, ..observed(&[]) };
+        let mut state = Observed { registry: Some(super::registry(BTreeMap::new())), access, ..observed(&[]) };
         for name in ["a", "b", "c", "foreign"] {
             if self.below(2) > 0 {
                 let (partitions, replication_factor) = (self.partitions(), self.of(&[1, 2]));

@@ -155,7 +155,7 @@ impl PartitionCopy<'_> {
             let metadata = self.cluster.offset_metadata_in(group, old).await?.remove(&self.number);
             match metadata.filter(|metadata| metadata.contains(CHANGELOGS_LABEL)) {
                 Some(metadata) => {
-                    self.cluster.commit_with_metadata(group, (new, self.number), (offset, &metadata)).await?
+                    self.cluster.commit_with_metadata(group, (new, self.number), (offset, &metadata)).await?;
                 }
                 None => self.cluster.commit_offsets(group, self.number, &[(new, offset)]).await?,
             }
