@@ -29,6 +29,7 @@ mod text_width;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Write as _};
 
 use serde::Serialize;
 
@@ -339,4 +340,8 @@ fn values(topology: &Topology, topic: TopicId) -> String {
             names.collect::<Vec<_>>().join(", ")
         }
     }
+}
+
+fn line(out: &mut String, text: fmt::Arguments<'_>) {
+    writeln!(out, "{text}").expect("writing to a string cannot fail");
 }

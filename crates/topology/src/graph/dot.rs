@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{Edge, EdgeKind, Graph, Mark, Node, NodeKind};
+use super::{Edge, EdgeKind, Graph, Mark, Node, NodeKind, line};
 
 pub(super) fn write(graph: &Graph) -> String {
     let mut out = format!("digraph {} {{\n", Quoted(&graph.title));
@@ -57,10 +57,6 @@ fn end(graph: &Graph, id: &str, cut: &str) -> [String; 2] {
         Some(group) => [group.nodes[0].id.clone(), format!(" {cut}=cluster_{id}")],
         None => [id.to_owned(), String::new()],
     }
-}
-
-fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
-    writeln!(out, "{text}").expect("writing to a string cannot fail");
 }
 
 /// A quoted string. In labels a backslash starts an escape, and `\n` is a line break.

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{Edge, EdgeKind, Graph, Mark, Node, NodeKind};
+use super::{Edge, EdgeKind, Graph, Mark, Node, NodeKind, line};
 
 pub(super) fn write(graph: &Graph) -> String {
     let mut out = format!("---\ntitle: {}\n---\nflowchart LR\n", Quoted(&graph.title));
@@ -70,10 +70,6 @@ fn arrow(edge: &Edge) -> String {
         return format!("{} {line} {}", edge.from, edge.to);
     }
     format!("{} {line}|{}| {}", edge.from, Quoted(&text), edge.to)
-}
-
-fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
-    writeln!(out, "{text}").expect("writing to a string cannot fail");
 }
 
 /// A string in double quotes.

@@ -15,7 +15,7 @@ use block::{Block, Point};
 pub(super) use card::kind;
 
 use super::layers::{Item, Layout, layout};
-use super::{Edge, EdgeKind, Graph, Group, Overlay};
+use super::{Edge, EdgeKind, Graph, Group, Overlay, line};
 
 const MARGIN: i64 = 14;
 /// The distance between unconnected blocks.
@@ -170,10 +170,6 @@ fn rows(out: &mut String, blocks: &[Block<'_>], (right, bottom): (i64, i64), emb
         x += block.width + GAP;
     }
     (widest + MARGIN, next_y + MARGIN)
-}
-
-fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
-    writeln!(out, "{text}").expect("writing to a string cannot fail");
 }
 
 /// A string that is escaped for XML content or attributes.

@@ -116,6 +116,10 @@ impl Right {
         Self { resource, name: name.to_owned(), pattern: Pattern::Literal, operation }
     }
 
+    pub(crate) fn is_wildcard(&self) -> bool {
+        self.pattern == Pattern::Literal && self.name == "*"
+    }
+
     /// An operation on a topic.
     pub fn topic(operation: Operation, name: &impl fmt::Display) -> Self {
         Self::of(Resource::Topic, &name.to_string(), operation)

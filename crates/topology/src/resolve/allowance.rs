@@ -2,6 +2,7 @@
 //!
 //! It is read in a separate pass, because it has the same meaning everywhere.
 
+use super::damage::children;
 use super::fields::{Field, Fields, Shortened, Subject, both_names};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
@@ -43,11 +44,6 @@ fn entry((key, value): (Value<'_>, Value<'_>), rules: &[&Rule], found: &mut Vec<
     let subject = Subject { noun: "entry", name: Some(key.text()) };
     let field = allow.map(|(key, value)| Field { subject, key, value });
     read(field, key.location().to(value.location()), rules, found, findings);
-}
-
-fn children(value: Value<'_>) -> impl Iterator<Item = (Value<'_>, Value<'_>)> {
-    let entries = if let Kind::Mapping(entries) = value.kind() { Some(entries) } else { None };
-    entries.into_iter().flat_map(crate::syntax::Entries::iter)
 }
 
 fn child<'t>(value: Value<'t>, name: &str) -> Option<(Value<'t>, Value<'t>)> {

@@ -247,7 +247,7 @@ impl<'t> Assessor<'_, 't> {
     }
 }
 
-fn children(value: Value<'_>) -> impl Iterator<Item = Entry<'_>> {
+pub(super) fn children(value: Value<'_>) -> impl Iterator<Item = Entry<'_>> {
     let entries = if let Kind::Mapping(entries) = value.kind() { Some(entries) } else { None };
     entries.into_iter().flat_map(crate::syntax::Entries::iter)
 }

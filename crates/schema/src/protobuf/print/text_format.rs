@@ -2,6 +2,7 @@
 
 use super::literal;
 use super::options::OptionValue;
+use crate::protobuf::limits::is_name;
 
 /// Parses `key : value` pairs. The compiler validates them, so unexpected input simply ends the value.
 pub(super) fn parse(text: &str) -> OptionValue {
@@ -26,8 +27,8 @@ fn tokens(text: &str) -> Vec<Token> {
                 tokens.push(Token::Text(value));
                 at = next;
             }
-            _ if is_word(byte) => {
-                let end = bytes[at..].iter().position(|&byte| !is_word(byte)).map_or(bytes.len(), |end| at + end);
+            _ if is_name(byte) => {
+                let end = bytes[at..].iter().position(|&byte| !is_name(byte)).map_or(bytes.len(), |end| at + end);
                 tokens.push(Token::Word(text[at..end].to_owned()));
                 at = end;
             }
@@ -39,10 +40,6 @@ fn tokens(text: &str) -> Vec<Token> {
         }
     }
     tokens
-}
-
-fn is_word(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'.'
 }
 
 /// Decodes a string. The compiler escapes strings with Rust's `escape_default`.

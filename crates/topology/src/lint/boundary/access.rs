@@ -93,7 +93,7 @@ impl Resources {
     /// The resources that an ACL covers in whole or in part.
     fn covered<'r>(&'r self, right: &'r Right) -> impl Iterator<Item = &'r Known> {
         self.of_type(right.resource).iter().filter(|known| {
-            is_wildcard(right)
+            right.is_wildcard()
                 || known.name == right.name
                 || (right.pattern == Pattern::Prefixed && known.name.starts_with(&right.name))
                 || (known.pattern == Pattern::Prefixed && right.name.starts_with(&known.name))
@@ -124,10 +124,6 @@ fn granted_topic(topology: &Topology, id: TopicId) -> Target {
         return target;
     }
     Target { description: format!("external {}", target.description), declared: None, ..target }
-}
-
-fn is_wildcard(right: &Right) -> bool {
-    right.pattern == Pattern::Literal && right.name == "*"
 }
 
 /// `was` copies the records of the old topic. Another rule reports an old topic that is still declared.
@@ -209,12 +205,12 @@ fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (locatio
     let is_for_client = verb != DENIES
         && matches!(right.resource, Resource::Group | Resource::TransactionalId)
         && matches!(right.operation, Operation::Read | Operation::Write | Operation::Describe);
-    if is_wildcard(right) || (!is_for_client && resources.covered(right).next().is_none()) {
+    if right.is_wildcard() || (!is_for_client && resources.covered(right).next().is_none()) {
         let name =
             format!("{}{}", right.name.escape_debug(), if right.pattern == Pattern::Prefixed { "*" } else { "" });
         let description = match right.resource {
             Resource::Cluster => "the cluster".to_owned(),
-            resource if is_wildcard(right) => format!("every {resource}"),
+            resource if right.is_wildcard() => format!("every {resource}"),
             resource => format!("{resource} `{name}`"),
         };
         let topic = (right.resource == Resource::Topic).then_some(name);

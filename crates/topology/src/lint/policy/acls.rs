@@ -69,7 +69,7 @@ fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)
     let has_name = |names: &regex_lite::Regex| {
         let covered = known.range((right.resource, right.name.as_str())..);
         let mut covered = covered.take_while(|(kind, name)| *kind == right.resource && name.starts_with(&right.name));
-        is_wildcard(right)
+        right.is_wildcard()
             || names.is_match(&right.name)
             || (right.pattern == Pattern::Prefixed && covered.any(|(_, name)| names.is_match(name)))
             || copies.iter().any(|copy| right.allows(&Right::topic(right.operation, copy)))
@@ -77,10 +77,6 @@ fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)
     !acl.is_denial
         && (rules.operations.is_empty() || rules.operations.iter().any(has_operation))
         && rules.matching.as_ref().is_none_or(|names| has_name(&names.value))
-}
-
-fn is_wildcard(right: &Right) -> bool {
-    right.pattern == Pattern::Literal && right.name == "*"
 }
 
 /// A wildcard includes every value, so it violates a rule that excludes any.
@@ -102,7 +98,7 @@ fn value<'a>(acl: &'a Acl, property: &Property) -> &'a str {
         Property::Operation => acl.right.operation.key(),
         Property::Resource => acl.right.resource.key(),
         Property::Host => &acl.host,
-        Property::Pattern if is_wildcard(&acl.right) => "wildcard",
+        Property::Pattern if acl.right.is_wildcard() => "wildcard",
         Property::Pattern if acl.right.pattern == Pattern::Prefixed => "prefixed",
         Property::Pattern => "literal",
         _ => &acl.principal,
