@@ -9,7 +9,7 @@ use std::process::Stdio;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
-use topology_tests::binary::{self, Outcome};
+use topology_tests::binary::{self, Outcome, assert_contains};
 
 /// A user with an empty home directory. Dropping it stops the user's cluster.
 struct User {
@@ -31,8 +31,7 @@ impl User {
     }
 
     fn status(&self) -> Value {
-        let outcome = self.run(&["status", "--format", "json"]).expect_code(0);
-        serde_json::from_str(&outcome.stdout).expect("the status is JSON")
+        self.run(&["status", "--format", "json"]).expect_code(0).json()
     }
 }
 
@@ -88,9 +87,7 @@ fn a_broker_is_stopped_and_started_on_demand() {
     assert_eq!(user.status()["ready"], false);
     user.run(&["fault", "delay", "1s", "--api", "Produce", "--times", "2"]).expect_code(0);
     let list = user.run(&["fault", "list"]).expect_code(0).stdout;
-    for expected in ["broker 2 is stopped", "the next 2 Produce requests are delayed by 1000 ms"] {
-        assert!(list.contains(expected), "{expected}:\n{list}");
-    }
+    assert_contains(&list, &["broker 2 is stopped", "the next 2 Produce requests are delayed by 1000 ms"]);
     user.run(&["fault", "start", "2"]).expect_code(0);
     user.run(&["fault", "clear"]).expect_code(0);
     assert_eq!(user.status()["ready"], true);

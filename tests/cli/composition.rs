@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use topology_tests::{binary, project};
 
 use crate::folder::{commit_all, write};
@@ -53,8 +53,7 @@ fn resolved_values_name_their_origin_and_hide_secrets() {
     let yaml = transcript(folder.path(), &["lint", "--emit", "resolved", "--env", "prod"]);
     assert!(!yaml.contains("hunter2"));
     insta::assert_snapshot!(yaml);
-    let local = binary::run(folder.path(), &["lint", "--emit", "resolved", "--format", "json"]).expect_code(0);
-    let local: Value = serde_json::from_str(&local.stdout).expect("valid JSON");
+    let local = binary::run(folder.path(), &["lint", "--emit", "resolved", "--format", "json"]).expect_code(0).json();
     let partitions = json!({ "key": "partitions", "value": 3, "layer": "defaults", "location": "topology.yaml:11" });
     assert_eq!(local["topics"][0]["values"][0], partitions);
 }

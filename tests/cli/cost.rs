@@ -35,8 +35,7 @@ fn impossible_estimates_are_explained() {
 }
 
 fn document(folder: &std::path::Path, args: &[&str]) -> Value {
-    let outcome = run(folder, &[&["cost", "--provider", "aws-msk", "--format", "json"], args].concat()).expect_code(0);
-    serde_json::from_str(&outcome.stdout).expect("valid JSON")
+    run(folder, &[&["cost", "--provider", "aws-msk", "--format", "json"], args].concat()).expect_code(0).json()
 }
 
 fn total(document: &Value) -> f64 {

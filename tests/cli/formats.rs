@@ -2,7 +2,6 @@
 
 use std::fs;
 
-use serde_json::Value;
 use topology_tests::binary;
 use topology_tests::project;
 
@@ -19,8 +18,7 @@ fn json_gives_locations_in_lines_columns_and_bytes() {
 #[test]
 fn sarif_names_the_rule_and_the_region() {
     let folder = project::manifest(MANIFEST);
-    let outcome = binary::run(folder.path(), &["lint", "--format", "sarif"]).expect_code(1);
-    let report: Value = serde_json::from_str(&outcome.stdout).expect("SARIF is JSON");
+    let report = binary::run(folder.path(), &["lint", "--format", "sarif"]).expect_code(1).json();
     let result = &report["runs"][0]["results"][0];
     let rule = &report["runs"][0]["tool"]["driver"]["rules"][0]["id"];
     assert_eq!(&result["ruleId"], rule);
@@ -39,8 +37,7 @@ fn github_gives_one_annotation_per_finding() {
 fn warnings_alone_exit_with_0() {
     let folder = project::manifest("topology: shop\nversion: 1\ntopics:\n  orders: { value: string }\n");
     fs::write(folder.path().join("unused"), "").expect("the directory is writable");
-    let outcome = binary::run(folder.path(), &["lint", "--format", "json"]).expect_code(0);
-    let report: Value = serde_json::from_str(&outcome.stdout).expect("the report is JSON");
+    let report = binary::run(folder.path(), &["lint", "--format", "json"]).expect_code(0).json();
     assert_eq!(report["summary"]["errors"], 0);
     assert!(report["summary"]["warnings"].as_u64() > Some(0), "{report:#}");
 }

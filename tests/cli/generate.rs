@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::SystemTime;
 
-use topology_tests::binary;
+use topology_tests::binary::{self, assert_contains};
 use topology_tests::project::{self, edit};
 
 #[test]
@@ -25,9 +25,7 @@ fn check_prints_the_differences_and_writes_nothing() {
     fs::copy(shop.join("generated/revenue/src/flow.rs"), shop.join("generated/left_over.rs"))
         .expect("the directory is writable");
     let outcome = binary::run(&shop, &["generate", "--check"]).expect_code(1);
-    for expected in ["generated/revenue/src/flow.rs", "amount > 1.0", "generated/left_over.rs"] {
-        assert!(outcome.stdout.contains(expected), "{expected}: {}", outcome.transcript());
-    }
+    assert_contains(&outcome.stdout, &["generated/revenue/src/flow.rs", "amount > 1.0", "generated/left_over.rs"]);
     let has_line = |line: &str| outcome.stdout.lines().any(|found| found == line);
     assert!(has_line("extra: generated/left_over.rs"), "each file is on its own line: {}", outcome.transcript());
     assert!(shop.join("generated/left_over.rs").exists(), "--check writes nothing");

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-use topology_tests::binary::{self, Outcome};
+use topology_tests::binary::{self, Outcome, assert_contains};
 use topology_tests::{poll, project};
 
 const UP: [&str; 5] = ["up", "--detach", "--wait", "--timeout", "2m"];
@@ -66,9 +66,7 @@ fn python() -> String {
 
 #[track_caller]
 fn assert_has(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "{part:?} is missing from:\n{text}");
-    }
+    assert_contains(text, parts);
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod users;
 
 use broker::Cluster;
 use provision::{Connection, Parallelism, Plan, Report};
+use topology_tests::admin::block_on;
 use topology_tests::binary;
 use topology_tests::team::Team;
 
@@ -29,8 +30,7 @@ pub(crate) fn cluster_with_authorizer() -> Cluster {
 /// Applies a plan without planning again, as `apply` does after its confirmation prompt.
 fn apply_unchanged(plan: &Plan, servers: &str) -> Report {
     let connection = Connection::local(vec![servers.to_owned()], None);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    runtime.block_on(provision::apply(&connection, plan, Parallelism::default(), |_| {})).expect("the cluster responds")
+    block_on(provision::apply(&connection, plan, Parallelism::default(), |_| {})).expect("the cluster responds")
 }
 
 /// Like [`apply_unchanged`] for a plan that a team has saved. Returns the report as text.
@@ -41,7 +41,6 @@ fn apply_saved(team: &Team<'_>, servers: &str, file: &str) -> String {
 
 /// The id of the newest run.
 fn last_run(team: &Team<'_>) -> String {
-    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
-    let runs: serde_json::Value = serde_json::from_str(&runs).expect("valid JSON");
+    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).json();
     runs["runs"][0]["id"].as_str().expect("runs have ids").to_owned()
 }

@@ -39,8 +39,7 @@ fn repository() -> TempDir {
 
 /// One field of each finding of `lint --against HEAD`, sorted.
 fn findings(project: &Path, field: &str, variables: &[(&str, &str)]) -> Vec<String> {
-    let outcome = binary::run_with(project, &AGAINST, variables);
-    let report: Value = serde_json::from_str(&outcome.stdout).unwrap_or_else(|_| panic!("{}", outcome.transcript()));
+    let report = binary::run_with(project, &AGAINST, variables).json();
     let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     let mut texts: Vec<String> = findings.map(|finding| finding[field].as_str().unwrap_or_default().into()).collect();
     texts.sort();

@@ -33,8 +33,7 @@ fn a_field_without_a_default_is_shown_in_both_schemas() {
 fn the_json_of_a_check_has_the_result_and_the_locations() {
     let folder = folder(&[("old.avsc", ORDER), ("new.avsc", ORDER_WITH_REGION)]);
     let args = ["schema", "check", "old.avsc", "new.avsc", "--format", "json"];
-    let outcome = binary::run(folder.path(), &args).expect_code(1);
-    let document: serde_json::Value = serde_json::from_str(&outcome.stdout).expect("valid JSON");
+    let document = binary::run(folder.path(), &args).expect_code(1).json();
     assert_eq!(document["compatible"], false);
     assert_eq!(document["level"], "BACKWARD");
     let finding = &document["diagnostics"][0];

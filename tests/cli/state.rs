@@ -56,8 +56,7 @@ fn evolution(stages: &str, (file, old, new): (&str, &str, &str)) -> Vec<String> 
     commit_all(project.path());
     binary::run(project.path(), &["lint"]).expect_code(0);
     topology_tests::project::edit(&project.path().join(file), old, new);
-    let report = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]).stdout;
-    let report: serde_json::Value = serde_json::from_str(&report).expect("valid JSON");
+    let report = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]).json();
     let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     let text = |finding: &serde_json::Value| {
         ["severity", "message"].map(|field| finding[field].as_str().unwrap_or_default()).join(": ")
@@ -286,8 +285,7 @@ fn findings_after(changes: &[(&str, &str, &str)]) -> Vec<String> {
     }
     let outcome = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]);
     let needs_rebuild = outcome.stdout.contains("has to be rebuilt");
-    let report = outcome.expect_code(needs_rebuild.into()).stdout;
-    let report: serde_json::Value = serde_json::from_str(&report).expect("valid JSON");
+    let report = outcome.expect_code(needs_rebuild.into()).json();
     let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     let text = |finding: &serde_json::Value| {
         ["code", "message", "help"].map(|field| finding[field].as_str().unwrap_or_default()).join(": ")

@@ -3,7 +3,6 @@
 use std::fs;
 
 use broker::Cluster;
-use serde_json::Value;
 use topology_tests::up::Up;
 use topology_tests::{binary, project};
 
@@ -24,8 +23,7 @@ fn up_records_its_runs_and_ownership_and_creates_users() {
     let again = binary::run_with(folder.path(), &["up"], &[("DESK_PASSWORD", "first-of-them")]).expect_code(0);
     assert!(again.transcript().contains("user/analyst/create"), "{}", again.transcript());
 
-    let runs = binary::run(folder.path(), &["runs", "--format", "json"]).expect_code(0).stdout;
-    let runs: Value = serde_json::from_str(&runs).expect("valid JSON");
+    let runs = binary::run(folder.path(), &["runs", "--format", "json"]).expect_code(0).json();
     assert_eq!(runs["runs"].as_array().map(Vec::len), Some(2), "{runs}");
     fs::write(folder.path().join("topology.yaml"), MANIFEST.replace("notes", "letters")).expect("the file is writable");
     let plan = binary::run(folder.path(), &["plan"]).expect_code(0).stdout;

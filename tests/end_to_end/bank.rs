@@ -32,8 +32,7 @@ pub(crate) fn account_state_matches_its_event_history(_: &mut Scenario) {
     send(&mut bank, r#"{"Transfer": {"to": "nobody", "amount": 120}}"#, &[]).expect_code(0);
     bank.kill("transfers");
     let history = poll::until("the transfer is refunded", 60, || {
-        let history = bank.run(&["history", "account", "eve", "--format", "json"]).expect_code(0).stdout;
-        let history: Value = serde_json::from_str(&history).expect("the output is JSON");
+        let history = bank.run(&["history", "account", "eve", "--format", "json"]).expect_code(0).json();
         if history["events"][3].is_null() { Err(history.to_string()) } else { Ok(history) }
     });
     json_fields::assert_released("history", &history);
@@ -78,8 +77,7 @@ pub(crate) fn account_state_matches_its_event_history(_: &mut Scenario) {
     );
     let functions = "    functions: account.rs\n";
     edit(&folder.join("topology.yaml"), functions, &format!("{functions}    on_error: {{ then: dead_letter }}\n"));
-    let report = bank.run(&["aggregates", "verify", "account", "--format", "json"]).expect_code(1).stdout;
-    let report: Value = serde_json::from_str(&report).expect("the output is JSON");
+    let report = bank.run(&["aggregates", "verify", "account", "--format", "json"]).expect_code(1).json();
     json_fields::assert_released("aggregates verify", &report);
     let difference =
         report["differences"].as_array().and_then(|all| all.iter().find(|difference| difference["key"] == "eve"));
@@ -130,8 +128,7 @@ fn plan_refuses_an_incompatible_state_schema(bank: &mut Scenario, folder: &std::
 
 /// Replays the ledger, and returns the JSON report.
 fn replay_ledger(bank: &mut Scenario, arguments: &[&str]) -> Value {
-    let replay = bank.run(&[&["replay", "ledger", "--format", "json"], arguments].concat()).expect_code(0);
-    serde_json::from_str(&replay.stdout).unwrap_or_else(|_| panic!("{}", replay.transcript()))
+    bank.run(&[&["replay", "ledger", "--format", "json"], arguments].concat()).expect_code(0).json()
 }
 
 /// The number of changed, added and removed rows in a replay report, over all topics.

@@ -1,5 +1,6 @@
 //! Changes to the manifest and the code while the system runs.
 
+use topology_tests::binary::assert_contains;
 use topology_tests::project::edit;
 
 use crate::scenario::{Scenario, pid_in, status};
@@ -10,9 +11,7 @@ pub(crate) fn a_change_is_planned_and_applied(scenario: &mut Scenario) {
     edit(&manifest, "partitions: 12", "partitions: 14");
     edit(&manifest, "retention: 30d", "retention: 31d");
     let plan = scenario.run(&["plan", "--detailed-exitcode"]).expect_code(2);
-    for expected in ["orders", "12", "14", "payments", "retention.ms", "Cost: about $"] {
-        assert!(plan.stdout.contains(expected), "{expected}: {}", plan.transcript());
-    }
+    assert_contains(&plan.stdout, &["orders", "12", "14", "payments", "retention.ms", "Cost: about $"]);
     scenario.run(&["plan", "--output", "reviewed.json"]).expect_code(0);
     edit(&manifest, "retention: 31d", "retention: 32d");
     let stale = scenario.run(&["apply", "reviewed.json"]).expect_code(1);
@@ -37,9 +36,7 @@ pub(crate) fn an_expression_that_rustc_rejects_is_shown_in_the_manifest(scenario
     let manifest = shop.join("topology.yaml");
     edit(&manifest, "amount > 0.0", "amount.len() > 0");
     let outcome = scenario.run(&["up"]).expect_code(1);
-    for expected in ["topology.yaml", "len", "expression::rejected"] {
-        assert!(outcome.stderr.contains(expected), "{expected}: {}", outcome.transcript());
-    }
+    assert_contains(&outcome.stderr, &["topology.yaml", "len", "expression::rejected"]);
     edit(&manifest, "amount.len() > 0", "amount > 0.0");
     scenario.run(&["generate"]).expect_code(0);
     let after = status(&shop);

@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rdkafka::ClientConfig;
-use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::admin::{NewTopic, TopicReplication};
 use serde_json::Value;
 use tempfile::TempDir;
+use topology_tests::admin::create_topics;
 use topology_tests::deployed::{Process, Specification, items, text};
 use topology_tests::registry::Registry;
 use topology_tests::{binary, poll};
@@ -142,11 +143,7 @@ impl Infrastructure {
         let [partitions, replicas] = [1, 2].map(|index| fields[index].parse().expect("the value is a number"));
         let mut topic = NewTopic::new(&fields[0], partitions, TopicReplication::Fixed(replicas));
         topic.config.extend(fields[3..].iter().filter_map(|pair| pair.split_once('=')));
-        let client = ClientConfig::new().set("bootstrap.servers", self.cluster.bootstrap_servers()).create();
-        let client: AdminClient<_> = client.expect("the configuration is valid");
-        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime can be created");
-        let created = runtime.block_on(client.create_topics([&topic], &AdminOptions::new()));
-        assert!(created.as_ref().is_ok_and(|topics| topics[0].is_ok()), "{created:?}");
+        create_topics(ClientConfig::new().set("bootstrap.servers", self.cluster.bootstrap_servers()), &[topic]);
     }
 
     fn run(&self, name: &str, specification: &Specification, [brokers, registry]: [&str; 2]) -> Process {

@@ -1,5 +1,6 @@
 //! Poison records, panics and killed processes, while orders are being produced.
 
+use topology_tests::binary::assert_contains;
 use topology_tests::poll;
 
 use crate::audit::assert_no_order_is_lost;
@@ -15,9 +16,7 @@ pub(crate) fn poison_records_are_logged_and_counted(scenario: &mut Scenario) {
         if now - before >= 3.0 { Ok(()) } else { Err(format!("{now} failed, {before} before")) }
     });
     let log = scenario.run(&["logs", "billing", "-n", "100000"]).stdout;
-    for reason in ["payments", "999999"] {
-        assert!(log.contains(reason), "the log does not name {reason}");
-    }
+    assert_contains(&log, &["payments", "999999"]);
     assert_no_order_is_lost(scenario);
 }
 

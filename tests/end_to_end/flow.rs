@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use serde_json::Value;
+use topology_tests::binary::assert_contains;
 use topology_tests::{binary, kafka, poll};
 
 use crate::audit::{assert_no_order_is_lost, assert_no_order_is_lost_with_python, python};
@@ -14,9 +15,7 @@ pub(crate) fn orders_flow_from_the_producer_to_the_handler(scenario: &mut Scenar
     let up = scenario.up();
     let started = up.lines().len();
     up.wait_for("billing  | ", started, 30);
-    for part in ["Checked", "Cluster", "Built", "Services", "brokers", "registry", "console"] {
-        assert!(up.text().contains(part), "`up` does not print {part}:\n{}", up.text());
-    }
+    assert_contains(&up.text(), &["Checked", "Cluster", "Built", "Services", "brokers", "registry", "console"]);
     assert_no_order_is_lost(scenario);
 }
 
@@ -48,9 +47,7 @@ pub(crate) fn status_shows_every_process_ready_and_the_lag(scenario: &mut Scenar
         if is_complete { Ok(()) } else { Err(format!("{report:#}")) }
     });
     let text = scenario.run(&["status"]).expect_code(0).stdout;
-    for expected in ["shop-billing", "shop-revenue", "payments", "LAG", "broker-3"] {
-        assert!(text.contains(expected), "{expected}:\n{text}");
-    }
+    assert_contains(&text, &["shop-billing", "shop-revenue", "payments", "LAG", "broker-3"]);
 }
 
 pub(crate) fn logs_follow_one_service(scenario: &mut Scenario) {
@@ -93,8 +90,7 @@ pub(crate) fn kafka_topics_describes_the_topics_as_declared(scenario: &mut Scena
 pub(crate) fn a_plan_after_up_is_empty(scenario: &mut Scenario) {
     scenario.up();
     scenario.run(&["plan", "--detailed-exitcode"]).expect_code(0);
-    let json = scenario.run(&["plan", "--format", "json"]).expect_code(0).stdout;
-    let plan: Value = serde_json::from_str(&json).expect("the plan is JSON");
+    let plan = scenario.run(&["plan", "--format", "json"]).expect_code(0).json();
     assert_eq!(plan["steps"].as_array().map(Vec::len), Some(0), "{plan:#}");
 }
 

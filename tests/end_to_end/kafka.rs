@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use topology_tests::binary::assert_contains;
 use topology_tests::kafka::Kafka;
 use topology_tests::project::edit;
 use topology_tests::scenarios::{acls, ownership, renames, risks, users};
@@ -91,9 +92,7 @@ topics:
     let reverted = run(&["undo", &runs[1], "--yes"]);
     assert!(reverted.contains("3 -> 1"), "{reverted}");
     let removed = run(&["undo", &runs[0], "--yes"]);
-    for expected in ["- user analyst", "- quota of user analyst", "User:analyst", "- topic ledger"] {
-        assert!(removed.contains(expected), "{expected:?} is missing: {removed}");
-    }
+    assert_contains(&removed, &["- user analyst", "- quota of user analyst", "User:analyst", "- topic ledger"]);
     std::fs::write(&manifest, &text).expect("the manifest can be written");
     run(&["plan", "--detailed-exitcode"]);
 }

@@ -16,8 +16,7 @@ use crate::scenario::{Scenario, phase_in, pid_in, send};
 
 pub(crate) fn scaling_a_service_lasts_until_the_next_up(scenario: &mut Scenario) {
     let first = scenario.pid("billing");
-    let shown = scenario.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).stdout;
-    let shown: Value = serde_json::from_str(&shown).expect("the output is JSON");
+    let shown = scenario.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).json();
     let partitions = shown["groups"][0]["partitions"].as_array().into_iter().flatten();
     // After a retry, the group also lists the partitions of its retry topics.
     let count = partitions.filter(|partition| partition["topic"] == "payments").count() + 1;
@@ -67,8 +66,7 @@ pub(crate) fn offsets_are_reset_only_while_the_service_is_stopped(scenario: &mut
     assert!(refused.stderr.contains("billing-0 on 127.0.0.1"), "{}", refused.transcript());
     assert_eq!(scenario.pid("billing"), before, "the service was not stopped");
     let replayed = ["replay", "billing", "--from", "earliest", "--restart", "--format", "json"];
-    let replayed = scenario.run(&replayed).expect_code(0).stdout;
-    let replayed: Value = serde_json::from_str(&replayed).expect("the output is JSON");
+    let replayed = scenario.run(&replayed).expect_code(0).json();
     let partitions = replayed["partitions"].as_array().expect("the output lists partitions");
     assert!(!partitions.is_empty() && partitions.iter().all(|partition| partition["after"] == 0), "{replayed:#}");
     assert_ne!(scenario.pid("billing"), before);

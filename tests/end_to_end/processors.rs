@@ -63,8 +63,7 @@ pub(crate) fn a_processor_is_described_queried_and_reset(scenario: &mut Scenario
     let word = records[0]["key"].clone();
     assert_eq!(count_starts(&records, &word), 1, "the count of {word} continued when partitions were added");
 
-    let described = scenario.run(&["processors", "describe", "report", "--format", "json"]).expect_code(0).stdout;
-    let described: Value = serde_json::from_str(&described).expect("the output is JSON");
+    let described = scenario.run(&["processors", "describe", "report", "--format", "json"]).expect_code(0).json();
     let topics = described["topics"].as_array().expect("the output lists topics");
     let changelogs = topics.iter().filter(|topic| topic["role"] == "changelog" && topic["offsets"].as_i64() > Some(0));
     assert!(changelogs.count() > 0 && topics.iter().all(|topic| topic["partitions"].is_u64()), "{described:#}");

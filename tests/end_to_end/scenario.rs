@@ -160,8 +160,7 @@ fn wait_ready(mut up: Up) -> Up {
 }
 
 pub(crate) fn status(folder: &Path) -> Value {
-    let outcome = binary::run(folder, &["status", "--format", "json"]).expect_code(0);
-    serde_json::from_str(&outcome.stdout).expect("the status is JSON")
+    binary::run(folder, &["status", "--format", "json"]).expect_code(0).json()
 }
 
 pub(crate) fn process<'a>(status: &'a Value, name: &str) -> Option<&'a Value> {

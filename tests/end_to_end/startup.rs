@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::TcpListener;
 
+use topology_tests::binary::assert_contains;
 use topology_tests::{binary, project};
 
 use crate::scenario::Scenario;
@@ -30,9 +31,7 @@ pub(crate) fn up_on_kafka_without_java_lists_where_it_searched(_: &mut Scenario)
     let target = format!("{path}/target");
     let environment = [("PATH", &*path), ("JAVA_HOME", &path), ("CARGO", &cargo), ("CARGO_TARGET_DIR", &target)];
     let outcome = binary::run_with(&shop, &["up", "--any-port", "--env", "kafka"], &environment).expect_code(3);
-    for expected in ["Java", "JAVA_HOME", "PATH", "17"] {
-        assert!(outcome.stderr.contains(expected), "{expected}: {}", outcome.transcript());
-    }
+    assert_contains(&outcome.stderr, &["Java", "JAVA_HOME", "PATH", "17"]);
 }
 
 pub(crate) fn up_reports_an_unwritable_directory(_: &mut Scenario) {

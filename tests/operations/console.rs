@@ -11,6 +11,7 @@ mod trouble;
 
 use rustix::process::Signal;
 use serde_json::Value;
+use topology_tests::binary::assert_contains;
 use topology_tests::console;
 use topology_tests::process::ChildGuard;
 use topology_tests::project::edit;
@@ -129,9 +130,7 @@ fn assert_a_reset_needs_confirmation(project: &TestProject, console: &Console) {
     let (status, page) = console.post("/actions/move", &console.address, &form(token));
     assert!(status == 200 && page.contains("reset the offsets of billing in 2 of 2 partitions"), "{status} {page}");
     let elect = console.get("/actions/elect?name=orders", None).1;
-    for text in ["every eligible preferred replica is already the leader", "topology topic elect --yes"] {
-        assert!(elect.contains(text), "{text}: {elect}");
-    }
+    assert_contains(&elect, &["every eligible preferred replica is already the leader", "topology topic elect --yes"]);
     let (status, page) =
         console.post("/actions/move", &console.address, &[("name", "biling"), ("to", "earliest"), ("token", token)]);
     assert!(status == 409 && page.contains("billing"), "{status} {page}");

@@ -6,7 +6,6 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::message::{Header, Message as _, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{Offset, TopicPartitionList};
-use serde_json::Value;
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
 
@@ -206,8 +205,7 @@ fn flooded(count: i64, kinds: &[&str]) -> TestProject {
 
 /// The number of records in the retry topic of `billing`.
 fn retry_count(project: &TestProject) -> i64 {
-    let output = project.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).stdout;
-    let output: Value = serde_json::from_str(&output).expect("valid JSON");
+    let output = project.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).json();
     let partitions = output["groups"][0]["partitions"].as_array().cloned().unwrap_or_default();
     let waiting = partitions.iter().filter(|partition| partition["topic"] == "shop-billing-retry");
     waiting.map(|partition| partition["end"].as_i64().expect("a number")).sum()

@@ -6,6 +6,7 @@ use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::{Offset, TopicPartitionList};
+use topology_tests::admin::block_on;
 
 use crate::project::TestProject;
 
@@ -36,8 +37,7 @@ fn a_gap_is_reported_and_only_a_processor_reset_retires_its_changelogs() {
     let offset = at(2);
     offset.elements()[0].set_metadata(METADATA);
     group.commit(&offset, CommitMode::Sync).expect("the group has no members");
-    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime starts");
-    runtime.block_on(admin.delete_records(&at(6), &AdminOptions::new())).expect("the records are deleted");
+    block_on(admin.delete_records(&at(6), &AdminOptions::new())).expect("the records are deleted");
     let metadata = || {
         let committed = group.committed_offsets(at(0), Duration::from_secs(30)).expect("the cluster responds");
         committed.elements()[0].metadata().to_owned()

@@ -101,8 +101,7 @@ impl TestProject {
 
     /// The committed offset of a service in each partition that it consumes.
     pub(crate) fn offsets(&self, service: &str) -> Vec<Value> {
-        let output = self.run(&["offsets", "show", service, "--format", "json"]).expect_code(0).stdout;
-        let output: Value = serde_json::from_str(&output).expect("valid JSON");
+        let output = self.run(&["offsets", "show", service, "--format", "json"]).expect_code(0).json();
         let partitions = output["groups"][0]["partitions"].as_array().cloned().unwrap_or_default();
         partitions.iter().map(|partition| partition["position"].clone()).collect()
     }

@@ -21,6 +21,7 @@ use schema_registry_converter::schema_registry_common::{
     SchemaIdHeader, SchemaType, SubjectNameStrategy, SuppliedReference, SuppliedSchema,
 };
 use serde_json::{Value, json};
+use topology_tests::admin::block_on;
 
 use crate::clients::Target;
 
@@ -31,8 +32,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) fn run(target: &Target) {
     // Another test in this process may already have installed the provider.
     drop(rustls::crypto::ring::default_provider().install_default());
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    runtime.block_on(async {
+    block_on(async {
         avro(target).await;
         json_schema(target).await;
         protobuf(target).await;

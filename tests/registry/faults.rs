@@ -8,13 +8,14 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 use rustix::process::Signal;
 use serde_json::json;
+use topology_tests::admin::block_on;
 use topology_tests::cluster::Cluster;
 use topology_tests::late_requests::{Proxy, Symptom};
 use topology_tests::poll;
 use topology_tests::registry::{Registry, request};
 
 use crate::crash::{Registrations, check, view};
-use crate::fixtures::{client_config, record, spawn_registry, start_registry};
+use crate::fixtures::{record, spawn_registry, start_registry};
 
 #[test]
 fn a_follower_forwards_writes_and_reads_its_own_writes() {
@@ -272,7 +273,7 @@ fn a_deleted_schemas_topic_stops_the_registry_and_is_not_recreated() {
     });
     assert_ne!(registry.wait_exit(60), 0);
     assert!(registry.log().contains("_schemas was deleted, recreated or truncated"), "{}", registry.log());
-    let admin: AdminClient<DefaultClientContext> = client_config(&cluster).create().expect("a valid client config");
+    let admin: AdminClient<DefaultClientContext> = cluster.client_config().create().expect("a valid client config");
     let metadata = admin.inner().fetch_metadata(None, Duration::from_secs(10)).expect("the cluster responds");
     assert!(metadata.topics().iter().all(|topic| topic.name() != "_schemas"), "the topic is not recreated");
 }
@@ -306,9 +307,8 @@ fn leader_and_followers(cluster: &Cluster) -> (Registry, [Registry; 2]) {
 }
 
 fn administer(cluster: &Cluster, work: impl AsyncFnOnce(&AdminClient<DefaultClientContext>)) {
-    let admin: AdminClient<DefaultClientContext> = client_config(cluster).create().expect("a valid client config");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    runtime.block_on(work(&admin));
+    let admin: AdminClient<DefaultClientContext> = cluster.client_config().create().expect("a valid client config");
+    block_on(work(&admin));
 }
 
 /// A transaction coordinator loads its topic when the topic is new, and after every leader change.

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use rdkafka::ClientConfig;
 use serde_json::json;
 use tempfile::TempDir;
+use topology_tests::binary::{self, Outcome};
 use topology_tests::cluster::Cluster;
 use topology_tests::registry::Registry;
 use topology_tests::{poll, ports};
@@ -36,13 +36,6 @@ pub(crate) fn wait_ready_over_tls(registry: &Registry, authority: &Path) {
         Ok(200) => Ok(()),
         other => Err(format!("{other:?}\n{}", registry.log())),
     });
-}
-
-/// The configuration of a client of this cluster.
-pub(crate) fn client_config(cluster: &Cluster) -> ClientConfig {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.servers);
-    config
 }
 
 /// An Avro record schema with this name.
@@ -108,6 +101,12 @@ impl Standalone {
 
     pub(crate) fn url(&self) -> &str {
         &self.registry.url
+    }
+
+    /// Runs `topology` in a directory, against this registry and its cluster.
+    pub(crate) fn run(&self, folder: &Path, args: &[&str]) -> Outcome {
+        let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", self.servers()), ("TOPOLOGY_SCHEMA_REGISTRY_URL", self.url())];
+        binary::run_with(folder, args, &variables)
     }
 
     pub(crate) fn resident_megabytes(&self) -> u64 {

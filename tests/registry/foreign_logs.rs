@@ -5,16 +5,16 @@
 
 use std::time::{Duration, Instant};
 
-use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
-use rdkafka::client::DefaultClientContext;
+use rdkafka::admin::{NewTopic, TopicReplication};
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::KafkaError;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{Message as _, Offset, TopicPartitionList};
 use serde_json::json;
+use topology_tests::admin::create_topics;
 use topology_tests::cluster::Cluster;
 
-use crate::fixtures::{client_config, start_registry};
+use crate::fixtures::start_registry;
 
 /// Keys and values; `None` is a tombstone.
 const CONFLUENT: &[(&str, Option<&str>)] = &[
@@ -95,12 +95,9 @@ fn logs_of_other_registries_are_served_and_extended_in_confluents_format() {
 }
 
 fn write(cluster: &Cluster, records: &[(&str, Option<&str>)]) {
-    let admin: AdminClient<DefaultClientContext> = client_config(cluster).create().expect("a valid client config");
     let topic = NewTopic::new("_schemas", 1, TopicReplication::Fixed(3)).set("cleanup.policy", "compact");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    let created = runtime.block_on(admin.create_topics(&[topic], &AdminOptions::new())).expect("the cluster responds");
-    assert!(created.iter().all(Result::is_ok), "{created:?}");
-    let producer: BaseProducer = client_config(cluster).create().expect("a valid client config");
+    create_topics(&cluster.client_config(), &[topic]);
+    let producer: BaseProducer = cluster.client_config().create().expect("a valid client config");
     for (key, value) in records {
         let mut record = BaseRecord::to("_schemas").partition(0).key(*key);
         if let Some(value) = value {
@@ -113,7 +110,7 @@ fn write(cluster: &Cluster, records: &[(&str, Option<&str>)]) {
 
 /// Every record of the log.
 fn read(cluster: &Cluster) -> Vec<(String, Option<String>)> {
-    let mut config = client_config(cluster);
+    let mut config = cluster.client_config();
     config.set("group.id", "test").set("enable.partition.eof", "true").set("enable.auto.commit", "false");
     let consumer: BaseConsumer = config.create().expect("a valid client config");
     let mut log = TopicPartitionList::new();

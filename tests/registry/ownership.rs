@@ -8,9 +8,8 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
-use serde_json::Value;
 use tempfile::TempDir;
-use topology_tests::binary::{self, Outcome};
+use topology_tests::binary::{Outcome, assert_contains};
 use topology_tests::poll;
 
 use crate::fixtures::Standalone;
@@ -42,28 +41,20 @@ impl Manifest {
     }
 
     pub(crate) fn run(&self, args: &[&str]) -> Outcome {
-        let variables = [
-            ("TOPOLOGY_BOOTSTRAP_SERVERS", self.registry.servers()),
-            ("TOPOLOGY_SCHEMA_REGISTRY_URL", self.registry.url()),
-        ];
-        binary::run_with(self.folder.path(), args, &variables)
+        self.registry.run(self.folder.path(), args)
     }
 
     /// Runs a command, and asserts that it exits with `code` and prints every `expected` text.
     #[track_caller]
     pub(crate) fn expect(&self, args: &[&str], code: i32, expected: &[&str]) -> Outcome {
         let outcome = self.run(args).expect_code(code);
-        let output = outcome.transcript();
-        for text in expected {
-            assert!(output.contains(text), "{text:?} is missing: {output}");
-        }
+        assert_contains(&outcome.transcript(), expected);
         outcome
     }
 
     /// The ids of the steps of a plan.
     fn steps(&self, args: &[&str]) -> Vec<String> {
-        let plan = self.run(&[&["plan", "--format", "json"], args].concat()).stdout;
-        let plan: Value = serde_json::from_str(&plan).expect("a plan is JSON");
+        let plan = self.run(&[&["plan", "--format", "json"], args].concat()).json();
         let steps = plan["steps"].as_array().expect("a plan has steps").iter();
         steps.map(|step| step["id"].as_str().expect("steps have ids").to_owned()).collect()
     }

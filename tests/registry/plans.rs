@@ -5,7 +5,8 @@ use std::path::Path;
 
 use serde_json::Value;
 use tempfile::TempDir;
-use topology_tests::binary::{self, Outcome, repository};
+use topology_tests::binary::{Outcome, repository};
+use topology_tests::project;
 
 use crate::fixtures::Standalone;
 
@@ -19,10 +20,7 @@ impl Project {
     /// Copies the fixture directory `tests/registry/FIXTURE`, and starts a registry.
     fn from_fixture(fixture: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary directory");
-        let files = fs::read_dir(repository().join("tests/registry").join(fixture)).expect("the fixture exists");
-        for file in files.map(|file| file.expect("the directory can be listed")) {
-            fs::copy(file.path(), folder.path().join(file.file_name())).expect("the directory is writable");
-        }
+        project::copy(&repository().join("tests/registry").join(fixture), folder.path());
         Self { folder, registry: Standalone::start(&[]) }
     }
 
@@ -31,11 +29,7 @@ impl Project {
     }
 
     fn run(&self, args: &[&str]) -> Outcome {
-        let variables = [
-            ("TOPOLOGY_BOOTSTRAP_SERVERS", self.registry.servers()),
-            ("TOPOLOGY_SCHEMA_REGISTRY_URL", self.registry.url()),
-        ];
-        binary::run_with(self.folder.path(), args, &variables)
+        self.registry.run(self.folder.path(), args)
     }
 }
 

@@ -16,6 +16,7 @@ use rdkafka::metadata::MetadataTopic;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use rdkafka::types::RDKafkaErrorCode;
+use topology_tests::admin::block_on;
 use topology_tests::kafka::Kafka;
 use topology_tests::poll;
 
@@ -80,8 +81,7 @@ pub(crate) fn administer<T>(
 ) -> T {
     let admin = client(cluster, &[]);
     let options = AdminOptions::new().operation_timeout(Some(TIMEOUT));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
-    runtime.block_on(work(admin, options))
+    block_on(work(admin, options))
 }
 
 pub(crate) fn create(cluster: &dyn Servers, topic: &str, partitions: i32, config: &[(&str, &str)]) {

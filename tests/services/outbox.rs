@@ -19,6 +19,7 @@ use runtime::sqlx::{self, Connection as _, PgConnection, Postgres, Sqlite, Sqlit
 use runtime::{Context, ServiceInfo, Topic};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
+use topology_tests::admin::block_on;
 use topology_tests::late_requests::{Proxy, Symptom};
 use topology_tests::poll;
 
@@ -343,6 +344,5 @@ pub(crate) fn prepare(url: &str) {
 }
 
 fn payments<D: Bank>(url: &str) -> BTreeMap<String, i64> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
-    runtime.block_on(D::payments(url)).expect("the database responds")
+    block_on(D::payments(url)).expect("the database responds")
 }

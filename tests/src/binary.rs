@@ -97,4 +97,18 @@ impl Outcome {
         assert_eq!(self.code, code, "{}", self.transcript());
         self
     }
+
+    /// Parses the standard output as JSON.
+    #[track_caller]
+    pub fn json(&self) -> serde_json::Value {
+        serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("{error}\n{}", self.transcript()))
+    }
+}
+
+/// Asserts that an output contains each of the `expected` texts.
+#[track_caller]
+pub fn assert_contains(output: &str, expected: &[&str]) {
+    for text in expected {
+        assert!(output.contains(text), "{text:?} is missing in:\n{output}");
+    }
 }

@@ -6,6 +6,7 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use rdkafka::config::ClientConfig;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -60,6 +61,13 @@ impl Cluster {
         let mut process = ChildGuard::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()));
         let servers = process.first_line().trim().to_owned();
         Self { servers, process, command, data: data.to_owned(), _directory: None }
+    }
+
+    /// The configuration of a client of this cluster.
+    pub fn client_config(&self) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", &self.servers);
+        config
     }
 
     /// Runs `topology cluster fault` with these arguments, and asserts that it succeeds.

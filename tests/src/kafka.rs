@@ -18,6 +18,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use tempfile::TempDir;
 
 pub use self::shared::{SharedCluster, prepare};
+use crate::admin::block_on;
 use crate::{class_archive, file_lock, jars, poll, ports};
 
 /// The version that the embedded cluster is compared with.
@@ -226,13 +227,11 @@ pub fn class_archive_option() -> Option<String> {
 }
 
 fn find(version: &str) -> Distribution {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.expect("a runtime can be created");
     let version = version.parse().expect("the version is valid");
     let run = RunId::new().expect("a run has an id");
     // A download replaces the cached directory, which another process may have just started to use.
     let _lock = file_lock::acquire(jars::MAVEN_LOCK);
-    let found = runtime.block_on(Distribution::find(&version, &run, &|_| {}));
+    let found = block_on(Distribution::find(&version, &run, &|_| {}));
     found.unwrap_or_else(|error| panic!("Apache Kafka {version} is needed: {error}"))
 }
 

@@ -20,6 +20,7 @@
 //! Building blocks:
 //!
 //! * [`process`]: a child process that is killed on drop.
+//! * [`admin`]: creates topics, and runs asynchronous clients.
 //! * [`ports`]: free ports.
 //! * [`poll`]: waits for a condition, instead of sleeping for a fixed time.
 //! * [`json_fields`]: compares the fields of JSON output with those of a release.
@@ -27,6 +28,7 @@
 //! [`scenarios`] has the tests that several suites run, on different clusters.
 #![expect(clippy::missing_panics_doc, reason = "any failure panics, as in a test")]
 
+pub mod admin;
 pub mod binary;
 pub mod browser;
 mod class_archive;

@@ -30,6 +30,13 @@ pub struct Registry {
 }
 
 impl Registry {
+    /// Like [`spawn`](Self::spawn) without flags, and waits until the registry is ready.
+    pub fn start(servers: &str) -> Self {
+        let registry = Self::spawn(servers, &[]);
+        registry.wait_ready();
+        registry
+    }
+
     /// Starts a registry for the cluster at `servers`, on a free port. It does not wait for the registry.
     pub fn spawn(servers: &str, flags: &[&str]) -> Self {
         Self::spawn_at(ports::free_address(), servers, flags, &[])

@@ -4,7 +4,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use crate::binary::{self, Outcome};
+use crate::binary::{self, Outcome, assert_contains};
 use crate::{poll, project};
 
 /// A manifest in a temporary directory, for an external cluster with one broker.
@@ -43,9 +43,7 @@ impl<'a> Team<'a> {
     #[track_caller]
     pub fn expect(&self, arguments: &[&str], code: i32, expected: &[&str]) {
         let output = self.run(arguments).expect_code(code).transcript();
-        for text in expected {
-            assert!(output.contains(text), "{text:?} is missing: {output}");
-        }
+        assert_contains(&output, expected);
     }
 
     /// Repeats a command until its output contains `expected`, because brokers learn of a change shortly after the

@@ -1,6 +1,5 @@
 //! Starts the cluster under test, and measures the resource usage of its brokers.
 
-use std::net::{Ipv4Addr, TcpListener};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -52,8 +51,7 @@ impl ClusterUnderTest {
     /// If it does not start.
     pub fn served_by(server: &mut Command) -> (Self, f64) {
         let folder = tempfile::tempdir().expect("a temporary directory can be created");
-        let held = [0; 3].map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("a port is free"));
-        let ports = held.map(|listener| listener.local_addr().expect("the listener is bound").port());
+        let ports = topology_tests::ports::ephemeral::<3>();
         let started = Instant::now();
         server.args(["--ports", &ports.map(|port| port.to_string()).join(","), "--data"]).arg(folder.path());
         let process = Process::spawn(server.stdout(Stdio::null()).stderr(Stdio::null()));

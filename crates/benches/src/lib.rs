@@ -1,7 +1,7 @@
 //! Code that the benchmark drivers share.
 //!
 //! * [`cli`]: locates the `topology` binary.
-//! * [`cluster`]: clusters of three brokers. [`node`]: a single Apache Kafka broker. [`registry`]: a schema registry.
+//! * [`cluster`]: clusters of three brokers. [`node`]: a single Apache Kafka broker.
 //! * [`generated`]: builds the services of a generated project.
 //! * [`process`]: stops child processes.
 //! * [`meter`]: measures the time and memory that a process uses.
@@ -9,7 +9,6 @@
 pub mod cli;
 pub mod cluster;
 pub mod node;
-pub mod registry;
 pub mod generated;
 pub mod process;
 pub mod meter;

@@ -4,13 +4,12 @@ use std::fs::{self, File};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
-use rdkafka::client::DefaultClientContext;
+use rdkafka::admin::{NewTopic, TopicReplication};
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use tempfile::TempDir;
 use topology_tests::kafka::distribution;
-use topology_tests::{poll, ports};
+use topology_tests::{admin, poll, ports};
 
 use crate::process::Process;
 
@@ -80,17 +79,8 @@ impl Node {
         self.create_with(topic, 3);
     }
 
-    /// Creates a topic.
-    ///
-    /// # Panics
-    ///
-    /// If it exists.
+    /// Creates a topic. Panics if it exists.
     pub fn create_with(&self, topic: &str, partitions: i32) {
-        let admin: AdminClient<DefaultClientContext> = self.client().create().expect("a client can be created");
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let topic = NewTopic::new(topic, partitions, TopicReplication::Fixed(1));
-        let options = AdminOptions::new();
-        let created = runtime.expect("a runtime can be created").block_on(admin.create_topics([&topic], &options));
-        assert!(created.expect("the broker responds").iter().all(Result::is_ok), "cannot create {topic:?}");
+        admin::create_topics(&self.client(), &[NewTopic::new(topic, partitions, TopicReplication::Fixed(1))]);
     }
 }

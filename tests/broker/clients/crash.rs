@@ -10,8 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
-use rdkafka::client::DefaultClientContext;
+use rdkafka::admin::{NewTopic, TopicReplication};
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::KafkaError;
@@ -20,7 +19,7 @@ use rdkafka::producer::{
 };
 use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
 use topology_tests::cluster::Cluster;
-use topology_tests::{poll, ports};
+use topology_tests::{admin, poll, ports};
 
 const KILLS: usize = 100;
 /// The kills are spread over this many concurrent clusters, because most of the time between two kills is spent in
@@ -86,12 +85,9 @@ fn client(servers: &str) -> ClientConfig {
 }
 
 fn create_topics(servers: &str) {
-    let admin: AdminClient<DefaultClientContext> = client(servers).create().expect("a valid client config");
     let topics =
         ["idempotent", "transactional"].map(|name| NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(3)));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    let created = runtime.block_on(admin.create_topics(&topics, &AdminOptions::new())).expect("the cluster responds");
-    assert!(created.iter().all(Result::is_ok), "{created:?}");
+    admin::create_topics(&client(servers), &topics);
 }
 
 /// Counts acknowledged records, and panics on a delivery failure.

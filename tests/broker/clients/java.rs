@@ -37,16 +37,7 @@ pub(crate) fn split(line: &str) -> Vec<&str> {
 
 /// Runs one of Kafka's tools with text on its standard input.
 pub(crate) fn run_with_input(class: &str, arguments: &[&str], input: &str) -> Run {
-    let mut process = command()
-        .arg(class)
-        .args(arguments)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("java starts");
-    process.stdin.take().expect("the stream is piped").write_all(input.as_bytes()).expect("the tool reads");
-    Run::from_output(&process.wait_with_output().expect("the tool exits"))
+    Run::with_input(command().arg(class).args(arguments), input)
 }
 
 /// The exit code and the output of a program.
@@ -58,6 +49,14 @@ pub(crate) struct Run {
 }
 
 impl Run {
+    /// Runs a program with text on its standard input, until it exits.
+    pub(crate) fn with_input(command: &mut Command, input: &str) -> Self {
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut process = command.spawn().unwrap_or_else(|error| panic!("cannot start {command:?}: {error}"));
+        process.stdin.take().expect("the stream is piped").write_all(input.as_bytes()).expect("the program reads");
+        Self::from_output(&process.wait_with_output().expect("the program exits"))
+    }
+
     pub(crate) fn from_output(output: &Output) -> Self {
         let text = [&output.stdout[..], &output.stderr[..]].concat();
         let text = String::from_utf8_lossy(&text);

@@ -1,22 +1,13 @@
 //! Tests the embedded cluster with kcat, as Debian packages it.
 
-use std::io::Write;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use broker::Cluster;
 
 use crate::java::Run;
 
 fn kcat(arguments: &[&str], input: &str) -> Run {
-    let mut process = Command::new("kcat")
-        .args(arguments)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("kcat is installed");
-    process.stdin.take().expect("the stream is piped").write_all(input.as_bytes()).expect("kcat reads");
-    Run::from_output(&process.wait_with_output().expect("kcat exits"))
+    Run::with_input(Command::new("kcat").args(arguments), input)
 }
 
 #[test]

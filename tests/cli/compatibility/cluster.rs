@@ -13,7 +13,7 @@ use topology_tests::cluster::Cluster;
 use topology_tests::poll;
 use topology_tests::registry::Registry;
 
-use super::servers::{client_config, send_json, start_cluster, start_registry};
+use super::servers::{send_json, start_cluster, start_registry};
 use super::{is_recording, pack, released, unpack};
 
 /// The timestamp of every record.
@@ -64,7 +64,7 @@ fn assert_records_are_unchanged(cluster: &Cluster) {
 
 /// Reads the only partition of a topic, up to the record with the key `last`.
 fn read(cluster: &Cluster, topic: &str, isolation: &str, last: &str) -> Vec<(String, Option<String>)> {
-    let mut config = client_config(cluster);
+    let mut config = cluster.client_config();
     config.set("group.id", "a reader").set("isolation.level", isolation);
     let reader: BaseConsumer = config.create().expect("a valid client config");
     let mut from = TopicPartitionList::new();
@@ -87,7 +87,7 @@ fn read(cluster: &Cluster, topic: &str, isolation: &str, last: &str) -> Vec<(Str
 
 fn assert_offsets_are_unchanged(cluster: &Cluster) {
     for (group, protocol) in GROUPS {
-        let mut config = client_config(cluster);
+        let mut config = cluster.client_config();
         config.set("group.id", group).set("group.protocol", protocol);
         let member: BaseConsumer = config.create().expect("a valid client config");
         let mut partitions = TopicPartitionList::new();
@@ -99,7 +99,7 @@ fn assert_offsets_are_unchanged(cluster: &Cluster) {
 }
 
 fn assert_the_open_transactional_id_is_reusable(cluster: &Cluster) {
-    let mut config = client_config(cluster);
+    let mut config = cluster.client_config();
     config.set("transactional.id", "open");
     let producer: BaseProducer = config.create().expect("a valid client config");
     let timeout = Duration::from_secs(30);

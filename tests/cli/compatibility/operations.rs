@@ -8,12 +8,13 @@ use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
+use topology_tests::admin::block_on;
 use topology_tests::cluster::Cluster;
 use topology_tests::console::Console;
 use topology_tests::{binary, poll, project};
 
 use super::json_output::JsonSurface;
-use super::servers::{client_config, start_cluster, start_registry};
+use super::servers::{start_cluster, start_registry};
 use super::{assert_still_present, check_still_present, is_recording};
 
 const MANIFEST: &str = r"
@@ -126,7 +127,7 @@ fn write_dead_letter(cluster: &Cluster) {
     ];
     let headers =
         headers.iter().fold(OwnedHeaders::new(), |all, &(key, value)| all.insert(Header { key, value: Some(value) }));
-    let producer: BaseProducer = client_config(cluster).create().expect("a valid client config");
+    let producer: BaseProducer = cluster.client_config().create().expect("a valid client config");
     let record = BaseRecord::to("shop-billing-dead-letters").key("o-1").payload("tea").headers(headers);
     producer.send(record).map_err(|(error, _)| error).expect("the queue has room");
     producer.flush(Duration::from_secs(20)).expect("the cluster responds");
@@ -134,10 +135,8 @@ fn write_dead_letter(cluster: &Cluster) {
 
 /// Deletes a topic directly, so that `drift` has something to report.
 fn delete_topic(cluster: &Cluster, topic: &str) {
-    let admin: AdminClient<DefaultClientContext> = client_config(cluster).create().expect("a valid client config");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    let mut deleted =
-        runtime.block_on(admin.delete_topics(&[topic], &AdminOptions::new())).expect("the cluster responds");
+    let admin: AdminClient<DefaultClientContext> = cluster.client_config().create().expect("a valid client config");
+    let mut deleted = block_on(admin.delete_topics(&[topic], &AdminOptions::new())).expect("the cluster responds");
     deleted.remove(0).expect("the topic exists");
 }
 

@@ -3,7 +3,6 @@
 use std::net::Ipv4Addr;
 use std::path::Path;
 
-use rdkafka::ClientConfig;
 use serde_json::Value;
 use topology_tests::cluster::Cluster;
 use topology_tests::ports;
@@ -47,11 +46,4 @@ pub(super) fn request(registry: &Registry, method: &str, path: &str, body: &str)
     let mut response = agent.run(request.expect("the request is valid")).expect("the registry responds");
     let text = response.body_mut().read_to_string().expect("the response is complete");
     (response.status().as_u16(), serde_json::from_str(&text).unwrap_or(Value::String(text)))
-}
-
-/// The configuration of a client of this cluster.
-pub(super) fn client_config(cluster: &Cluster) -> ClientConfig {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.servers);
-    config
 }

@@ -2,6 +2,7 @@
 
 use broker::{Cluster, Listener, Protocol};
 use provision::Plan;
+use topology_tests::binary::assert_contains;
 use topology_tests::scenarios::permissions::{self, Listeners, Manifest, USERS, acls};
 use topology_tests::{binary, project};
 
@@ -130,9 +131,7 @@ fn lint_reports_features_that_confluent_cloud_rejects() {
     };
     let users = "users: { bi: { password: \"${BI}\" } }";
     let refused = lint_on("confluent-cloud", &login("scram-sha-512"), &sections(30_000_000, "User:web", users));
-    for code in ["platform::setting", "platform::login", "platform::user", "platform::principal"] {
-        assert!(refused.contains(code), "{code} is missing: {refused}");
-    }
+    assert_contains(&refused, &["platform::setting", "platform::login", "platform::user", "platform::principal"]);
     let accepted = lint_on("confluent-cloud", &login("plain"), &sections(8_388_608, "User:sa-3n7q5d", ""));
     assert!(!accepted.contains("platform::"), "{accepted}");
 }

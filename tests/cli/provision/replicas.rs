@@ -9,9 +9,9 @@ use rdkafka::admin::{AdminClient, AdminOptions, ConfigResource, ResourceSpecifie
 use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
 use tempfile::TempDir;
-use topology_tests::binary::{self, Outcome};
+use topology_tests::admin::block_on;
+use topology_tests::binary::{self, Outcome, assert_contains};
 use topology_tests::poll;
 
 /// The topic config that lists the throttled replicas.
@@ -78,9 +78,8 @@ impl User {
 
     /// The value of a topic or broker config, unless it is empty, unlimited or the default.
     fn setting(&self, resource: &ResourceSpecifier<'_>, key: &str) -> Option<String> {
-        let runtime = tokio::runtime::Runtime::new().expect("a runtime starts");
         let client = self.client();
-        let response = runtime.block_on(client.describe_configs([resource], &AdminOptions::new()));
+        let response = block_on(client.describe_configs([resource], &AdminOptions::new()));
         let config: ConfigResource =
             response.expect("the cluster responds").remove(0).expect("the resource has configs");
         let entry = config.entries.into_iter().find(|entry| entry.name == key)?;
@@ -94,8 +93,7 @@ impl User {
 
     /// The number of partitions with a reassignment in progress.
     fn reassignments(&self) -> usize {
-        let running = self.run(&["topic", "reassignments", "--format", "json"]).expect_code(0).stdout;
-        let running: Value = serde_json::from_str(&running).expect("valid JSON");
+        let running = self.run(&["topic", "reassignments", "--format", "json"]).expect_code(0).json();
         running["reassignments"].as_array().expect("an array").len()
     }
 }
@@ -108,10 +106,7 @@ impl Drop for User {
 
 #[track_caller]
 fn expect(outcome: &Outcome, expected: &[&str]) {
-    let output = outcome.transcript();
-    for text in expected {
-        assert!(output.contains(text), "{text:?} is missing: {output}");
-    }
+    assert_contains(&outcome.transcript(), expected);
 }
 
 #[test]
@@ -141,8 +136,7 @@ fn the_replication_factor_is_raised_and_lowered() {
 fn undo_moves_replicas_back_to_their_previous_brokers() {
     let user = User::new();
     let undo = |expected: &[&str]| {
-        let runs = user.run(&["runs", "--format", "json"]).expect_code(0).stdout;
-        let runs: Value = serde_json::from_str(&runs).expect("valid JSON");
+        let runs = user.run(&["runs", "--format", "json"]).expect_code(0).json();
         let last = runs["runs"][0]["id"].as_str().expect("runs have ids");
         expect(&user.run(&["undo", last, "--yes", "--throttle", "50MB"]).expect_code(0), expected);
         assert!(!user.is_throttled(), "the throttles are removed");

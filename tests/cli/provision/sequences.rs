@@ -14,7 +14,6 @@ use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::KafkaError;
 use rdkafka::{Message as _, Offset, TopicPartitionList};
-use serde_json::Value;
 use topology_tests::binary;
 use topology_tests::scenarios::risks::ANCIENT;
 use topology_tests::team::Team;
@@ -140,8 +139,7 @@ impl Sequence<'_> {
     }
 
     fn undo(&mut self, flags: &[&str]) {
-        let runs = binary::run(self.team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
-        let runs: Value = serde_json::from_str(&runs).expect("valid JSON");
+        let runs = binary::run(self.team.folder(), &["runs", "--format", "json"]).expect_code(0).json();
         let Some(run) = runs["runs"][self.rng.usize(..2)]["id"].as_str() else { return };
         let reviewed = self.contents.clone();
         let output = self.run(&[&["undo", run, "--yes"], flags].concat());

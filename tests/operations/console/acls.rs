@@ -5,6 +5,7 @@ use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{MetadataRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 use serde_json::{Value, json};
+use topology_tests::binary::assert_contains;
 use topology_tests::protocol::Connection;
 use topology_tests::scenarios::permissions::acls;
 use topology_tests::team::Team;
@@ -105,9 +106,7 @@ fn without_an_authorizer_anyone_has_access() {
     let shop = Team::new("shop", &servers, &format!("topics: {{ orders: {{ value: string }} }}\n{services}\n"));
     let console = Console::start_in(shop.folder(), &[], &[]);
     let page = console.get("/acls?topic=orders", None).1;
-    for text in ["The cluster has no authorizer", "Anyone", "User:shop-billing", "consumes the topic"] {
-        assert!(page.contains(text), "{text}: {page}");
-    }
+    assert_contains(&page, &["The cluster has no authorizer", "Anyone", "User:shop-billing", "consumes the topic"]);
     let page = console.get("/acls?search=BILLING", None).1;
     assert!(page.contains("User:shop-billing") && !page.contains("User:shop-archive"), "{page}");
 

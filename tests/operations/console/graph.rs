@@ -1,7 +1,5 @@
 //! Tests the live data-flow graph.
 
-use serde_json::Value;
-
 use super::Console;
 use crate::project::TestProject;
 
@@ -19,8 +17,7 @@ fn every_node_links_to_its_page_and_shows_its_health() {
     console.wait_for_text("/graph", "data-name=\"broker ");
     let (page, overview) = (console.wait_for_text("/graph", ">lag 20<"), console.get("/", None).1);
 
-    let declared = project.run(&["graph", "--view", "data-flow", "--format", "json"]).expect_code(0).stdout;
-    let declared: Value = serde_json::from_str(&declared).expect("valid JSON");
+    let declared = project.run(&["graph", "--view", "data-flow", "--format", "json"]).expect_code(0).json();
     for expected in declared["nodes"].as_array().expect("an array") {
         let name = expected["name"].as_str().expect("a string");
         let path = format!("/{}/{name}", if expected["kind"] == "topic" { "topics" } else { "services" });

@@ -1,6 +1,7 @@
 //! Checks that the pages `/drift` and `/cost` agree with the commands `plan`, `drift`, `runs` and `cost`.
 
 use serde_json::Value;
+use topology_tests::binary::assert_contains;
 use topology_tests::project::edit;
 
 use super::Console;
@@ -28,9 +29,7 @@ fn the_drift_page_shows_the_plan_the_drift_and_the_runs() {
     assert_eq!(console.document("/api/plan")["plan"]["steps"], plan["steps"]);
     assert_eq!(console.document("/api/drift")["drift"], output(&project, "drift"));
     let page = console.get("/drift", None).1;
-    for text in ["2 → 4", "7 d", "1 d", "Per-key ordering breaks", "This cannot be undone"] {
-        assert!(page.contains(text), "{text}: {page}");
-    }
+    assert_contains(&page, &["2 → 4", "7 d", "1 d", "Per-key ordering breaks", "This cannot be undone"]);
 
     let runs = output(&project, "runs");
     let ids: Vec<&str> = runs["runs"].as_array().into_iter().flatten().filter_map(|run| run["id"].as_str()).collect();

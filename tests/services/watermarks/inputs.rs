@@ -92,8 +92,7 @@ fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: 
         Project::shared().run(&[&["processors", "describe", "tally", "--bootstrap-servers", &servers], more].concat())
     };
     let watermarks = |more: &[&str]| {
-        let described = describe(&[more, &["--format", "json"]].concat()).expect_code(0);
-        let document: Value = serde_json::from_str(&described.stdout).expect("the output is JSON");
+        let document = describe(&[more, &["--format", "json"]].concat()).expect_code(0).json();
         document["watermarks"].as_array().expect("the output lists watermarks").clone()
     };
     poll::until("`describe` shows the watermarks of the window", 60, || {

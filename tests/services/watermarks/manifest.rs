@@ -1,6 +1,7 @@
 //! Runs the tests in the fixture's manifest: on the declared partitions, on one partition, and as a backlog.
 
 use serde_json::Value;
+use topology_tests::binary::assert_contains;
 use topology_tests::project;
 
 use super::Project;
@@ -9,8 +10,7 @@ pub(crate) fn manifest_tests_run_on_the_declared_partitions() {
     let fixture = Project::shared();
     // `test` builds the services, and runs them from the target directory.
     let _lock = project::build_lock();
-    let outcome = fixture.run(&["test", "--format", "json"]).expect_code(1);
-    let document: Value = serde_json::from_str(&outcome.stdout).expect("the output is JSON");
+    let document = fixture.run(&["test", "--format", "json"]).expect_code(1).json();
     let tests = document["tests"].as_array().expect("the output lists tests");
     let names = |is_selected: fn(&Value) -> bool| -> Vec<&Value> {
         tests.iter().filter(|test| is_selected(test)).map(|test| &test["name"]).collect()
@@ -20,7 +20,5 @@ pub(crate) fn manifest_tests_run_on_the_declared_partitions() {
     assert_eq!(warned, ["one partition is taken for granted"], "{document:#}");
 
     let stderr = fixture.run(&["test", "taken for granted"]).expect_code(0).stderr;
-    for part in ["passes only if every topic has one partition", "`partitions: declared`", "1 passed"] {
-        assert!(stderr.contains(part), "{part}: {stderr}");
-    }
+    assert_contains(&stderr, &["passes only if every topic has one partition", "`partitions: declared`", "1 passed"]);
 }

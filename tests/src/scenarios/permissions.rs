@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::binary::{self, Outcome};
+use crate::binary::{self, Outcome, assert_contains};
 use crate::{poll, project};
 
 /// The users of the SASL listener. The password of each is its name and `-secret`.
@@ -66,9 +66,7 @@ impl<'a> Manifest<'a> {
     #[track_caller]
     pub fn expect(&self, principal: &str, command: &str, code: i32, expected: &[&str]) -> String {
         let output = self.run(principal, command).expect_code(code).transcript();
-        for text in expected {
-            assert!(output.contains(text), "{text:?} is missing: {output}");
-        }
+        assert_contains(&output, expected);
         output
     }
 

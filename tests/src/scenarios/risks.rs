@@ -7,6 +7,7 @@ use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 
+use crate::admin::block_on;
 use crate::poll;
 use crate::team::Team;
 
@@ -119,8 +120,4 @@ pub fn an_operators_throttle_survives(servers: &str) {
     operator.wait_for(broker(1), RATE, Some("10000000"));
     operator.wait_for(broker(1), "follower.replication.throttled.rate", None);
     operator.wait_for(broker(2), RATE, None);
-}
-
-fn block_on<T>(future: impl Future<Output = T>) -> T {
-    tokio::runtime::Builder::new_current_thread().build().expect("a runtime can be created").block_on(future)
 }

@@ -11,8 +11,8 @@ use rdkafka::metadata::MetadataTopic;
 use serde_json::json;
 use shop_events::{Order, Payment};
 use topology_bench::cluster::ClusterUnderTest;
-use topology_bench::registry::Registry;
 use topology_tests::poll;
+use topology_tests::registry::Registry;
 
 /// The timeout of one request.
 const TIMEOUT: Duration = Duration::from_secs(30);

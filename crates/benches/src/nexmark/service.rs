@@ -10,9 +10,9 @@ use rdkafka::{Offset, TopicPartitionList};
 use topology_bench::meter::{Cost, Meter};
 use topology_bench::node::Node;
 use topology_bench::process::Process;
-use topology_bench::registry::Registry;
 use topology_bench::{cli, generated};
 use topology_tests::binary::repository;
+use topology_tests::registry::Registry;
 use topology_tests::{poll, project};
 
 use crate::events::PARTITIONS;

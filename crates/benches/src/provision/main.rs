@@ -9,7 +9,7 @@ mod process;
 mod system;
 
 use topology_bench::cluster::ClusterUnderTest;
-use topology_bench::registry::Registry;
+use topology_tests::registry::Registry;
 
 use process::{Cost, median, topology};
 use system::{LARGE, System};

@@ -204,16 +204,22 @@ fn member_rejoins(client: &mut RecordingClient) {
     client.request(broker, 4, &heartbeat(&only));
 }
 
-fn two_members(client: &mut RecordingClient) {
-    let (group, broker) = group(client, "group");
-    let mut first = join_alone(client, broker, &group, &[]);
+/// Sends the `JoinGroup` of a second member on a new connection, and waits until the group rebalances.
+fn start_second_join(client: &mut RecordingClient, broker: i32, first: &Member) -> Connection {
     let mut other = client.connect(broker);
-    let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
+    let mut request = join(&first.group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
     request.member_id = other.request(9, &request).expect("the broker responds").member_id;
     other.send(9, &request);
     client.until("the group rebalances", |client| {
-        (client.unrecorded(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
+        (client.unrecorded(broker, 4, &heartbeat(first)).error_code == 27).then_some(())
     });
+    other
+}
+
+fn two_members(client: &mut RecordingClient) {
+    let (group, broker) = group(client, "group");
+    let mut first = join_alone(client, broker, &group, &[]);
+    let mut other = start_second_join(client, broker, &first);
     client.request(broker, 4, &heartbeat(&first));
     client.request(broker, 5, &sync(&first));
     let response = client.request_sorted(broker, 9, &join(&group, &first.id), sort_members);
@@ -291,13 +297,7 @@ fn invalid_syncs(client: &mut RecordingClient) {
 fn follower_syncs_first(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     let mut first = join_alone(client, broker, &group, &[]);
-    let mut other = client.connect(broker);
-    let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
-    request.member_id = other.request(9, &request).expect("the broker responds").member_id;
-    other.send(9, &request);
-    client.until("the group rebalances", |client| {
-        (client.unrecorded(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
-    });
+    let mut other = start_second_join(client, broker, &first);
     first.generation = client.unrecorded(broker, 9, &join(&group, &first.id)).generation_id;
     let second = member(&group, &receive_join(client, "the second", &mut other), None);
     // If the leader leaves while other members wait for its assignment, they have to rejoin.

@@ -3,18 +3,18 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
-use rdkafka::client::DefaultClientContext;
+use rdkafka::admin::{NewTopic, TopicReplication};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::{Offset, TopicPartitionList};
 use serde_json::json;
+use topology_tests::admin::create_topics;
 use topology_tests::cluster::Cluster;
 use topology_tests::poll;
 use topology_tests::registry::Registry;
 
-use super::super::servers::{client_config, send_json, start_cluster, start_registry};
+use super::super::servers::{send_json, start_cluster, start_registry};
 use super::{AVRO, AVRO_2, GROUPS, JSON, METADATA, MONEY, PROTOBUF, TIMESTAMP};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -57,18 +57,13 @@ pub(super) fn populate(folder: &Path) {
 }
 
 fn topics(cluster: &Cluster) {
-    let client: AdminClient<DefaultClientContext> = client_config(cluster).create().expect("a valid client config");
     let orders = NewTopic::new("orders", 1, TopicReplication::Fixed(1)).set("max.message.bytes", "2000000");
     let prices = NewTopic::new("prices", 1, TopicReplication::Fixed(1)).set("cleanup.policy", "compact");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    let created = runtime.block_on(client.create_topics(&[orders, prices], &AdminOptions::new()));
-    for topic in created.expect("the cluster responds") {
-        topic.expect("the topic is new");
-    }
+    create_topics(&cluster.client_config(), &[orders, prices]);
 }
 
 fn producer(cluster: &Cluster, transactional_id: Option<&str>) -> BaseProducer {
-    let mut config = client_config(cluster);
+    let mut config = cluster.client_config();
     config.set("compression.type", "lz4").set("enable.idempotence", "true");
     if let Some(id) = transactional_id {
         config.set("transactional.id", id);
@@ -90,7 +85,7 @@ fn send(producer: &BaseProducer, topic: &str, key: &str, value: Option<&str>) {
 /// Creates one group for each protocol. Its member commits an offset and leaves.
 fn groups(cluster: &Cluster) {
     for (group, protocol) in GROUPS {
-        let mut config = client_config(cluster);
+        let mut config = cluster.client_config();
         config.set("group.id", group).set("group.protocol", protocol).set("enable.auto.commit", "false");
         let member: BaseConsumer = config.create().expect("a valid client config");
         member.subscribe(&["orders"]).expect("the topic exists");
