@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use std::{slice, thread};
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use fastrand::Rng;
 use runtime::codec::{Contract, Cursor, Decode as _, Encode as _, Event, ReadError};
 use runtime::format::{Avro, Utf8};
@@ -19,6 +19,7 @@ use runtime::sqlx::{self, Connection as _, PgConnection, Postgres, Sqlite, Sqlit
 use runtime::{Context, ServiceInfo, Topic};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
+use topology_tests::admin::block_on;
 use topology_tests::late_requests::{Proxy, Symptom};
 use topology_tests::poll;
 
@@ -189,7 +190,7 @@ impl BankFixture {
         const APIS: [&str; 5] = ["Produce", "AddPartitionsToTxn", "TxnOffsetCommit", "EndTxn", "InitProducerId"];
         let api = random.choice(APIS).expect("the list is not empty");
         // This fails if the same fault is still active.
-        drop(self.cluster.inject(Fault::Requests(RequestFault::api(api, Mishap::LoseAnswer).times(1))));
+        drop(self.cluster.inject(Fault::Requests(RequestFault::api(api, FaultEffect::LoseAnswer).times(1))));
     }
 
     /// Waits until the topic has more than `seen` payments, and returns their number.
@@ -343,6 +344,5 @@ pub(crate) fn prepare(url: &str) {
 }
 
 fn payments<D: Bank>(url: &str) -> BTreeMap<String, i64> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
-    runtime.block_on(D::payments(url)).expect("the database responds")
+    block_on(D::payments(url)).expect("the database responds")
 }

@@ -19,7 +19,7 @@ use launch::state::State;
 use launch::status::Status;
 use monitoring::Sample;
 use provision::observed::ObservedTopic;
-use provision::{BrokerFollower, ClusterLiveness, Follower, Layout, Target};
+use provision::{ClusterLiveness, ClusterPoller, Layout, LivenessPoller, Target};
 use tokio::runtime::{Builder, Runtime};
 
 pub use self::actions::{ActionTracker, Mode, invalid, parse};
@@ -28,7 +28,6 @@ pub use self::manifest::Loaded;
 use self::reassignment::Reassignment;
 use crate::failure::Failure;
 use crate::monitor::{self, LagHistory, ServiceAddress};
-use crate::plan::StateStores;
 
 /// The reason why a process is unavailable.
 const UP_EXITED: &str = "`topology up` is not running";
@@ -42,7 +41,6 @@ pub struct Config {
     pub is_overridden: bool,
     /// The addresses of `--service`.
     pub service_addresses: Vec<ServiceAddress>,
-    pub stores: StateStores,
     pub actions: ActionTracker,
 }
 
@@ -54,8 +52,8 @@ pub struct Backend {
     /// Replays run one at a time, because each skips only the dead letters that earlier ones have recorded.
     replay: Mutex<()>,
     client_runtime: &'static Runtime,
-    poller: Arc<Follower>,
-    brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,
+    poller: Arc<ClusterPoller>,
+    brokers: Arc<tokio::sync::Mutex<LivenessPoller>>,
     reassignment: Mutex<Reassignment>,
     applies: Mutex<Option<changes::CachedApplies>>,
 }
@@ -67,8 +65,8 @@ impl Backend {
             config,
             replay: Mutex::default(),
             client_runtime: client_runtime()?,
-            poller: Arc::new(Follower::new(connection)),
-            brokers: Arc::new(tokio::sync::Mutex::new(BrokerFollower::new(connection))),
+            poller: Arc::new(ClusterPoller::new(connection)),
+            brokers: Arc::new(tokio::sync::Mutex::new(LivenessPoller::new(connection))),
             reassignment: Mutex::default(),
             applies: Mutex::default(),
             loaded: Mutex::new(Arc::new(loaded)),
