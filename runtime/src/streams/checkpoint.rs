@@ -1,19 +1,19 @@
-//! Keeps the state of a processor and its input offsets consistent: they are one checkpoint.
+//! Keeps the state of a processor consistent with its input offsets. Together they form a checkpoint.
 //!
-//! A group's committed offsets expire and can be deleted, and a changelog can be truncated or recreated. So each records the other,
-//! in the same transaction: every changelog holds the input offsets that its state reflects, and the metadata of every committed
-//! offset holds the topic ids of the changelogs. Missing offsets are recovered. Missing state stops the service.
+//! A group's committed offsets can expire or be deleted, and a changelog can be truncated or recreated. So one
+//! transaction writes the input offsets to every changelog, and the topic ids of the changelogs to the metadata of
+//! every committed offset. Missing offsets are recovered from the changelogs. Missing state stops the service.
 //!
-//! Event-time progress is stored beside this, by `watermark::checkpoint`. In reading order:
+//! `watermark::checkpoint` stores event-time progress separately. In reading order:
 //!
-//! * `format`: the records; `changelog_ids`: the offset metadata.
-//! * `task`: what a stateful task writes with each commit, and verifies after each restore.
-//! * `recovery`: reads offsets back for a group, with a `scan` of the changelogs; `probe` queries the cluster.
-//! * `earlier_flow`: refuses offsets that a flow with other stores has committed.
-//! * `guard`: all of that for a running service, which `monitor` stops when a changelog is lost.
-//! * `rewrite`: the checkpoints of state that `replay` or `aggregates rebuild` has written.
+//! * `format`: the checkpoint records; `changelog_ids`: the offset metadata.
+//! * `task`: writes a task's checkpoint with each commit, and verifies it after each restore.
+//! * `recovery`: recovers a group's offsets with a `scan` of the changelogs; `probe` queries the cluster.
+//! * `earlier_flow`: rejects offsets that were committed by a flow with other stores.
+//! * `guard`: runs these checks in a service; `monitor` stops the service when a changelog is lost.
+//! * `rewrite`: the checkpoints for state that `replay` or `aggregates rebuild` has written.
 //! * `placement`: the partition count by which the state is distributed.
-//! * `loss`: what the service reports when it stops.
+//! * `loss`: the errors with which the service stops.
 
 mod changelog_ids;
 mod earlier_flow;

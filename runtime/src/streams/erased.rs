@@ -1,7 +1,7 @@
-//! The state of a sub-topology without its type.
+//! Type-erased state of a sub-topology.
 //!
-//! The task loop, restoration and standby replicas are most of a processor's code. They see only [`AnyState`], so they are compiled
-//! once, in this crate, and not again for each sub-topology of each generated crate.
+//! The task loop, restoration and standby replicas are most of a processor's code. They see only [`AnyState`], so they
+//! are compiled once in this crate, instead of once for each generated sub-topology.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -46,7 +46,6 @@ impl StateType {
         (self.identities)()
     }
 
-    /// The changelog topics of its stores.
     pub(crate) fn changelogs(self) -> Vec<&'static str> {
         let mut topics = Vec::new();
         self.create().each(&mut |topic, _| topics.push(topic));
@@ -57,7 +56,7 @@ impl StateType {
 /// A value of any [`State`].
 pub(crate) struct AnyState {
     state: Box<dyn DynState>,
-    /// The names of its changelogs on the cluster, in the order of its stores. Empty without a prefix.
+    /// The prefixed changelog name of each store. Empty if the environment has no topic prefix.
     changelogs: Vec<&'static str>,
 }
 
@@ -91,7 +90,7 @@ impl AnyState {
         self.state.show_stages(query);
     }
 
-    /// The typed state, for a function of the sub-topology that created it.
+    /// Downcasts to the concrete state type. Panics unless `S` is the type that created this state.
     #[inline]
     pub(crate) fn typed<S: State>(&mut self) -> &mut S {
         let state: &mut dyn Any = &mut *self.state;
@@ -123,7 +122,6 @@ impl<S: State> DynState for S {
     }
 }
 
-/// The state of a sub-topology without stores.
 pub(crate) struct Stateless;
 
 impl State for Stateless {

@@ -18,8 +18,8 @@ use crate::schema::topic_schemas::{SideSchemas, Undecodable};
 #[derive(Clone, Copy, Debug)]
 pub struct Plain<T>(PhantomData<fn() -> T>);
 
-/// The format of partial aggregates in a repartition topic: each combines several records of one key. Single records in
-/// the format `F` are read too.
+/// The format of partial aggregates in a repartition topic. Each partial aggregate combines several records of one key.
+/// The format also decodes single records in the format `F`.
 #[derive(Clone, Copy, Debug)]
 pub struct Subtotals<F, T>(PhantomData<fn() -> (F, T)>);
 

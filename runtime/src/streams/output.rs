@@ -30,7 +30,7 @@ impl Output {
         Ok(())
     }
 
-    /// Writes a partial aggregate. All those of one key in a commit are combined into one record.
+    /// Writes a partial aggregate. The partial aggregates of one key in a commit are combined into one record.
     ///
     /// # Errors
     ///
@@ -46,7 +46,7 @@ impl Output {
         Ok(())
     }
 
-    /// Sets the window that the values emitted from now on belong to.
+    /// Sets the window of the values that are emitted from now on.
     pub fn set_window(&mut self, window: Window) {
         self.stage_context.window = (window.start.0, window.end.0);
     }
@@ -96,14 +96,15 @@ impl Output {
         self.dropped(stage, DropReason::Late);
     }
 
-    /// Marks all output and state changes of the step so far as due results. `stage` is the stage that fired last.
+    /// Marks the step's output and state changes so far as caused by due results, not by the input record. `stage` is
+    /// the stage that fired last.
     #[inline]
     pub(crate) fn end_due(&mut self, stage: &'static str, state: &mut AnyState) {
         self.end_record(state);
         self.mark_due(stage);
     }
 
-    /// Collects the values that the step has changed in changelogs that may refuse them.
+    /// Collects the values that the step has changed, so that they can be checked if their changelog may reject them.
     #[inline]
     pub(crate) fn end_record(&mut self, state: &mut AnyState) {
         if self.watches_any() {

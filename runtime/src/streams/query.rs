@@ -30,7 +30,6 @@ pub struct Query {
     rows: Vec<Row>,
 }
 
-/// Selects the rows of one stage.
 #[derive(Clone, Debug)]
 pub(crate) struct QueryFilter {
     pub(crate) stage: &'static str,
@@ -43,7 +42,7 @@ pub(crate) struct QueryFilter {
 #[derive(Clone, Debug)]
 pub(crate) enum Keys {
     One(Vec<u8>),
-    /// The keys with a schema whose JSON form equals this value.
+    /// For keys with a schema: the keys whose JSON form equals this value.
     Like(Value, Arc<JsonPrinter>),
     /// The first keys with this prefix, in byte order.
     First {
@@ -52,17 +51,16 @@ pub(crate) enum Keys {
     },
 }
 
-/// A stateful stage.
 #[derive(Clone, Debug)]
 pub(crate) struct QueryableStage {
     pub(crate) name: &'static str,
     /// The number of its keys; each window of a key counts separately.
     pub(crate) keys: usize,
-    /// The types of its rows; `None` if it only buffers records.
+    /// The key and value types; `None` if the stage only buffers records.
     pub(crate) rows: Option<Rows>,
 }
 
-/// The types of the rows of a stage.
+/// The key and value types of a stage, and whether it is windowed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rows {
     pub(crate) key: Shape,
@@ -91,12 +89,12 @@ impl Query {
         (self.stages, self.rows)
     }
 
-    /// The Protobuf messages that were described.
+    /// The Protobuf messages that `describe` has registered.
     pub(super) fn described(&self) -> &[Described] {
         &self.described
     }
 
-    /// Registers a Protobuf message that stages store. `files` is the `FileDescriptorSet` that defines it.
+    /// Registers a Protobuf message type that a stage stores. `files` is the `FileDescriptorSet` that defines it.
     pub fn describe(&mut self, message: &'static str, files: &'static [u8]) {
         self.described.push((message, files));
     }
@@ -169,7 +167,7 @@ impl QueryFilter {
         window.is_none_or(|window| window.end.0 > since && window.start.0 < until)
     }
 
-    /// The selected keys that the store may contain, in order.
+    /// The keys to look up in the store, in order. The store may lack a key that was requested by name.
     fn keys<S: Readable>(&self, store: &S) -> Vec<Vec<u8>> {
         let limit = match &self.keys {
             Keys::One(key) => return vec![key.clone()],

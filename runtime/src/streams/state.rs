@@ -7,11 +7,10 @@
 //! * [`elements`]: an ordered store for the large collections of accumulators.
 //! * [`disk`]: on-disk storage for state that exceeds the caches. [`local`]: the on-disk stores of one task.
 //! * [`small_key`], [`tag`]: the representation of keys in indexes.
-//! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`], starting
-//!   from a
-//!   checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica if one exists.
-//! * [`evolution`]: converts values that were written with other schema versions. [`identity`]: rejects the state of
-//!   another flow.
+//! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`]. It starts
+//!   from a checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica, if one exists.
+//! * [`evolution`]: converts values that were written with other schema versions.
+//! * [`identity`]: rejects the state of another flow.
 
 pub(crate) mod changelog;
 pub(crate) mod changelog_reader;

@@ -1,6 +1,6 @@
-//! A sub-topology: the stages that a record passes without a topic in between, as generated code declares them.
+//! A sub-topology, as generated code declares it: stages that pass records to each other without a topic in between.
 //!
-//! `task` runs it for one partition.
+//! The `task` module runs a sub-topology for one partition.
 
 use std::any::Any;
 use std::fmt;
@@ -35,7 +35,7 @@ pub trait State: Send + Sync + 'static {
         false
     }
 
-    /// The schemas of the stores that hold whole rows. Default: none, so no store reads the values of another schema.
+    /// The schemas of the stores that hold whole rows. Default: none, so values with another schema are not converted.
     fn schemas() -> Vec<StoreSchema> {
         Vec::new()
     }
@@ -68,11 +68,11 @@ pub(crate) struct Stages {
     pub(crate) state_type: StateType,
     pub(crate) inputs: Vec<Arc<dyn Input>>,
     pub(crate) watermarks: Vec<WatermarkStage>,
-    /// The idle timeout, and the function that it calls in a sub-topology without watermarks.
+    /// The idle timeout, and the function to call after it if the sub-topology has no watermarks.
     pub(crate) idle: Option<(Duration, Option<AnyTick>)>,
-    /// Its event topic, if it is an aggregate.
+    /// The event topic, if the sub-topology is an event-sourced aggregate.
     pub(crate) events: Option<&'static str>,
-    /// The `EventLog` that replays those events. Only the event sourcing layer knows that type.
+    /// The `EventLog` that replays the event topic. Its type is erased, because it belongs to a higher layer.
     pub(crate) past: Option<Box<dyn Any + Send + Sync>>,
 }
 
@@ -85,8 +85,8 @@ impl<S: State> SubTopology<S> {
         Self { stages, state: PhantomData }
     }
 
-    /// Advances time while no records arrive: `tick` is called every second with the latest event time, plus the
-    /// wall-clock time since the last record, minus `idle`. Default: only records advance time.
+    /// Advances time while no records arrive. `tick` is called every second, and receives the latest event time plus
+    /// the wall-clock time since the last record, minus `idle`. Default: only records advance time.
     #[must_use]
     pub fn idle(mut self, idle: Duration, tick: Tick<S>) -> Self {
         self.stages.idle = Some((idle, Some(any_tick(tick))));
@@ -122,7 +122,6 @@ impl<S> fmt::Debug for SubTopology<S> {
     }
 }
 
-/// One input topic of a sub-topology.
 pub(crate) trait Input: Send + Sync {
     fn schemas(&self) -> &TopicSchemas;
 
@@ -130,7 +129,6 @@ pub(crate) trait Input: Send + Sync {
     fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Result<(), Failure>;
 }
 
-/// The input that decodes the records of `topic` for `step`.
 pub(crate) fn typed_input<K: Format, V: Format, S: State>(topic: Topic<K, V>, step: Step<K, V, S>) -> Arc<dyn Input> {
     Arc::new(TypedInput { topic, schemas: TopicSchemas::of(topic), step })
 }

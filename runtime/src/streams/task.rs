@@ -38,7 +38,6 @@ use crate::service::metrics::Metrics;
 use crate::service::panics;
 use misrouted::CommandRouter;
 
-/// Runs a sub-topology.
 pub(super) struct StreamTask {
     /// The index of the sub-topology in the processor.
     pub(super) sub_topology: usize,
@@ -60,9 +59,9 @@ pub(crate) struct StreamTaskState {
     /// Whether a store has a clock that follows no watermark.
     has_own_clock: bool,
     checkpoint: TaskCheckpoint,
-    /// The partition count for which its state was built. Set only for a processor on a cluster.
+    /// The partition count for which the state was built. Set only for a processor on a cluster.
     placement: Option<Placement>,
-    /// The indexes of the source topics among its inputs, if state has been moved: their producers may use an earlier count.
+    /// The inputs whose producers may still use an earlier partition count: the source topics, if state was moved.
     checked_inputs: Vec<usize>,
     /// Set for an aggregate on a cluster.
     router: Option<CommandRouter>,
@@ -74,7 +73,7 @@ pub(crate) struct StreamTaskState {
     positions: RestorePositions,
     /// Marks this partition as local, so that no standby replica of it is maintained here.
     active: Option<ActivePartition>,
-    /// Set until the state is restored.
+    /// Keeps the service unready until the state is restored.
     waiting: Option<RestoreInProgress>,
     /// The channel of interactive queries, opened after the restore. `next_query` is the first query received from it.
     queries: Option<UnboundedReceiver<PendingQuery>>,
@@ -107,8 +106,8 @@ impl StreamTask {
         &self.inputs[raw.input]
     }
 
-    /// The latest event time according to the restored state. A test creates a task for each record, so it stores that
-    /// time.
+    /// The latest event time in the restored state. Tests create a new task for each record, so their in-memory
+    /// changelogs retain this time between tasks.
     fn latest(&self, state: &mut AnyState, partition: i32) -> i64 {
         let mut latest = i64::MIN;
         state.each(&mut |_, store| latest = latest.max(store.now().unwrap_or(i64::MIN)));
@@ -125,7 +124,7 @@ impl StreamTask {
             .for_each(|(topic, position)| position.next = position.next.max(self.written(topic, partition)));
     }
 
-    /// The end offset of the writes to a changelog since the last call.
+    /// The offset after the last acknowledged write to a changelog partition; 0 if there was none since the last call.
     fn written(&self, changelog: &'static str, partition: i32) -> i64 {
         self.resources
             .engine
@@ -305,8 +304,8 @@ impl StreamTask {
         })
     }
 
-    /// Runs `emit` and writes its output. Clocks advance only if it returns true, so an idle topic causes no
-    /// transactions, and does not needlessly make later records late.
+    /// Runs `emit` and writes its output. If `emit` returns false, the clocks are rolled back, so that an idle topic
+    /// causes no transactions and does not needlessly make later records late.
     async fn emit_due(
         &self,
         task_state: &mut StreamTaskState,
@@ -328,7 +327,7 @@ impl StreamTask {
         self.settle(None, task_state, outcome).map(|()| true)
     }
 
-    /// Runs expressions with their settings, and turns a panic into the failure of its record.
+    /// Runs `step` with the flow's settings in scope, and turns a panic into a failure of the record.
     #[inline]
     fn guarded<T>(&self, step: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
         let panicked =
@@ -347,7 +346,8 @@ impl StreamTask {
         if let Err(failure) = outcome {
             let failure = of_timer(&mut task_state.stores.state, failure);
             task_state.tracker.roll_back(&mut task_state.stores.state);
-            // A failed read may be the cause, so the record must not be blamed. Nothing is committed until the store is rebuilt.
+            // If a store is faulty, it may have caused the failure, so the record is not blamed. Nothing is committed
+            // until the store is rebuilt.
             return if task_state.stores.check_disks().is_ok() { Err(failure) } else { Ok(()) };
         }
         task_state.output.count_drops(&self.resources.engine.metrics);
@@ -360,7 +360,7 @@ impl StreamTask {
     }
 }
 
-/// Attributes a failure to the timer that is firing, if there is one. Otherwise it is the failure of the record.
+/// Attributes a failure to the timer that is firing, if there is one.
 fn of_timer(state: &mut AnyState, failure: Failure) -> Failure {
     let mut firing = None;
     state.each(&mut |changelog, store| firing = firing.or(store.rings().map(|time| (changelog, time))));

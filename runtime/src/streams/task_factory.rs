@@ -1,7 +1,7 @@
 //! Starts the task of a sub-topology for a partition once all its inputs are assigned.
 //!
-//! A sub-topology that joins topics needs the same partition of each. They are assigned together, but arrive here one
-//! by one.
+//! A sub-topology that joins topics needs the same partition of each topic. The group assigns these partitions
+//! together, but the factory receives them one by one.
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -42,7 +42,7 @@ pub(crate) struct TaskFactory {
 /// A partition of one input, with its records.
 type AssignedInput = (Arc<PartitionState>, Arc<TaskContext>, RecordQueue);
 
-/// The inputs of one partition that have arrived: a slot for each input.
+/// The inputs of one partition that have been assigned so far, with a slot for each input.
 struct PartialAssignment {
     slots: Vec<Option<AssignedInput>>,
     /// Dropped when the task has ended.
@@ -59,12 +59,11 @@ impl TaskFactory {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&partition).is_some()
     }
 
-    /// The input topics of the sub-topology.
     pub(crate) fn schemas(&self) -> impl Iterator<Item = &TopicSchemas> {
         self.sub_topology.inputs.iter().map(|input| input.schemas())
     }
 
-    /// The route of one of its topics.
+    /// The route of the input with this index. The first call creates the `StreamTask`.
     pub(crate) fn route(self: &Arc<Self>, input: usize, resources: StreamResources) -> Arc<dyn Route> {
         self.task.get_or_init(|| {
             let Stages { state_type, inputs, watermarks, idle, events, .. } = &self.sub_topology;
@@ -98,7 +97,6 @@ impl TaskFactory {
     }
 }
 
-/// The route of one input topic of a sub-topology.
 struct InputRoute {
     factory: Arc<TaskFactory>,
     input: usize,
@@ -170,8 +168,8 @@ impl Route for InputRoute {
             });
         }
         let factory = Arc::clone(&self.factory);
-        // Lives as long as the task that processes this input, so that a revocation waits for both, or marks both as
-        // lost.
+        // This placeholder lives as long as the task that will process the input. A revocation then waits for both, or
+        // marks both as lost.
         runtime.spawn(async move {
             tokio::select! {
                 biased;

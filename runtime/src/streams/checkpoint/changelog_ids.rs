@@ -10,7 +10,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use crate::librdkafka::TopicId;
 
-/// Brokers accept 4096 bytes of metadata by default.
+/// The maximum number of ids in the metadata of an offset, which brokers limit to 4096 bytes by default.
 const MAX_IN_METADATA: usize = 200;
 
 /// The [`changelog_id`] of each changelog.
@@ -25,7 +25,7 @@ impl ChangelogIds {
         Self(changelogs.map(entry).collect())
     }
 
-    /// Separates the metadata of an offset into the address of the instance and the changelogs.
+    /// Splits the metadata of an offset into the address of the instance and the changelog ids.
     pub(crate) fn split(metadata: &str) -> (&str, Self) {
         let address = metadata.split_once(CHANGELOGS_LABEL).map_or(metadata, |(address, _)| address);
         (address, Self(ids_after(CHANGELOGS_LABEL, metadata).collect()))
@@ -41,7 +41,7 @@ impl ChangelogIds {
         text
     }
 
-    /// The changelogs of the flow that has committed an offset; `None` if its metadata does not list them all.
+    /// The changelog ids in the metadata of an offset; `None` if the list is missing or may be truncated.
     pub(super) fn listed_in(metadata: &str) -> Option<Self> {
         Some(Self::split(metadata).1).filter(|ids| metadata.contains(CHANGELOGS_LABEL) && ids.0.len() < MAX_IN_METADATA)
     }
@@ -55,12 +55,12 @@ impl ChangelogIds {
         self.0.iter().all(|entry| names.iter().any(|name| self.entry(name) == Some(*entry)))
     }
 
-    /// Whether a changelog has another topic id in `later`.
+    /// Whether the topic id of `changelog` differs in `later`.
     pub(super) fn is_recreated_in(&self, later: &Self, changelog: &str) -> bool {
         self.entry(changelog).zip(later.entry(changelog)).is_some_and(|(before, after)| before != after)
     }
 
-    /// Whether the metadata of an offset names this incarnation of a changelog as retired.
+    /// Whether the metadata of an offset lists `changelog`, with its current topic id, as retired.
     pub(super) fn is_retired(&self, changelog: &str, metadata: &str) -> bool {
         self.entry(changelog).is_some_and(|id| RetiredChangelogs::of(metadata).contains(id))
     }

@@ -1,4 +1,4 @@
-//! Checks that a flow can continue from offsets that a flow with other stores has committed.
+//! Checks that a flow can continue from offsets that were committed by a flow with other stores.
 //!
 //! The offset metadata usually decides this without a scan. But offsets expire, and tools and earlier releases
 //! overwrite their metadata, so the checkpoints in the changelogs are the fallback. All methods block.
@@ -19,7 +19,7 @@ const REMOVED_STORE: &str = "the flow no longer has a state store of its last ch
                              or were reset, do not record whether that store holds back results";
 
 impl Recovery {
-    /// Checks that the changelogs with these ids reflect all records before the offsets.
+    /// Checks that the changelogs with these ids reflect every input record before `offsets`.
     pub(super) fn check_flow(
         &self,
         ids: &ChangelogIds,
@@ -67,8 +67,8 @@ impl Recovery {
         Ok(None)
     }
 
-    /// Whether a flow without this changelog has advanced an input partition for which the changelog has a checkpoint.
-    /// A new stage has no checkpoint for a partition until a flow with that stage commits the partition.
+    /// Whether a flow that lacked this changelog has committed an input offset past the changelog's own checkpoint.
+    /// A new stage does not count, because it has no checkpoint for a partition until its flow commits that partition.
     fn was_bypassed(
         &self,
         changelog: &'static str,
@@ -88,7 +88,7 @@ impl Recovery {
         let checkpoints = scan.inputs_in(changelog);
         Ok(without.into_iter().any(|(input, offset)| {
             let is_same = |own: &&InputOffset| own.topic == input.topic && own.partition == input.partition;
-            // A later checkpoint was committed after the offsets were fetched, by another instance of this flow.
+            // A checkpoint past `offset` is harmless: another instance of this flow wrote it after the offset fetch.
             checkpoints.iter().filter(is_same).map(|own| own.offset).max().is_some_and(|own| own < offset)
         }))
     }

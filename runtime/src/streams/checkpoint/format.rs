@@ -1,9 +1,9 @@
 //! The records that hold input offsets in a changelog. A value is a version byte followed by Avro data.
 //!
-//! A stateful task writes such a record to each of its changelogs, under [`STORE_KEY`]. A stateless task of the same
-//! processor has no changelog, but feeds the stateful tasks: it writes to the processor's first changelog, under a key
-//! that names its input partition. Each task also writes its first offset under such a key to partition 0 of all other
-//! changelogs.
+//! A stateful task writes such a record to each of its changelogs, under [`STORE_KEY`]. A stateless task, which feeds
+//! the stateful tasks, has no changelog. It writes to the processor's first changelog, under a key that names its input
+//! partition. Every task also writes its first committed offset to partition 0 of all other changelogs, under a key
+//! that names the input partition.
 
 use topology_codec::offset_metadata::hash;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
@@ -14,7 +14,7 @@ use crate::engine::transactions::ProcessedOffset;
 use crate::librdkafka::TopicId;
 use crate::streams::state::store::IncompatibleState;
 
-/// The key of a store's own checkpoint, and the prefix of the keys of stateless tasks. No string key begins with these bytes.
+/// The key of a store's checkpoint, and the key prefix of other checkpoints. No string key starts with these bytes.
 pub(crate) const STORE_KEY: &[u8] = b"\xff\xfftopology-offsets";
 const VERSION: u8 = 1;
 
@@ -24,31 +24,31 @@ pub(crate) fn is_reserved(key: &[u8]) -> bool {
     key.starts_with(STORE_KEY)
 }
 
-/// The value of one record.
+/// The value of a checkpoint record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct OffsetCheckpoint {
-    /// None for a stateless task.
+    /// `None` for a stateless task.
     pub(super) store: Option<StoreSummary>,
     pub(super) inputs: Vec<InputOffset>,
     pub(super) flow: FlowSummary,
 }
 
-/// The conditions that a changelog partition must meet for its state to be complete.
+/// Describes a store at its checkpoint, so that a restore can detect lost changelog records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct StoreSummary {
     pub(super) log: LogIdentity,
-    /// How many keys the store has; none if the writer has not counted them.
+    /// The number of keys in the store; `None` if the writer did not count them.
     pub(super) keys: Option<i64>,
 }
 
-/// A changelog partition. Compaction changes neither field.
+/// The topic id and log start offset of a changelog partition. Compaction changes neither.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LogIdentity {
     pub(crate) topic: Option<TopicId>,
     pub(crate) start: i64,
 }
 
-/// The offset after the last input record of a partition that the state reflects.
+/// The position of the state in an input partition: the offset after the last record that was applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct InputOffset {
     pub(super) topic: String,
@@ -57,7 +57,7 @@ pub(super) struct InputOffset {
     pub(super) offset: i64,
 }
 
-/// The processor that has written a checkpoint.
+/// The changelogs and inputs of the flow that wrote a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct FlowSummary {
     pub(super) changelogs: ChangelogIds,
@@ -94,7 +94,7 @@ impl FlowSummary {
         self.inputs.contains(&hash(topic.as_bytes()).cast_signed())
     }
 
-    /// The value of a checkpoint.
+    /// Encodes the value of a checkpoint record.
     pub(super) fn checkpoint(&self, store: Option<StoreSummary>, inputs: &Vec<InputOffset>) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);
         out.push(VERSION);
@@ -105,9 +105,9 @@ impl FlowSummary {
         out
     }
 
-    /// The checkpoint record of one input partition, for a changelog with this partition count.
+    /// The checkpoint record of one input partition. `partitions` is the partition count of `changelog`.
     pub(super) fn input_record(&self, input: InputOffset, (changelog, partitions): (&'static str, i32)) -> Broadcast {
-        // Recovery searches both partitions, so partitions can be added to the changelog.
+        // Recovery searches both the input's partition number and 0, so the changelog can gain partitions later.
         let target = if input.partition < partitions { input.partition } else { 0 };
         let key = [STORE_KEY, format!("/{}/{}", input.topic, input.partition).as_bytes()].concat();
         let sender = (hash(input.topic.as_bytes()), input.partition);
@@ -116,7 +116,6 @@ impl FlowSummary {
     }
 }
 
-/// The record of a store's own checkpoint.
 pub(super) fn store_record(changelog: &'static str, partition: i32, value: Vec<u8>) -> Broadcast {
     let content = BroadcastContent::Keyed { key: STORE_KEY.to_vec(), value };
     Broadcast { topic: changelog, partitions: partition..partition + 1, sender: (0, partition), content }

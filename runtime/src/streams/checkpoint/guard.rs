@@ -1,4 +1,4 @@
-//! The checkpoints of a running service: verified before it joins its group, recovered at each assignment, written at each commit.
+//! Verifies a service's checkpoints at startup, recovers its offsets on assignment, and records them on commit.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,10 +29,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) struct CheckpointGuard {
     recovery: Arc<Recovery>,
     pub(super) flow: FlowSummary,
-    /// The first changelog, and how many partitions it has.
+    /// The first changelog and its partition count.
     first_changelog: (&'static str, i32),
     pub(super) monitor: Arc<Monitor>,
-    /// The results of `narrowest_placement`, by the first input and its partition count.
+    /// Caches `narrowest_placement` by the first input topic and its partition count.
     placements: Mutex<BTreeMap<(&'static str, i32), Option<Placement>>>,
 }
 
@@ -62,7 +62,7 @@ impl CheckpointGuard {
         Ok(None)
     }
 
-    /// Awaits `connecting`, but fails if it waits for a deleted changelog: creating it would not restore the state.
+    /// Awaits `connecting`, but fails if a changelog was deleted: recreating the topic would not restore the state.
     pub(crate) async fn unless_changelog_deleted<T>(
         recovery: Option<&Arc<Recovery>>,
         service: &Service,
@@ -103,19 +103,19 @@ impl CheckpointGuard {
         }
     }
 
-    /// Whether the processor writes an input itself.
+    /// Whether an input is an internal topic of the processor.
     pub(crate) fn is_internal(&self, input: &str) -> bool {
         self.recovery.layout.internal.contains(&input)
     }
 
-    /// The topic with the most partitions, and their number. Blocks.
+    /// The topic with the most partitions, and its partition count. Blocks.
     pub(super) fn widest(&self, topics: &[&'static str]) -> KafkaResult<(&'static str, i32)> {
         self.recovery.probe.widest(topics)
     }
 
-    /// The smallest placement in any partition of a sub-topology whose inputs have `count` partitions. The first call
-    /// blocks to read the changelogs. The result is cached, because tasks record no other placement while the service
-    /// runs.
+    /// The smallest placement that the changelogs of a sub-topology record. `count` is the partition count of its
+    /// inputs. The first call blocks to read the changelogs. The result is cached, because running tasks never record a
+    /// different placement.
     pub(super) fn narrowest_placement(&self, topics: &StateTopics, count: i32) -> KafkaResult<Option<Placement>> {
         let (mut known, key) =
             (self.placements.lock().unwrap_or_else(PoisonError::into_inner), (topics.inputs[0], count));
@@ -126,11 +126,11 @@ impl CheckpointGuard {
         Ok(*known.entry(key).or_insert(placement))
     }
 
-    /// Writes the first offset that an assignment commits to every changelog except those in `written`, which get every
-    /// offset.
+    /// On the first commit after an assignment, writes the input offset to every changelog that is not in `written`.
+    /// The changelogs in `written` receive the offset with every commit.
     ///
-    /// A later flow does not write to the changelog of a stage that it lacks. So these records survive such a flow, and
-    /// name the input partitions that the stage depends on.
+    /// If a later flow removes a stage, it stops writing to that stage's changelog. These records then still show which
+    /// input partitions the stage depends on.
     pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
         if end.partition_state.has_committed() {
             return;
@@ -169,7 +169,7 @@ impl Checkpointer for CheckpointGuard {
     }
 }
 
-/// A changelog that the group's offsets name, and that does not exist.
+/// Finds a changelog that is listed in the group's offset metadata but no longer exists.
 fn find_deleted(recovery: &Recovery) -> KafkaResult<Option<&'static str>> {
     let Recovery { layout, probe, .. } = recovery;
     let described = probe.describe(&layout.changelogs);
@@ -179,7 +179,7 @@ fn find_deleted(recovery: &Recovery) -> KafkaResult<Option<&'static str>> {
     }
     let offsets = probe.committed(&layout.inputs)?;
     let names = |offset: &GroupOffset, changelog: &str| {
-        // The offsets of an aggregate do not list its only changelog.
+        // An aggregate always has one changelog, which its offset metadata does not list.
         let is_aggregate = layout.repair.is_aggregate && offset.offset > Some(0) && !offset.metadata.is_empty();
         is_aggregate || ChangelogIds::split(&offset.metadata).1.contains(changelog)
     };

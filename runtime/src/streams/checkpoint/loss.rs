@@ -15,7 +15,7 @@ pub(crate) struct Repair {
 pub(super) enum Loss {
     Deleted,
     Recreated,
-    /// The records before this offset of this partition were deleted.
+    /// A partition and its new log start offset. The records before that offset were deleted.
     Truncated(i32, i64),
 }
 

@@ -1,4 +1,4 @@
-//! Stops a running service whose changelog is deleted, recreated or truncated, or whose input gets partitions that it cannot use.
+//! Stops a running service if a changelog is lost, or if an input gains partitions that the state cannot follow.
 //!
 //! The state in memory is still correct, but the next restore could not rebuild it. The sooner the service stops, the
 //! more of the source records needed for a rebuild are still retained.
@@ -17,7 +17,6 @@ use super::recovery::Recovery;
 use crate::service::ServiceError;
 
 const TICK: Duration = Duration::from_millis(100);
-/// The number of ticks between two checks.
 const TICKS_PER_CHECK: u32 = 10;
 
 /// The last known state of the changelogs and their inputs.
@@ -26,7 +25,7 @@ pub(super) struct Monitor {
     ids: ChangelogIds,
     /// The log start offset of each partition that this instance has restored.
     starts: Mutex<BTreeMap<(&'static str, i32), i64>>,
-    /// The sub-topologies that this instance has restored, by their first inputs, each with the partition count of its state.
+    /// The topics of each restored sub-topology and the partition count of its state, keyed by its first input.
     placed: Mutex<BTreeMap<&'static str, (Arc<StateTopics>, i32)>>,
 }
 
@@ -40,7 +39,7 @@ impl Monitor {
         self.starts().insert((changelog, partition), start);
     }
 
-    /// Records the partition count by which the state of a sub-topology is placed.
+    /// Records the partition count for which the state of a sub-topology was built.
     pub(super) fn watch_inputs(&self, topics: Arc<StateTopics>, count: i32) {
         self.placed.lock().unwrap_or_else(PoisonError::into_inner).insert(topics.inputs[0], (topics, count));
     }
@@ -55,7 +54,7 @@ impl Monitor {
                     continue;
                 }
                 let found = self.find_loss(&recovery);
-                // One broker can lag behind the others, and not know a topic that was just created.
+                // A lagging broker may not know a new topic yet, so a deletion must be seen twice in a row.
                 if let Some((changelog, loss)) = found.filter(|(_, loss)| *loss != Loss::Deleted || found == suspected)
                 {
                     recovery.shutdown.fail(recovery.layout.repair.lost_state(changelog, loss));
@@ -67,7 +66,7 @@ impl Monitor {
         thread::Builder::new().name("changelogs".to_owned()).spawn(run).map(drop).map_err(ServiceError::Threads)
     }
 
-    /// A failed request is retried at the next check.
+    /// Finds a deleted, recreated or truncated changelog. Returns `None` if a request fails; the next check retries.
     fn find_loss(&self, recovery: &Recovery) -> Option<(&'static str, Loss)> {
         let Recovery { layout, probe, .. } = recovery;
         let described = probe.describe(&layout.changelogs);
@@ -87,8 +86,8 @@ impl Monitor {
         Some((changelog, Loss::Truncated(partition, start)))
     }
 
-    /// Only source topics are checked, because no other client adds partitions to an internal topic. A lagging broker
-    /// may report too few partitions.
+    /// Checks the source topics for added partitions; no other client adds partitions to an internal topic. A lower
+    /// count is ignored, because a lagging broker may report too few partitions.
     fn check_inputs(&self, Recovery { layout, probe, .. }: &Recovery) -> Result<(), ServiceError> {
         let placed = self.placed.lock().unwrap_or_else(PoisonError::into_inner).clone();
         placed.values().try_for_each(|(topics, placed)| {

@@ -1,12 +1,12 @@
-//! The partition count by which the keys of a state store are placed.
+//! The placement of a state store: the partition count by which its keys are distributed.
 //!
-//! As soon as partitions are added to a topic, producers send some keys to other partitions, while their state does not
-//! move. So each changelog partition records its partition count, and an added partition waits until `topology
-//! processors repartition` has moved state into it.
+//! When partitions are added to a topic, producers send some keys to other partitions, but the state of those keys does
+//! not move. So each changelog partition records its partition count, and the task of an added partition waits until
+//! `topology processors repartition` has moved state into it.
 //!
-//! If the new count is a multiple of the old, an old partition receives only keys that it had before. Its task can then
-//! continue, and process the records that were placed by the old count. That gives wrong results if they depend on
-//! event time or on another input, because the task no longer sees all records of its keys.
+//! If the new count is a multiple of the old one, an old partition receives only keys that it had before, so its task
+//! can continue. The exception is a task whose results depend on event time or on another input: those results would be
+//! wrong, because the task no longer sees all records of its keys.
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ pub(crate) struct StateTopics {
     is_ordered: bool,
 }
 
-/// The partition that holds the state for a source record, if its producer used an earlier partition count.
+/// The partition to which the state of a record's key has moved, if the producer still uses an earlier partition count.
 #[inline]
 pub(crate) fn moved_state(placement: Placement, raw: &RawRecord<'_>) -> Option<i32> {
     let (original, partition) = (placement.original?, partition_of(raw.key?, placement.count));
@@ -58,7 +58,7 @@ impl StateTopics {
         self.changelogs.iter().map(|(changelog, _)| *changelog).collect()
     }
 
-    /// Fails unless tasks may continue with state that is placed by `placed` partitions, while an input has `count`.
+    /// Checks that tasks can continue with state built for `placed` partitions, now that `topic` has `count`.
     pub(super) fn check(&self, service: &str, placed: i32, (topic, count): (&str, i32)) -> Result<(), ServiceError> {
         let is_multiple = count % placed == 0;
         if count == placed || (is_multiple && !self.is_ordered) {
@@ -80,9 +80,9 @@ impl StateTopics {
     }
 }
 
-/// Checks the placement of restored state, and returns the placement that its changelogs must record. In an added
-/// partition, waits until the task is halted, which happens before state can be moved. That wait ends `restore`, and
-/// reports its own reason in the readiness.
+/// Checks the placement of restored state, and returns the placement that its changelogs must record.
+/// In an added partition, it instead drops `restore`, reports the reason as a readiness stall, and waits until the task
+/// is halted. State can be moved only after that.
 pub(crate) async fn verify(
     guard: &Arc<CheckpointGuard>,
     topics: StateTopics,
@@ -98,7 +98,7 @@ pub(crate) async fn verify(
         let (guard, topics) = (Arc::clone(guard), Arc::clone(&topics));
         let look_up = spawn_blocking(move || {
             let input = guard.widest(&topics.inputs)?;
-            // State of an earlier release is adopted, but an empty partition may have been added.
+            // State from an earlier release has no placement, and is adopted. An empty partition may be newly added.
             let recorded = if own.is_none() && !has_run { guard.narrowest_placement(&topics, input.1)? } else { own };
             Ok::<_, KafkaError>((input, recorded))
         });
@@ -111,7 +111,7 @@ pub(crate) async fn verify(
         }
         tokio::time::timeout(backoff.pause(), partition_state.halted()).await.ok();
     };
-    // A broker that lags behind may not know the partition of this task yet.
+    // A lagging broker may not report the partition of this task yet.
     let (input, service) = ((input.0, input.1.max(partition + 1)), task_context.context.service().name);
     let placement = recorded.unwrap_or(Placement { count: input.1, original: None });
     topics.check(service, placement.count, input)?;

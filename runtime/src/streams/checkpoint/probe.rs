@@ -25,13 +25,13 @@ impl Probe {
         QuietContext::consumer(&config).map(Self)
     }
 
-    /// The id of each topic, or none if it does not exist. Topics that the cluster could not describe are omitted.
+    /// The id of each topic, or `None` if it does not exist. Topics that the cluster could not describe are omitted.
     pub(super) fn describe(&self, topics: &[&str]) -> HashMap<String, Option<TopicId>> {
         self.0.poll(Duration::ZERO);
         TopicIds::fetch(self.0.client(), topics, REQUEST_TIMEOUT)
     }
 
-    /// The ids of topics that have to exist, in their order.
+    /// The ids of `topics`, in the same order. Fails if a topic does not exist.
     pub(super) fn ids(&self, topics: &[&str]) -> KafkaResult<Vec<TopicId>> {
         let described = self.describe(topics);
         let id = |topic: &&str| match described.get(*topic) {
@@ -56,14 +56,14 @@ impl Probe {
         Ok(partitions)
     }
 
-    /// The topic with the most partitions, and their number.
+    /// The topic with the most partitions, and its partition count.
     pub(super) fn widest(&self, topics: &[&'static str]) -> KafkaResult<(&'static str, i32)> {
         let last = self.partitions(topics)?.into_iter().max_by_key(|(_, partition)| *partition);
         let (topic, last) = last.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownTopicOrPartition))?;
         Ok((topic, last + 1))
     }
 
-    /// The log start offsets (`Offset::Beginning`) or the end offsets (`Offset::End`) of partitions, in their order.
+    /// The log start offsets (`Offset::Beginning`) or end offsets (`Offset::End`) of `partitions`, in the same order.
     pub(super) fn offsets(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
         if partitions.is_empty() {
             return Ok(Vec::new());

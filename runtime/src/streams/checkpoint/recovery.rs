@@ -1,7 +1,8 @@
-//! Compares a group's committed offsets with the changelogs, and recovers those that are missing.
+//! Compares a group's committed offsets with the changelogs, and recovers missing offsets.
 //!
-//! An offset that the processor has committed itself was committed with its checkpoint, and is used as it is. The changelogs are
-//! scanned only for a partition that has had records, and whose offset is missing or was set by a tool. All methods block.
+//! An offset that the processor committed is trusted, because its checkpoint was in the same transaction. The
+//! changelogs are scanned only if a partition has had records and its offset is missing or was set by a tool. All
+//! methods block.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -24,9 +25,9 @@ use crate::service::{ServiceError, Shutdown};
 #[derive(Clone, Debug)]
 pub(crate) struct Layout {
     pub(crate) changelogs: Vec<&'static str>,
-    /// Its sources and its internal topics.
+    /// The source topics and the internal topics.
     pub(crate) inputs: Vec<&'static str>,
-    /// The inputs whose records it deletes once they are committed.
+    /// The inputs from which the processor deletes records once it has committed their offsets.
     pub(crate) internal: Vec<&'static str>,
     pub(crate) repair: Repair,
     pub(crate) pending: PendingResults,
@@ -40,21 +41,21 @@ pub(crate) struct Recovery {
     pub(super) shutdown: Shutdown,
     pub(super) config: ClientConfig,
     scan: Mutex<Scan>,
-    /// A scan of only those changelogs that the flow of some committed offset did not have.
+    /// A separate scan of the added changelogs: those that the flow lacked when it committed one of the offsets.
     pub(super) added: Mutex<Scan>,
 }
 
-/// An offset from a checkpoint, for the current incarnation of its topic.
+/// An input offset from a checkpoint. It belongs to the current topic, not to a deleted topic of the same name.
 pub(super) struct Recovered {
-    /// Its index among the group's offsets.
+    /// The index of the partition in the list of the group's offsets.
     pub(super) index: usize,
     pub(super) offset: i64,
-    /// The changelogs at the time of each checkpoint that has this offset.
+    /// The changelog ids in each checkpoint that has this offset.
     pub(super) changelogs: Vec<ChangelogIds>,
 }
 
 impl Recovery {
-    /// `config` configures a consumer of the processor's group that reads partitions to their ends.
+    /// `config` must be for a consumer in the processor's group, and must report the end of each partition.
     pub(crate) fn new(layout: Layout, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
         let (probe, shutdown, config) = (Probe::new(config)?, shutdown.clone(), config.clone());
         Ok(Self { layout, probe, shutdown, config, scan: Mutex::default(), added: Mutex::default() })
@@ -84,7 +85,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// Checks that the group's offsets match the changelogs with these ids. Returns the inputs that were read before.
+    /// Checks the group's offsets against the changelogs with these ids. Returns the inputs that checkpoints cover.
     pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
@@ -96,7 +97,7 @@ impl Recovery {
             return Ok(Err(error));
         }
         for found in self.find(&offsets)? {
-            // A repair checkpoints the same offset again, and the earlier checkpoints remain.
+            // A repair adds a checkpoint for the same offset, so state is lost only if all checkpoints are outdated.
             let lost: Option<Vec<_>> = found.changelogs.iter().map(recreated).collect();
             if let Some(changelog) = lost.and_then(|lost| lost.first().copied()) {
                 return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
@@ -108,7 +109,8 @@ impl Recovery {
         };
         let is_known = |topic: &&str| checkpoints.iter().any(|checkpoint| self.covers(checkpoint, topic));
         let (known, unknown): (Vec<&'static str>, Vec<_>) = inputs.iter().copied().partition(is_known);
-        // A topic without offsets is new in the flow if the group is otherwise intact. Offsets that a tool has set do not prove that.
+        // If the group's other offsets are intact, a topic without offsets is new in the flow. Offsets that a tool has
+        // set are not enough to prove that they are intact.
         let is_intact = offsets.iter().any(|offset| {
             offset.offset.is_some() && (offset.has_checkpoint() || !checkpoints.iter().all(|one| one.inputs.is_empty()))
         });
@@ -116,7 +118,7 @@ impl Recovery {
         Ok(if unread.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&unread)) })
     }
 
-    /// Whether a checkpoint shows that the offsets of a topic are in the changelogs, for every partition that was read.
+    /// Whether a checkpoint proves that the changelogs hold an offset for every partition of `topic` that was read.
     fn covers(&self, checkpoint: &OffsetCheckpoint, topic: &str) -> bool {
         let OffsetCheckpoint { inputs, flow, .. } = checkpoint;
         let has_all = flow.changelogs.are_among(&self.layout.changelogs);
@@ -158,7 +160,7 @@ impl Recovery {
             let id = topics.binary_search(&topic).ok().map(|position| ids[position]);
             let offset_in = |checkpoint: &OffsetCheckpoint| {
                 let input = checkpoint.inputs.iter().find(|input| input.topic == topic && input.partition == partition);
-                // Any other checkpoint belongs to an earlier topic of this name, which was deleted.
+                // A checkpoint that fails this test belongs to a deleted topic of the same name.
                 input.filter(|input| !differ(input.id, id) && input.offset <= end).map(|input| input.offset)
             };
             let offset = checkpoints.iter().filter_map(offset_in).max()?;
@@ -180,7 +182,7 @@ impl Recovery {
         Ok(scan)
     }
 
-    /// Scans the changelogs of a sub-topology for the placement of each partition that has one.
+    /// Reads the placement of each partition from the changelogs of a sub-topology. Omits partitions without one.
     pub(crate) fn placements(&self, topics: &StateTopics) -> KafkaResult<BTreeMap<i32, Placement>> {
         let partitions = self.probe.partitions(&topics.changelog_names())?;
         let (ends, mut scan) = (self.probe.offsets(&partitions, Offset::End)?, Scan::default());

@@ -1,7 +1,7 @@
-//! The checkpoints that declare rebuilt state complete: those of `topology replay` and `topology aggregates rebuild`.
+//! Creates the checkpoints that mark state as complete after `topology replay` or `topology aggregates rebuild`.
 //!
-//! They name the changelogs as they are now, so a service that has stopped for a truncated or recreated one starts again. All methods
-//! block.
+//! These checkpoints record the current topic ids and log start offsets, so a service that stopped because of a
+//! truncated or recreated changelog can start again. All methods block.
 
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
@@ -12,7 +12,7 @@ use super::task::loss;
 use crate::client::producer::{Broadcast, BroadcastContent};
 use crate::engine::offset_metadata::OffsetMetadata;
 
-/// The changelogs of a processor at one moment.
+/// The current topic ids and log start offsets of a processor's changelogs.
 #[derive(Debug)]
 pub(crate) struct Rewrite<'r> {
     recovery: &'r Recovery,
@@ -51,7 +51,7 @@ impl<'r> Rewrite<'r> {
         Ok(self.logs.iter().any(|(tp, log)| loss(summary(*tp), *log, tp.1).is_some()))
     }
 
-    /// The records for state that reflects its inputs up to these offsets.
+    /// The checkpoint records for state that reflects its inputs up to `offsets`.
     pub(crate) fn at(&self, offsets: &[(&str, i32, i64)]) -> KafkaResult<Vec<CheckpointRecord>> {
         let Recovery { layout, probe, .. } = self.recovery;
         let (ids, first) = (probe.ids(&layout.inputs)?, layout.changelogs[0]);
@@ -66,7 +66,7 @@ impl<'r> Rewrite<'r> {
         Ok(stores.chain(inputs).filter_map(CheckpointRecord::of).collect())
     }
 
-    /// The records for state that reflects its inputs up to the offsets in the last checkpoints, if there are any.
+    /// Checkpoint records that retain the input offsets of the existing checkpoints, if there are any.
     pub(crate) fn in_place(&self) -> KafkaResult<Vec<CheckpointRecord>> {
         let scan = self.recovery.read(|_| true)?;
         let stores = self.logs.iter().map(|(tp, log)| {
@@ -76,7 +76,7 @@ impl<'r> Rewrite<'r> {
         Ok(stores.filter_map(CheckpointRecord::of).collect())
     }
 
-    /// The metadata of the offsets that are committed with the records.
+    /// The offset metadata to commit together with the checkpoint records.
     pub(crate) fn metadata(&self) -> KafkaResult<String> {
         let Recovery { layout, probe, .. } = self.recovery;
         let metadata = OffsetMetadata::new(&layout.pending.to_metadata(&self.flow.changelogs.to_metadata()));

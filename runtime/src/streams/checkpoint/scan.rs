@@ -31,13 +31,13 @@ pub(super) struct Scan {
     next: HashMap<ChangelogPartition, i64>,
     /// The last value of each key.
     checkpoints: HashMap<(ChangelogPartition, Vec<u8>), Vec<u8>>,
-    /// Whether any record belonged to a store.
+    /// Whether the scan has seen any record with store data.
     pub(super) has_state: bool,
     placements: HashMap<ChangelogPartition, Placement>,
 }
 
 impl Scan {
-    /// Reads each partition up to an offset, waiting for the transactions that are open before it. Blocks.
+    /// Reads each partition up to its offset in `ends`. Blocks, and waits for open transactions before that offset.
     pub(super) fn read(
         &mut self,
         mut ends: Vec<(ChangelogPartition, i64)>,
@@ -61,7 +61,7 @@ impl Scan {
             .collect()
     }
 
-    /// The smallest placement in the changelogs of each partition.
+    /// For each partition number, the smallest placement in any changelog.
     pub(super) fn placements(&self) -> BTreeMap<i32, Placement> {
         let mut all = BTreeMap::new();
         for (&(_, partition), &placement) in &self.placements {
@@ -117,7 +117,7 @@ impl Scan {
         Ok(())
     }
 
-    /// Returns the offset that the scan of the partition has reached.
+    /// Applies a fetched record or end-of-partition event. Returns the next offset to read.
     fn add(&mut self, tp: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
         match fetched.error() {
             Some(RDKafkaErrorCode::PartitionEOF) => return Ok(fetched.offset()),

@@ -17,13 +17,13 @@ use crate::streams::watermark::checkpoint::Checkpointed;
 pub(crate) struct TaskCheckpoint {
     /// `None` for a simulated cluster.
     guard: Option<Arc<CheckpointGuard>>,
-    /// One for each store.
+    /// The changelog partition of each store.
     logs: Vec<LogIdentity>,
     inputs: Vec<InputOffset>,
 }
 
 impl TaskCheckpoint {
-    /// Whether the changelogs are as they were when the checkpoints of a restored state were written.
+    /// Whether no changelog has been recreated or truncated since the checkpoints in `stores` were written.
     pub(crate) fn is_current(stores: &Checkpointed, logs: &[LogIdentity]) -> bool {
         stores.offsets.iter().zip(logs).all(|(bytes, log)| {
             let checkpoint = bytes.as_deref().and_then(|bytes| OffsetCheckpoint::read(bytes).ok());
@@ -43,7 +43,7 @@ impl TaskCheckpoint {
             let checkpoint = bytes.as_deref().map(OffsetCheckpoint::read).transpose();
             let checkpoint = checkpoint.map_err(|_| ServiceError::Foreign { topic: changelog.to_owned() })?;
             let summary = checkpoint.as_ref().and_then(|checkpoint| checkpoint.store);
-            // A store that has all its keys has lost only values that later ones replace.
+            // If the store has the recorded number of keys, the lost records held only values that were overwritten.
             let has_all_keys = summary.is_some_and(|summary| summary.keys == Some(keys));
             if let Some(loss) = loss(summary, *log, partition).filter(|_| !has_all_keys) {
                 return Err(repair.lost_state(changelog, loss));
@@ -62,7 +62,7 @@ impl TaskCheckpoint {
         Ok(Self { guard, logs, inputs })
     }
 
-    /// Ensures that no input starts before the offset that the state reflects. `topics` are those of the record queues.
+    /// Ensures that no input starts before the offset that the state reflects. `topics` has the topic of each queue.
     pub(crate) fn align(&mut self, topics: &[&'static str], record_queues: &mut [RecordQueue]) {
         self.inputs.retain(|input| {
             let position = topics.iter().position(|topic| *topic == input.topic);
@@ -95,7 +95,7 @@ impl TaskCheckpoint {
     }
 }
 
-/// The loss in a changelog partition since its checkpoint, or since its creation if it has no checkpoint.
+/// How a changelog partition has lost records since its checkpoint, or since its creation if it has no checkpoint.
 pub(super) fn loss(summary: Option<StoreSummary>, log: LogIdentity, partition: i32) -> Option<Loss> {
     Loss::between(summary.map_or(LogIdentity { topic: None, start: 0 }, |summary| summary.log), log, partition)
 }

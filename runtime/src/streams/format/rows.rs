@@ -1,7 +1,7 @@
-//! The formats of internal topics whose records contain rows: updates with their retractions, and the responses of foreign-key joins.
+//! The formats of internal topics that carry rows: updates with retractions, and responses of foreign-key joins.
 //!
-//! Each row is serialized as in any other topic, with its schema id, so instances with different versions of a schema can exchange
-//! them. Format 1 has the encoding of state stores instead, which only the same schema can read.
+//! Each row is serialized with its schema id, as in any other topic, so instances with different schema versions can
+//! exchange rows. Format 1 used the encoding of state stores, which requires the same schema on both sides.
 
 use std::borrow::Borrow;
 use std::marker::PhantomData;
@@ -14,11 +14,11 @@ use crate::schema::topic_schemas::{SideSchemas, Undecodable};
 use crate::streams::operator::change::Change;
 use crate::streams::operator::foreign_key_join::{Addressee, SubscriptionResponse};
 
-/// The start of a change: a byte that starts neither a string nor a framed record, a tag, and the format version. With the change it is
-/// longer than any number, so a reader of plain values rejects it.
+/// The prefix of a change: `0xff`, a tag and the format version. Readers of plain values reject a change, because it is
+/// longer than any number, and neither a string nor a record with a schema id starts with `0xff`.
 const CHANGE: &[u8] = b"\xffchange\x02";
 const CHANGE_FORMAT_1: &[u8] = b"\xffchange\x01";
-/// The start of a response. A response of format 1 starts with a 64-bit hash instead.
+/// The prefix of a response. A response in format 1 starts with a 64-bit hash instead.
 const RESPONSE: &[u8] = b"\xffanswer\x02";
 
 /// The updates of an aggregate in a repartition topic, each with the row `V` that it retracts. A plain value in the format `F`,
@@ -26,11 +26,12 @@ const RESPONSE: &[u8] = b"\xffanswer\x02";
 #[derive(Clone, Copy, Debug)]
 pub struct Changes<F, V>(PhantomData<fn() -> (F, V)>);
 
-/// The changes of a table in a repartition topic. Those that earlier releases wrote as [`Plain`] are read too.
+/// The changes of a table in a repartition topic. Also decodes the [`Plain`] changes of earlier releases.
 #[derive(Clone, Copy, Debug)]
 pub struct TableChanges<F, V>(PhantomData<fn() -> (F, V)>);
 
-/// The responses of a foreign-key join, whose rows `V` have the format `F`. Those that earlier releases wrote as [`Plain`] are read too.
+/// The responses of a foreign-key join, whose rows `V` have the format `F`. Also decodes the [`Plain`] responses of
+/// earlier releases.
 #[derive(Clone, Copy, Debug)]
 pub struct Responses<F, V>(PhantomData<fn() -> (F, V)>);
 
@@ -121,7 +122,7 @@ fn read_change<F: Format, V: Row<F>>(body: &[u8], schemas: &SideSchemas) -> Resu
     cursor.finish().map(|()| Change { old, new, time }).map_err(malformed)
 }
 
-/// Writes optional Avro `bytes`.
+/// Writes a row as optional Avro `bytes`.
 fn write_row<F: Format, V: Row<F>>(row: Option<&V>, schemas: &SideSchemas, out: &mut Vec<u8>) {
     encode::option(row, out, |row, out| {
         let start = out.len();

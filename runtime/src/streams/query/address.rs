@@ -17,7 +17,7 @@ pub(crate) struct InstanceAddress {
 }
 
 impl InstanceAddress {
-    /// The address of this process, whose HTTP port is bound to `bound`.
+    /// The address of this instance. `bound` is the local address of its HTTP listener.
     pub(crate) fn of(settings: &Settings, bound: SocketAddr) -> Self {
         let access = settings.http_state();
         let address = || match access {
@@ -27,7 +27,7 @@ impl InstanceAddress {
         Self { host: config::host_name(), address: access.is_open(bound).then(address) }
     }
 
-    /// The address to use from the machine `host`. The error is a phrase that explains why the instance is unreachable.
+    /// The address at which the machine `host` reaches this instance, or the reason why it cannot.
     pub(crate) fn from(&self, host: &str) -> Result<&str, String> {
         let address = self.address.as_deref().ok_or_else(|| {
             format!("the owning instance on `{}` does not allow state queries (TOPOLOGY_HTTP_STATE)", self.host)

@@ -28,9 +28,9 @@ const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug)]
 pub(crate) struct StoreCatalog {
     pub(crate) stages: Vec<QueryableStage>,
-    /// The Protobuf messages among their keys and values.
+    /// The Protobuf message types among the keys and values of the stages.
     pub(crate) described: Vec<Described>,
-    /// Its co-partitioned input topics.
+    /// The co-partitioned input topics.
     pub(crate) topics: Vec<&'static str>,
 }
 
@@ -63,14 +63,12 @@ pub(crate) struct PendingQuery {
     partition: i32,
 }
 
-/// The answer of one partition.
 #[derive(Debug)]
 pub(crate) struct PartitionResult {
     pub(crate) partition: i32,
     pub(crate) found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>,
 }
 
-/// Why a task could not answer a query.
 #[derive(Debug)]
 pub(crate) enum QueryFailure {
     /// An expression of the flow panicked with this message.

@@ -42,19 +42,18 @@ impl Shape {
         Self { kind: K::KIND, contracts: K::CONTRACTS }
     }
 
-    /// The possible schemas.
     pub(crate) fn contracts(self) -> &'static [Contract] {
         self.contracts
     }
 
-    /// Whether the partition of a key can be computed from its stored bytes. A key with a schema is partitioned
-    /// together with its writer's schema id, which is not stored.
+    /// Whether the partition of a key can be computed from its stored bytes. The partitioner also hashes the schema id
+    /// of a key that has a schema, and stores do not retain that id.
     pub(crate) fn is_partitionable(self) -> bool {
         self.kind != Kind::Event
     }
 
-    /// Parses a key or command that has no schema. The error is the expected format, to follow "must be". Keys with a
-    /// schema are [matched](JsonPrinter::is) against the stored keys instead.
+    /// Parses a key or command that has no schema. The error is the expected format, such as "a 32-bit integer".
+    /// Keys with a schema are [matched](JsonPrinter::is) against the stored keys instead.
     pub(crate) fn parse(self, text: &str) -> Result<Vec<u8>, &'static str> {
         match self.kind {
             Kind::Nothing if text.is_empty() => Ok(Vec::new()),
@@ -67,7 +66,7 @@ impl Shape {
         }
     }
 
-    /// Parses a key prefix. The error explains why these keys have no prefixes.
+    /// Parses a key prefix. The error explains why keys of this type cannot be queried by prefix.
     pub(crate) fn prefix(self, text: &str) -> Result<Vec<u8>, &'static str> {
         match self.kind {
             Kind::Text => Ok(text.as_bytes().to_vec()),
@@ -93,11 +92,10 @@ impl Shape {
 #[derive(Debug)]
 pub(crate) struct JsonPrinter {
     kind: Kind,
-    /// One for each contract.
+    /// The converter for each schema of the type.
     readers: Vec<JsonReader>,
 }
 
-/// The JSON converter of one schema.
 #[derive(Debug)]
 enum JsonReader {
     Avro(JsonCodec),
@@ -208,7 +206,7 @@ fn describe_mismatch(path: &serde_path_to_error::Path, written: &Value, error: &
 mod tests {
     use super::*;
 
-    /// A field of a message: its number, and bytes.
+    /// Encodes a length-delimited Protobuf field.
     fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
         [&[number << 3 | 2, u8::try_from(bytes.len()).expect("it is short")], bytes].concat()
     }

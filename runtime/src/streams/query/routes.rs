@@ -1,7 +1,7 @@
 //! `GET /state`: queries the state of all instances of a processor through any one of them.
 //!
 //! The instance that receives a request queries its own tasks, and forwards the request to the owners of the other
-//! partitions. It adds the parameter `here`, so that they answer only for their own partitions.
+//! partitions. It adds the parameter `here`, so that each owner answers only for its own partitions.
 //!
 //! * [`parameters`]: parses the query string.
 //! * [`results`]: merges the results.
@@ -43,7 +43,7 @@ pub(crate) struct QueryServer {
     /// Which clients may query the state.
     pub(crate) access: StateAccess,
     pub(crate) tokens: HttpTokens,
-    /// Where the port is bound.
+    /// The local address of the HTTP listener.
     pub(crate) bound: SocketAddr,
     pub(crate) queries: Arc<Queries>,
     pub(crate) readiness: Arc<Readiness>,
@@ -82,11 +82,10 @@ struct StateRequest<'a> {
     catalog: &'a StoreCatalog,
     /// The filter and row types of one stage; `None` to get the sizes of all stages.
     wanted: Option<(QueryFilter, Rows)>,
-    /// The path of the same request to another instance.
+    /// The path and query string with which the request is forwarded to another instance.
     path: String,
 }
 
-/// The routes.
 pub(crate) fn router(server: Arc<QueryServer>) -> Router {
     Router::new().route("/state", get(stages)).route("/state/{stage}", get(rows)).with_state(server)
 }
@@ -117,7 +116,8 @@ async fn respond(handler: impl FnOnce() -> Result<String, HttpError> + Send + 's
 }
 
 impl QueryServer {
-    /// The size of each stage in each partition. Another instance selects one sub-topology by naming one of its stages.
+    /// Reports the size of each stage in each partition. In a forwarded request, `here` names a stage, which selects
+    /// that stage's sub-topology.
     fn stages(&self, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &[HERE])?;
         if let Some(stage) = parameters.get(HERE) {
@@ -170,7 +170,7 @@ impl QueryServer {
         ))
     }
 
-    /// The response to another instance.
+    /// Answers a request that another instance has forwarded.
     fn peer_response(&self, request: &StateRequest<'_>) -> Result<String, HttpError> {
         let found = self.query_local(request, &self.queries.open_partitions(request.sub_topology))?;
         Ok(found.peer_response(self.service, &self.readiness.report().reasons))
@@ -225,8 +225,8 @@ impl QueryServer {
         })
     }
 
-    /// Looks up a key in the partition of the default partitioner, then in all partitions, in case a producer used
-    /// another.
+    /// Looks up a key in the partition that the default partitioner selects. If the key is not there, searches all
+    /// partitions, because a producer may use another partitioner.
     fn find(&self, request: &StateRequest<'_>, expected: i32, all: &[i32]) -> Result<QueryResults, HttpError> {
         let found = self.query_all(request, &[expected])?;
         if found.lines.is_empty() { self.query_all(request, all) } else { Ok(found) }

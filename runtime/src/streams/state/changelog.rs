@@ -1,5 +1,4 @@
-//! Changelog topics: the changes of state stores, written with every commit and read by `restore` when a partition is
-//! assigned.
+//! Changelog topics. Each commit writes the changes of the stores to them, and `restore` reads them on assignment.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,13 +9,12 @@ use crate::record::owned::OwnedRecord;
 /// Where changelogs are stored.
 #[derive(Clone)]
 pub(crate) enum Changelogs {
-    /// On a cluster.
     Cluster(Arc<ClusterChangelogs>),
     /// In memory, for tests.
     Memory(MemoryChangelogs),
 }
 
-/// The last change of each key, by topic.
+/// Compacted changelogs in memory: the last change of each key.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MemoryChangelogs {
     changes: Arc<Mutex<BTreeMap<ChangelogKey, ChangelogRecord>>>,
@@ -33,7 +31,8 @@ impl MemoryChangelogs {
         self.changes.lock().unwrap_or_else(PoisonError::into_inner).insert((topic, partition, key), change);
     }
 
-    /// Updates the latest event time of a sub-topology's partition from its previous value. Returns the new value.
+    /// Replaces the latest event time of a task with the result of `set`, which receives the previous time. Returns the
+    /// new time.
     pub(crate) fn latest(&self, sub_topology: usize, partition: i32, set: impl FnOnce(Option<i64>) -> i64) -> i64 {
         let mut all = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
         let latest = set(all.get(&(sub_topology, partition)).copied());
@@ -41,7 +40,6 @@ impl MemoryChangelogs {
         latest
     }
 
-    /// Visits the changes of a partition.
     pub(crate) fn each<E>(
         &self,
         partition: i32,
@@ -65,7 +63,7 @@ impl MemoryChangelogs {
     }
 }
 
-/// Buffers changelog records until they are produced, in a single allocation.
+/// Buffers changelog records until they are produced. All keys and values share one allocation.
 #[derive(Debug, Default)]
 pub(crate) struct ChangelogBuffer {
     bytes: Vec<u8>,

@@ -15,13 +15,11 @@ use super::store::ChangeSink;
 use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::streams::operator::global_table::follow::join_blocking;
 
-/// How many changes are read in one batch.
 const BATCH_SIZE: usize = 1000;
 
 /// A boxed future, which keeps the traits below dyn-compatible.
 pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// A cluster that holds changelogs.
 pub(crate) trait ChangelogSource: Send + Sync {
     /// The offset range of each changelog in a partition.
     fn extents(&self, topics: &[&'static str], partition: i32) -> BoxFuture<'_, Result<Vec<LogExtent>, KafkaError>>;
@@ -47,8 +45,8 @@ pub(crate) struct LogExtent {
 
 /// The records of one partition of a changelog.
 pub(crate) trait ChangelogStream: Send + Sync {
-    /// Passes the available committed changes to `visit`: key, value and timestamp. Returns the next offset, or `None` if
-    /// nothing was available.
+    /// Passes the key, value and timestamp of each available committed record to `visit`. Returns the next offset, or
+    /// `None` if nothing was available.
     fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64>;
 
     /// Resolves when more records may be available.
@@ -113,7 +111,7 @@ impl ChangelogStream for FetchedChangelog {
                     visit(record.key().unwrap_or_default(), record.value(), record.timestamp().unwrap_or_default());
                     next = Some(record.offset() + 1);
                 }
-                // The last stable offset: the end of the partition, excluding open transactions.
+                // This event has the last stable offset: the end of the partition, excluding open transactions.
                 Some(RDKafkaErrorCode::PartitionEOF) => next = next.max(Some(record.offset())),
                 Some(code) => tracing::warn!(topic = self.topic, "{code}"),
             }

@@ -6,7 +6,7 @@ pub(crate) struct Clock {
     now: i64,
     /// The time before the record in flight.
     before: i64,
-    /// Whether only a watermark moves it.
+    /// Whether the clock follows a watermark, and ignores the event times of records.
     follows_watermark: bool,
 }
 
@@ -32,9 +32,9 @@ impl Clock {
         }
     }
 
-    /// The timestamp of the changelog record for a value with event time `time`. A restore sets the clock from these
-    /// timestamps unless a checkpoint has the watermark, so a value that is ahead of the clock must not raise the
-    /// timestamp. The Kafka client replaces a timestamp that is not positive.
+    /// The timestamp of the changelog record for a value with event time `time`. Without a watermark, a restore sets
+    /// the clock from these timestamps, so the timestamp must not be ahead of the clock. It may still be raised to 1,
+    /// because the Kafka client replaces a timestamp that is not positive.
     pub(crate) fn timestamp(self, time: i64) -> i64 {
         self.now.max(if self.follows_watermark { time } else { time.min(1) })
     }
@@ -44,7 +44,7 @@ impl Clock {
         (self.now, self.follows_watermark) = (self.now.max(watermark), true);
     }
 
-    /// Returns to the watermark of a checkpoint.
+    /// Resets the clock to the watermark of a checkpoint.
     pub(crate) fn reset(&mut self, watermark: i64) {
         *self = Self { now: watermark, before: watermark, follows_watermark: true };
     }

@@ -1,15 +1,16 @@
 //! State on disk: one log-structured merge tree for each store and partition.
 //!
-//! The tree mirrors the changelog. A store writes each change to both, and reads the tree when its cache misses. Writes go to the
-//! tree's write buffer, which reaches the files only as a whole, with a changelog offset, after its transaction has committed. So
-//! the files are always a checkpoint of committed state, and need no write-ahead log: the changelog is that log.
+//! The tree mirrors the changelog. A store writes each change to both, and reads the tree on a cache miss. Writes go to
+//! the tree's write buffer. A buffer is flushed as a whole, together with a changelog offset, and only after its
+//! transaction has committed. So the files are always a checkpoint of committed state, and the changelog serves as
+//! their write-ahead log.
 //!
-//! Reads and writes return no errors. A failed read finds nothing, and marks the tree as faulty; the task checks that before each
-//! commit.
+//! Reads and writes return no errors. A failed read finds nothing, and marks the tree as faulty. The task checks for a
+//! fault before each commit.
 //!
 //! * [`directory`]: where the trees are, and which process owns each. [`budget`]: the memory that they share.
-//! * [`tree`]: one tree, with its background flush and compaction. [`verify`]: the checksums that it does not check itself.
-//! * [`checkpoint`]: when a tree is flushed, and when its files can be used again.
+//! * [`tree`]: one tree, with its background flush and compaction. [`verify`]: checksums that `lsm-tree` skips.
+//! * [`checkpoint`]: when a tree is flushed, and when its files can be reused.
 //! * [`time_index`]: keys in the order of their due times.
 //! * [`scratch`]: a tree without checkpoints, for a global table.
 
@@ -35,22 +36,22 @@ use crate::streams::operator::aggregate::Fnv;
 use tree::Tree;
 pub(crate) use tree::is_repaired_by_rebuild;
 
-/// The first byte of the keys in a tree.
+/// Key prefixes that divide a tree into its checkpoint, its dictionary of long keys and the store's data.
 const CHECKPOINT: u8 = 0;
 const LONG_KEYS: u8 = 1;
 const STORE: u8 = 2;
 
-/// The sections of a store.
+/// Key prefixes that divide the store's data into sections.
 const SUMMARY: u8 = 0;
 pub(crate) const ENTRIES: u8 = 1;
 pub(crate) const TIME_INDEX: u8 = 2;
 pub(crate) const ELEMENTS: u8 = 3;
 
-/// The maximum length of a key that is used unchanged as its local name. The tree accepts keys of at most 64 KiB, and
-/// Kafka much larger ones.
+/// The longest key that is written to the tree unchanged; `Disk::name` shortens longer keys. The tree accepts keys of
+/// at most 64 KiB, but Kafka accepts much larger ones.
 pub(crate) const MAX_NAME: usize = if cfg!(test) { 24 } else { 4096 };
 
-/// The keys of a tree that start with one prefix.
+/// A section of a tree: the records whose keys start with one prefix.
 #[doc(hidden)]
 #[derive(Clone)]
 pub struct Disk {
@@ -58,7 +59,7 @@ pub struct Disk {
     prefix: Vec<u8>,
 }
 
-/// Records in key order, without the prefix of their section. Later writes do not disturb it.
+/// An iterator over records in key order, without the prefix of their section. Later writes do not disturb it.
 pub(crate) type Scan = Box<dyn DoubleEndedIterator<Item = (Vec<u8>, Slice)> + Send>;
 
 impl Disk {
@@ -111,7 +112,8 @@ impl Disk {
         [&self.prefix, key].concat()
     }
 
-    /// The local name of a key: the key itself, or its first [`MAX_NAME`] bytes and its number in a dictionary of long keys.
+    /// The local name of a key, under which the tree stores it. A short key is its own name. A long key is named by its
+    /// first [`MAX_NAME`] bytes, followed by its id in the dictionary of long keys.
     pub(crate) fn name<'k>(&self, key: &'k [u8]) -> Cow<'k, [u8]> {
         if key.len() <= MAX_NAME {
             return Cow::Borrowed(key);
@@ -191,7 +193,7 @@ pub(crate) fn read_timestamped<V: Decode>(fingerprint: StateFingerprint, record:
 
 /// Estimates the memory of a cached entry from the encoded size of its key and value.
 pub(crate) fn cached_size<V>(encoded: usize) -> usize {
-    // Vectors and hash tables are half empty after they grow, and each string is an allocation.
+    // Vectors and hash tables are half empty after they grow, and each string adds allocation overhead.
     2 * (size_of::<V>() + encoded) + 128
 }
 

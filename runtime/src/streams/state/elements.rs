@@ -1,7 +1,7 @@
 //! An ordered store of the elements of large collections, in memory or on disk.
 //!
-//! An accumulator that has outgrown one changelog record moves its collection here, and retains only a summary. The elements share
-//! the changelog of their accumulators, under reserved keys, so a record writes only the elements that it has changed.
+//! An accumulator that has outgrown one changelog record moves its collection here, and retains only a summary. The
+//! elements are written to the accumulator's changelog under reserved keys, so an update writes only changed elements.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -16,10 +16,10 @@ use super::disk::{Disk, ELEMENTS, ENTRIES, MAX_NAME};
 use super::small_key::SmallKey;
 use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
 
-/// The fingerprint of the summary on disk. Elements are discarded together with their accumulators.
+/// The fingerprint of the summary on disk. It is constant, because elements are discarded with their accumulators.
 const SUMMARY: StateFingerprint = StateFingerprint(1);
 
-/// Values by name. No value is empty, because a snapshot would read that as a tombstone.
+/// The element values by name. Values are never empty, because a snapshot encodes a tombstone as an empty value.
 #[doc(hidden)]
 #[derive(Default)]
 pub struct ElementStore {
@@ -29,7 +29,6 @@ pub struct ElementStore {
     changed: BTreeMap<Vec<u8>, Change>,
     /// The previous entry in `changed` for each change of the record in flight, oldest first.
     undo_log: Vec<(Vec<u8>, Option<Change>)>,
-    /// How many elements the changelog has.
     len: usize,
 }
 
@@ -48,7 +47,6 @@ struct Change {
 pub(crate) type Element = (Vec<u8>, Vec<u8>);
 
 impl ElementStore {
-    /// Whether a changelog key belongs to an element.
     pub(crate) fn owns(key: &[u8]) -> bool {
         key.starts_with(ELEMENT_KEY)
     }
@@ -58,7 +56,8 @@ impl ElementStore {
         key.strip_prefix(ELEMENT_KEY)
     }
 
-    /// The key of the accumulator that owns the element with this changelog key. It follows the origin in the name.
+    /// Extracts the accumulator's key from the changelog key of an element. In the element's name, an 8-byte window
+    /// start precedes that key.
     pub(crate) fn record_key(key: &[u8]) -> Option<&[u8]> {
         Cursor::new(Self::name_of(key)?.get(size_of::<i64>()..)?).byte_slice().ok()
     }
@@ -69,7 +68,7 @@ impl ElementStore {
             .map_or_else(|| self.logged.get(name), |change| change.value.as_deref().map(Cow::Borrowed))
     }
 
-    /// Sets or removes an element. `existed` is whether [`get`](Self::get) finds it, which every caller knows.
+    /// Sets or removes an element. The caller passes in `existed` whether [`get`](Self::get) would find the element.
     pub(crate) fn set(&mut self, name: Vec<u8>, value: Option<Vec<u8>>, existed: bool) {
         let is_logged = self.changed.get(&name).map_or(existed, |change| change.is_logged);
         let before = self.changed.insert(name.clone(), Change { value, is_logged });

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 /// The size of the header: two lengths and the timestamp.
 pub(crate) const HEAD: usize = 16;
 
-/// A key, its value and its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StateEntry<'a> {
     pub(crate) key: &'a [u8],
@@ -44,7 +43,7 @@ pub(crate) fn length(bytes: &[u8]) -> usize {
     })
 }
 
-/// Appends an extension to a path. Topic names contain dots, so `Path::with_extension` would cut them.
+/// Appends an extension to a path. `Path::with_extension` would truncate a topic name that contains a dot.
 pub(crate) fn with_suffix(path: &Path, what: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(".");

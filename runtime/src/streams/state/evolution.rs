@@ -1,16 +1,13 @@
 //! Schema evolution of state: a store reads values that were written with other versions of its schemas.
 //!
-//! Every changelog partition [records](topology_codec::state_schema) the schemas of its writers. A restore converts
-//! each value with
-//! another fingerprint by Avro's schema resolution. The changelog retains the old value until its key changes, so a
-//! deployment
-//! rewrites nothing. Local files with another fingerprint are discarded instead, because they may lack fields that the
-//! changelog has.
+//! Every changelog partition [records](topology_codec::state_schema) the schemas of its writers. A restore applies Avro
+//! schema resolution to each value whose fingerprint differs from the store's. The changelog retains the old value
+//! until its key is updated, so a deployment rewrites nothing. Local files with another fingerprint are discarded
+//! instead of converted, because they may lack fields that the changelog has.
 //!
 //! Two kinds of values carry no schema version: whole records that release 0.1.0 accumulated, and `collect` chunks in
-//! format 1. They
-//! are read with the [initial](INITIAL_ID) schemas of their changelog partition, or with the store's own if it has none
-//! yet.
+//! format 1. They are read with the [initial](INITIAL_ID) schemas of their changelog partition. If the partition has
+//! recorded none yet, they are read with the store's own schemas.
 //!
 //! * [`declaration`], [`function`]: the schemas that generated code declares for a store.
 //! * [`conversion`]: rewrites the rows inside one value.
@@ -37,18 +34,18 @@ pub use function::StoredFunction;
 use function::measure;
 use order::FunctionOrder;
 
-/// The schemas of a store, and those that one partition of its changelog has recorded.
+/// The schemas that a store declares, and the schemas that one partition of its changelog has recorded.
 #[derive(Debug)]
 pub(crate) struct SchemaCatalog {
     declared: StoreSchema,
     /// `declared` with its functions in changelog order. `order` translates between the two orders if they differ.
     own: StoreSchema,
     order: Option<FunctionOrder>,
-    /// The schema records by key, each with its parsed schemas if this release can parse them.
+    /// The schema records by key: the raw value, and its parsed form if this release can parse it.
     recorded: BTreeMap<Vec<u8>, (Vec<u8>, Option<StateSchema>)>,
     /// The conversion for the values of each version; `None` if they cannot be read. Compiled on first use.
     conversions: BTreeMap<Version, Option<Conversion>>,
-    /// Whether the rest of the changelog has no other schemas.
+    /// Whether the changelog has been searched for schemas up to its end.
     is_complete: bool,
     /// Every schema seen so far. Their aliases give the history of the field names.
     history: Vec<StateSchema>,
@@ -56,7 +53,7 @@ pub(crate) struct SchemaCatalog {
     /// dropped a renamed field.
     converted: Vec<StateSchema>,
     has_lost_fields: bool,
-    /// Whether `announce` has checked the changelog record of the store's own schemas.
+    /// Whether `announce` has checked that the changelog's record of the store's own schemas is up to date.
     is_announced: bool,
 }
 
@@ -84,15 +81,15 @@ impl SchemaCatalog {
         }
     }
 
-    /// Sets the order of the functions in stored accumulators, as their positions in this version. An empty `order`
-    /// means the order of this version.
+    /// Sets the order of the functions in stored accumulators. `order` has the manifest position of each stored
+    /// function, and is empty if both orders are equal.
     pub(crate) fn reorder(&mut self, order: &[usize]) {
         let (order, own) = (!order.is_empty()).then(|| FunctionOrder::new(&self.declared, order)).unzip();
         (self.order, self.own) = (order, own.unwrap_or_else(|| self.declared.clone()));
         self.conversions.clear();
     }
 
-    /// The translation of accumulators; `None` if the changelog has them in the order of this version.
+    /// Translates accumulators to and from changelog order; `None` if that equals the manifest order.
     pub(crate) fn order(&self) -> Option<&FunctionOrder> {
         self.order.as_ref()
     }
@@ -102,7 +99,7 @@ impl SchemaCatalog {
         self.has_lost_fields
     }
 
-    /// Starts with the schemas that another catalog has seen.
+    /// Copies the schema history of another catalog.
     pub(crate) fn inherit_history(&mut self, other: &Self) {
         self.history.clone_from(&other.history);
     }
@@ -111,7 +108,6 @@ impl SchemaCatalog {
         self.own.changelog
     }
 
-    /// Records that the changelog has been searched for schemas up to its end.
     pub(crate) fn mark_complete(&mut self) {
         self.is_complete = true;
         self.conversions.clear();
@@ -169,7 +165,7 @@ impl SchemaCatalog {
         converted.map(Cow::Owned).ok_or(IncompatibleState)
     }
 
-    /// Of the values with reserved keys, only the chunks of `collect` can have another schema than their accumulator.
+    /// Converts a value with a reserved key. Only `collect` chunks can differ in schema from their accumulator.
     fn convert_element<'v>(&mut self, key: &[u8], value: &'v [u8]) -> Result<Cow<'v, [u8]>, IncompatibleState> {
         let position = ElementStore::name_of(key).and_then(Owner::position_in);
         let index = self.own.functions.iter().position(|function| position.is_some() && function.list == position);
@@ -180,7 +176,7 @@ impl SchemaCatalog {
         conversion.apply_to_chunk(values, index, &own.functions[index]).map(Cow::Owned).ok_or(IncompatibleState)
     }
 
-    /// `None` if the values are assumed to have the store's own schemas.
+    /// The conversion for the values of a version; `None` if they are assumed to have the store's own schemas.
     fn conversion(&mut self, version: Version) -> Result<Option<(&Conversion, &StoreSchema)>, IncompatibleState> {
         if version.is_none() && !self.recorded.contains_key(&StateSchema::key(INITIAL_ID)) {
             return if self.is_complete { Ok(None) } else { Err(IncompatibleState) };
@@ -196,8 +192,8 @@ impl SchemaCatalog {
         Ok(Some((self.conversions[&version].as_ref().ok_or(IncompatibleState)?, &self.own)))
     }
 
-    /// Emits the records that precede the changes of a commit: the store's schemas, unless the changelog already has
-    /// them, and their id.
+    /// Emits the records that precede the changes of a commit: the store's schemas if the changelog lacks them, and
+    /// then the schema id.
     pub(crate) fn announce(&mut self, sink: &mut dyn FnMut(&[u8], &[u8])) {
         if !std::mem::replace(&mut self.is_announced, true) {
             // The record is outdated if the accumulators had another order when this version last ran.
@@ -225,7 +221,7 @@ impl SchemaCatalog {
         self.recorded.iter().for_each(|(key, (value, _))| sink(key, Some(value), 0));
     }
 
-    /// The keys of the other schemas that have the store's fingerprint. They are obsolete once all values have been rewritten.
+    /// The keys of other schemas with the store's fingerprint. They are obsolete once all values are rewritten.
     pub(crate) fn siblings(&self) -> impl Iterator<Item = &[u8]> {
         let is_other = |(key, schema): &(&[u8], &StateSchema)| {
             *key != self.own.key() && (*key != StateSchema::key(INITIAL_ID) || **schema != self.own.describe())
@@ -254,8 +250,8 @@ impl SchemaCatalog {
         })
     }
 
-    /// Compiles the conversion for a fingerprint. A value does not identify which of the versions with that fingerprint
-    /// wrote it, so all of them must be readable.
+    /// Compiles the conversion for a fingerprint. Several versions can share a fingerprint, and a value does not
+    /// identify its writer, so every such version must be readable.
     fn compile(&self, version: Version) -> Option<Conversion> {
         let conversions = self.with_version(version).map(|(_, writer)| match writer.can_evolve {
             true => self.conversion_from(writer),
@@ -263,7 +259,7 @@ impl SchemaCatalog {
         });
         let conversions: Result<Vec<Conversion>, String> = conversions.collect();
         let conversions = conversions.map_err(|reason| self.refuse(&reason)).ok()?;
-        // They can differ in their aliases.
+        // The versions can differ in their aliases, so some conversions drop fewer fields.
         let conversion = conversions.into_iter().min_by_key(Conversion::dropped_fields)?;
         let topic = self.own.changelog;
         if conversion.dropped_fields() > 0 {
@@ -277,7 +273,7 @@ impl SchemaCatalog {
         Some(conversion)
     }
 
-    /// Logs why values cannot be read. Later records may replace them, so this is not fatal yet.
+    /// Logs why values cannot be read. This is not fatal yet, because later records may overwrite those values.
     fn refuse(&self, reason: &str) -> IncompatibleState {
         tracing::warn!(topic = self.own.changelog, "cannot read the values of another schema: {reason}");
         IncompatibleState
@@ -289,8 +285,8 @@ fn follows_renames(own: &StateSchema, writer: &StateSchema, renamer: &StateSchem
     rows.try_for_each(|((own, written), renamed)| own.follows_renames(written, renamed))
 }
 
-/// Splits an [unversioned](declaration::Unversioned) value into the fingerprint of its record schema, if it has one,
-/// and the rest. Builds after release 0.1.0 wrote the fingerprint after a marker that is not a valid `Option` index.
+/// Splits an [unversioned](declaration::Unversioned) value into the optional fingerprint of its record schema and the
+/// rest. Builds after release 0.1.0 wrote that fingerprint after a marker that is not a valid `Option` index.
 fn without_record_schema(body: &[u8], layout: Layout) -> Option<(Option<u64>, Vec<u8>)> {
     const MARKER: u8 = 4;
     let (age, accumulator) = body.split_at(if layout == Layout::DatedAggregation { measure::<i64>(body)? } else { 0 });

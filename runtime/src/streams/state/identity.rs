@@ -1,15 +1,12 @@
 //! Checks that a flow is compatible with its state, using the [identity](topology_codec::state_identity) in each
 //! changelog partition.
 //!
-//! A task compares identities after the restore and before it processes a record, and writes its own with its first
-//! commit. State
-//! without an identity was written by an earlier release, and is adopted.
+//! A task compares identities after the restore and before it processes a record, and writes its own identity with its
+//! first commit. State without an identity was written by an earlier release, and is adopted.
 //!
 //! The identity also fixes the order of the functions in stored accumulators, so every version of a manifest writes the
-//! same bytes. A
-//! version with another order [translates](super::evolution) them. The last identity applies to all values, including
-//! earlier ones.
-//! A restore that has read values in another order therefore starts again.
+//! same bytes. A version with another order [translates](super::evolution) the accumulators. The last identity in a
+//! changelog also applies to the values before it, so a restore starts again if it has read those in another order.
 
 use std::sync::Once;
 
@@ -23,11 +20,11 @@ use crate::schema::prefix;
 use crate::service::ServiceError;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
-/// The key under which local files record that their accumulators are not in the order of the changelog. Earlier releases cannot read
-/// it, and discard such files.
+/// The key of a record in local files whose accumulators are not in changelog order. Earlier releases cannot read this
+/// record, and discard such files.
 pub(crate) const LOCAL_ORDER_KEY: &[u8] = b"\xff\xfftopology-order\x01";
 
-/// After how many offsets the identity is written again, so that `plan` finds it at the end of the changelog.
+/// The identity is rewritten at this interval, in offsets, so that `plan` finds it near the end of the changelog.
 const REPEAT_INTERVAL: usize = 100;
 /// The offsets that a commit uses in addition to its changes: checkpoints, the schema id, and the transaction marker.
 const OFFSETS_PER_COMMIT: usize = 4;
@@ -46,14 +43,14 @@ pub struct StoreIdentity {
 
 type ReadSetting = fn() -> String;
 
-/// The identity of a store, and the one that a partition of its changelog has recorded.
+/// The identity that a store declares, and the identity that one partition of its changelog has recorded.
 #[derive(Debug)]
 pub(crate) struct IdentityRecord {
     own: StoreIdentity,
     recorded: Option<Vec<u8>>,
-    /// For each function of a stored accumulator, its position in this version; empty if the orders are equal.
+    /// The manifest position of each function of a stored accumulator; empty if both orders are equal.
     recorded_order: Vec<usize>,
-    /// The order in which values have been read, and whether an earlier restore has determined it.
+    /// The order in which the values were read. `is_order_known` is set if an earlier restore has determined it.
     order: Vec<usize>,
     is_order_known: bool,
     /// The identity that the task writes, set once it has verified the state.
@@ -67,17 +64,17 @@ pub(crate) fn describes_values(key: &[u8]) -> bool {
 }
 
 impl StoreIdentity {
-    /// The identity of the store of a changelog, from the JSON that `topology generate` writes.
+    /// Parses the identity of a changelog's store from the JSON that `topology generate` writes.
     ///
     /// # Panics
     ///
-    /// If that is not such JSON.
+    /// If `json` is not an identity in that format.
     pub fn new(changelog: &'static str, json: &'static str) -> Self {
         let declared = serde_json::from_str(json).expect("`topology generate` has written the identity of a store");
         Self { changelog: prefix::topic(changelog), declared, files: Vec::new(), settings: Vec::new() }
     }
 
-    /// Adds the `functions` file, or one that it includes.
+    /// Adds the `functions` source file, or a file that it includes.
     #[must_use]
     pub fn with_file(mut self, path: &'static str, text: &'static str) -> Self {
         self.files.push((path, text));
@@ -116,7 +113,7 @@ impl IdentityRecord {
         Self { own, recorded: None, recorded_order, order, is_order_known: false, adopted: None, offsets_since_record }
     }
 
-    /// Applies the record with the identity. A store that `is_empty` reads its values in that order from now on.
+    /// Applies an identity record. If the store `is_empty`, later values are read in the recorded function order.
     pub(crate) fn restore(&mut self, value: Option<&[u8]>, is_empty: bool, catalog: &mut Option<SchemaCatalog>) {
         if self.recorded.as_deref() == value {
             return;
@@ -129,7 +126,7 @@ impl IdentityRecord {
         }
     }
 
-    /// Applies the record with the [`LOCAL_ORDER_KEY`]. Fails if the files have the fields of another version.
+    /// Applies the record with the [`LOCAL_ORDER_KEY`]. Fails if a version with other accumulator fields wrote it.
     pub(crate) fn restore_order(
         &mut self,
         value: &[u8],
@@ -144,7 +141,7 @@ impl IdentityRecord {
         Ok(())
     }
 
-    /// Emits its records, for a snapshot or a checkpoint.
+    /// Emits the order record and the identity record, for a snapshot or a checkpoint.
     pub(crate) fn emit_all(&self, sink: ChangeSink<'_>) {
         if !self.order.is_empty() {
             let value =
@@ -222,7 +219,7 @@ impl Checkpointed {
         });
     }
 
-    /// Whether the store of a changelog has an identity, and none was restored.
+    /// Whether the store of a changelog declares an identity, but the restore has found none.
     pub(crate) fn lacks_identity(&self, changelog: &str) -> bool {
         self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.recorded.is_none())
     }

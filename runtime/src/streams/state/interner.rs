@@ -1,4 +1,4 @@
-//! Interns keys, so that the entries of one key do not each repeat its bytes.
+//! Interns keys, so that all entries of a key share one copy of its bytes.
 
 use std::hash::BuildHasher as _;
 

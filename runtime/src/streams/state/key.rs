@@ -109,7 +109,7 @@ keys_with_schemas!(Avro Protobuf Json OneOf);
 #[derive(Clone, Copy, Debug)]
 pub struct KeyLayout {
     pub(crate) kind: Kind,
-    /// How many bytes follow it; `None` if its length precedes it.
+    /// The length of the suffix after the record key; `None` if the record key has a length prefix instead.
     suffix: Option<usize>,
 }
 
@@ -124,7 +124,7 @@ impl KeyLayout {
         Self { kind: K::KIND, suffix: None }
     }
 
-    /// The record key that a changelog key belongs to; `None` if it belongs to the partition, as the stream time does.
+    /// Extracts the record key from a changelog key; `None` for partition-wide entries such as the stream time.
     pub(crate) fn record_key(self, key: &[u8]) -> Option<&[u8]> {
         match self.suffix {
             _ if matches!(self.kind, Kind::Nothing) => None,

@@ -10,10 +10,9 @@ use hashbrown::HashTable;
 use super::small_key::SmallKey;
 use super::tag::{Tags, hash};
 
-/// The index of the slot that holds a key and its value.
 type SlotIndex = u32;
 
-/// The number of regions in which a bulk load fills the index.
+/// How many regions of the hash index a bulk load fills, one after another.
 const REGIONS: usize = 256;
 
 pub(crate) struct KeyValueStore<V> {
@@ -24,11 +23,10 @@ pub(crate) struct KeyValueStore<V> {
     tags: Tags,
     /// The slots that changed since the last write to the changelog, without duplicates.
     changed: Vec<SlotIndex>,
-    /// How many of them had changed before the record in flight.
+    /// The length of `changed` before the record in flight.
     changed_before: usize,
     /// The undo log of the record in flight, oldest change first.
     undo_log: Vec<(SlotIndex, Option<V>, i64)>,
-    /// How many keys have a value.
     len: usize,
 }
 
@@ -77,7 +75,6 @@ impl<V: Clone> KeyValueStore<V> {
         Some((&slot.key, slot.value.as_ref()?, slot.time))
     }
 
-    /// Every key with its value.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], &V, i64)> {
         (0..self.slot_count()).filter_map(|slot_id| self.at(slot_id))
     }
@@ -87,8 +84,8 @@ impl<V: Clone> KeyValueStore<V> {
         self.slots.iter().filter(|slot| slot.is_logged).map(|slot| &*slot.key)
     }
 
-    /// Updates the value of a key; `first` creates a missing one. Its timestamp becomes the later of the old and the
-    /// new.
+    /// Updates the value of a key, calling `first` if there is none. The timestamp becomes the later of the old
+    /// timestamp and `time`.
     pub(crate) fn update(
         &mut self,
         key: &[u8],
@@ -132,13 +129,11 @@ impl<V: Clone> KeyValueStore<V> {
         self.undo_log.last()?.1.as_ref()
     }
 
-    /// Commits the changes of the record in flight.
     pub(crate) fn commit(&mut self) {
         self.undo_log.clear();
         self.changed_before = self.changed.len();
     }
 
-    /// Rolls back the changes of the record in flight.
     pub(crate) fn rollback(&mut self) {
         while let Some((slot_id, value, time)) = self.undo_log.pop() {
             let slot = &mut self.slots[slot_id as usize];
@@ -146,8 +141,8 @@ impl<V: Clone> KeyValueStore<V> {
             self.len -= usize::from(slot.value.is_some());
             (slot.value, slot.time) = (value, time);
         }
-        // The changelog already has the restored values, so they are not written again: it may no longer accept them.
-        // An empty slot stays listed until it is freed.
+        // Rolled-back values are not written again: the changelog already has them, and might reject them now.
+        // An empty slot stays in `changed` until it is freed.
         for slot_id in self.changed.split_off(self.changed_before) {
             let slot = &mut self.slots[slot_id as usize];
             slot.is_changed = slot.value.is_none();
@@ -179,7 +174,6 @@ impl<V: Clone> KeyValueStore<V> {
         }
     }
 
-    /// Emits every key that has a value.
     pub(crate) fn emit_all(&self, mut sink: impl FnMut(&[u8], Option<&V>, i64)) {
         self.all().for_each(|(key, value, time)| sink(key, Some(value), time));
     }
@@ -219,7 +213,7 @@ impl<V: Clone> KeyValueStore<V> {
 
     /// Adds all appended keys to the index.
     ///
-    /// Keys that are close together in the index are inserted together. In arrival order, each insert would be a cache
+    /// The keys are inserted region by region of the hash table. In arrival order, each insert would be a CPU cache
     /// miss.
     pub(crate) fn index(&mut self) {
         let first = self.by_tag.len() + self.free.len();
@@ -371,7 +365,6 @@ mod tests {
         assert_eq!((slots.len(), slots.slots.len()), (0, 1));
     }
 
-    /// A deterministic pseudo-random number generator.
     fn rng(seed: u64) -> impl FnMut(u64) -> u64 {
         let mut state = seed;
         move |sides| {
@@ -399,7 +392,7 @@ mod tests {
                 let (key, time) = (key(rng(count + 20)).into_bytes(), i64::try_from(rng(100)).unwrap());
                 let found = slots.get(&key).map(|(value, time)| (*value, time));
                 assert_eq!((found, slots.len()), (map.get(&key).copied(), map.len()), "seed {seed}, step {step}");
-                // First the changelog records that follow the snapshot, then new records.
+                // The first 500 steps restore changelog records. Later steps apply new records.
                 match rng(3) + if step < 500 { 0 } else { 2 } {
                     0 => {
                         slots.restore(&key, None, time);

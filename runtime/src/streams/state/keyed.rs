@@ -1,7 +1,7 @@
 //! A store with one value for each key, in memory or on disk.
 //!
-//! In memory, a [`KeyValueStore`] holds all values. On disk it is a write-back cache: a key is loaded before it is used, changes go to
-//! the disk together with the changelog, and the cache is emptied when it has outgrown its budget.
+//! In memory, a [`KeyValueStore`] holds all values. For a store on disk, it is a write-back cache: a key is loaded on
+//! first use, changes are written to the disk and the changelog together, and the cache is emptied when it is full.
 
 use std::fmt;
 use std::iter::Peekable;
@@ -13,7 +13,6 @@ use super::disk::{self, Disk, ENTRIES, MAX_NAME, Scan};
 use super::key_value::KeyValueStore;
 use super::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
-/// Values by the bytes of their keys.
 pub(crate) struct KeyedStore<V> {
     cache: KeyValueStore<V>,
     backing: Option<Box<Backing>>,
@@ -31,21 +30,21 @@ struct Backing {
     uncached: usize,
     /// The estimated size of the cache.
     cached_bytes: usize,
-    /// The on-disk key at which scans start, because only tombstones precede it. Set once [`KeyedStore::pop`] is used.
+    /// The on-disk key at which scans start, skipping only tombstones. `None` until [`KeyedStore::pop`] is used.
     popped: Option<Vec<u8>>,
 }
 
 /// Receives the old and the new value of a key.
 type ChangeListener<'a, V> = &'a mut dyn FnMut(Option<&V>, Option<&V>);
 
-/// A position in [`KeyedStore::next`].
+/// The cursor of [`KeyedStore::next`].
 #[derive(Default)]
 pub(crate) struct Position {
     slot: usize,
     merge: Option<Box<Mutex<Merge>>>,
 }
 
-/// The remaining entries of a store on disk.
+/// The cached and on-disk entries that a cursor has not visited yet.
 struct Merge {
     /// The on-disk key and the cache slot of each cached entry, in descending key order.
     cached: Vec<(Vec<u8>, usize)>,
@@ -57,14 +56,14 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         Self { cache: KeyValueStore::default(), backing: None, fingerprint, value: Vec::new() }
     }
 
-    /// A store on a disk that has `len` keys.
+    /// A store that is backed by a disk section with `len` keys.
     pub(crate) fn on(store: Disk, len: usize, fingerprint: StateFingerprint) -> Self {
         let backing =
             Backing { entries: store.section(&[ENTRIES]), store, uncached: len, cached_bytes: 0, popped: None };
         Self { backing: Some(Box::new(backing)), ..Self::new(fingerprint) }
     }
 
-    /// Checks that the values on disk have this type, as a restore from the changelog would.
+    /// Checks that the first value on disk decodes as `V`, as a restore from the changelog would.
     pub(crate) fn check_first_value(&self) -> Result<(), IncompatibleState> {
         let first = self.backing.as_ref().and_then(|backing| backing.entries.scan(&[]).next());
         first.map_or(Ok(()), |(_, record)| {
@@ -72,7 +71,6 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         })
     }
 
-    /// Whether the store is attached to a disk.
     pub(crate) fn is_attached(&self) -> bool {
         self.backing.is_some()
     }
@@ -135,7 +133,7 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         backing.cached_bytes
     }
 
-    /// Drops the cached values of a store on disk. It must have emitted all its changes.
+    /// Drops the cached values of a store on disk. The store must have emitted all its changes.
     pub(crate) fn empty_cache(&mut self) {
         if let Some(backing) = self.backing.as_mut().filter(|_| self.cache.slot_count() > 0) {
             (backing.uncached, backing.cached_bytes) = (backing.uncached + self.cache.len(), 0);
@@ -192,7 +190,6 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         }
     }
 
-    /// Visits every key with its value.
     pub(crate) fn each(&self, mut visit: impl FnMut(&[u8], &V)) {
         let mut position = Position::default();
         while self.next(&mut position, |key, value, _| visit(key, value)).is_some() {}
@@ -343,8 +340,8 @@ impl Backing {
         self.popped.take_if(|popped| name[..] < popped[..]);
     }
 
-    /// Advances `popped` to the first remaining entry. Does nothing unless `pop` was used, because other removals may
-    /// leave entries before the removed key.
+    /// Advances `popped` to the first remaining entry. Does nothing unless `pop` was used, because only `pop` removes
+    /// entries from the front.
     fn skip_tombstones(&mut self) {
         if self.popped.is_some()
             && let Some((first, _)) = self.scan().next()

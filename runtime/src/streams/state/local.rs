@@ -21,9 +21,8 @@ impl Checkpointed {
         needs_disk
     }
 
-    /// Opens the stores that belong on disk and are not open yet. A store starts from its checkpoint if, according to
-    /// `changelogs`, its changelog still has all records after the checkpoint. Returns the positions of those
-    /// checkpoints.
+    /// Opens the stores that belong on disk and are not open yet. A store starts from its checkpoint if `changelogs`
+    /// shows that all later records still exist. Returns the changelog positions of the checkpoints that were used.
     ///
     /// After an error the state must be dropped.
     pub(crate) fn open_disks(
@@ -48,11 +47,11 @@ impl Checkpointed {
         outcome.map(|()| positions)
     }
 
-    /// Puts the tables of an offline task, and all stores that belong on disk, into temporary files.
+    /// Moves an offline task's stores to temporary files: the stores without a clock, or all if the state is on disk.
     pub(crate) fn spill(&mut self, directory: &StateDirectory, partition: i32) -> io::Result<()> {
         let (mut outcome, is_on_disk) = (Ok(()), self.state_type.is_on_disk);
         self.each_with_disk(|changelog, store, disk| {
-            // A store that depends on time emits results with equal timestamps in a different order when it is on disk.
+            // A store with a clock emits results with equal timestamps in a different order on disk than in memory.
             // A replay must keep the order, so such a store is spilled only if the service also has it on disk.
             if outcome.is_ok() && (is_on_disk || !store.has_clock()) {
                 let opened = LocalStore::open(directory, &format!("{changelog}-{partition}.replay"), None, store);
@@ -82,16 +81,16 @@ impl Checkpointed {
         self.disks.iter().flatten().for_each(LocalStore::discard);
     }
 
-    /// Records that the store of a changelog is now caught up with it.
+    /// Records that the store of `changelog` has caught up with that changelog.
     pub(crate) fn mark_complete(&mut self, changelog: &str) {
         self.each_with_disk(|own, _, disk| {
             disk.iter_mut().filter(|_| own == changelog).for_each(LocalStore::mark_complete)
         });
     }
 
-    /// Seals a checkpoint of each store that is due for one. For the changelog of a store, `position` returns `None` to
-    /// skip the store, `Some(None)` if a restore must not continue from the checkpoint, and otherwise the position that
-    /// the store has reached.
+    /// Seals a checkpoint of each store that is due for one. `position` maps a changelog to the position that its store
+    /// has reached. It returns `None` to skip the store, or `Some(None)` if no restore may continue from the
+    /// checkpoint.
     pub(crate) fn seal_due(
         &mut self,
         mut position: impl FnMut(&'static str) -> Option<Option<ChangelogPosition>>,
@@ -109,7 +108,6 @@ impl Checkpointed {
         sealed
     }
 
-    /// Whether any store is open on disk.
     pub(crate) fn has_disks(&self) -> bool {
         self.disks.iter().any(Option::is_some)
     }
@@ -126,7 +124,6 @@ impl Checkpointed {
         });
     }
 
-    /// The changelogs of the stores that are in memory.
     pub(crate) fn in_memory(&mut self) -> Vec<&'static str> {
         let mut changelogs = Vec::new();
         self.each_with_disk(|changelog, _, disk| changelogs.extend(disk.is_none().then_some(changelog)));

@@ -1,13 +1,12 @@
 //! The entries of each key, ordered by a sort key.
 //!
-//! Most keys have few entries, which are added and removed at the ends. Both cost the same however many keys there are.
+//! Most keys have few entries, which are added and removed at either end. That cost is independent of the key count.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
 use super::interner::KeyId;
 
-/// Entries by key id and sort key.
 pub(crate) struct OrderedEntries<P, T> {
     keys: Vec<VecDeque<(P, T)>>,
 }
@@ -30,7 +29,6 @@ impl<P: Copy + Ord, T> OrderedEntries<P, T> {
         entries.get_mut(at).map(|(_, value)| value)
     }
 
-    /// Every entry with its key id and sort key.
     pub(crate) fn all(&self) -> impl Iterator<Item = (KeyId, P, &T)> {
         let keys = (0..).zip(&self.keys);
         keys.flat_map(|(key, entries)| entries.iter().map(move |(sort_key, value)| (key, *sort_key, value)))

@@ -1,5 +1,5 @@
-//! Restores the state of an assigned partition: from a standby replica, a checkpoint on disk or a snapshot if there is one, then from
-//! the changelogs.
+//! Restores the state of an assigned partition from its changelogs. The restore starts from a standby replica, a
+//! checkpoint on disk or a snapshot, if one exists.
 //!
 //! A changelog is read up to its end offset at the time of the assignment. That includes open transactions, which the
 //! restore waits for. The state then matches the committed offsets of the partition's inputs.
@@ -47,23 +47,23 @@ const MAX_CONCURRENT_PARTITIONS: usize = 4;
 const BATCH_SIZE: usize = 1000;
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The offset up to which a state contains each changelog. A changelog whose position is unknown has no entry.
+/// The offset up to which each changelog has been applied. A changelog whose position is unknown has no entry.
 pub(crate) type RestorePositions = Vec<(&'static str, ChangelogPosition)>;
 
 /// The result of a restore. It is empty if the partition was halted, or if the changelogs are in memory.
 #[derive(Debug, Default)]
 pub(crate) struct Restored {
     pub(crate) positions: RestorePositions,
-    /// One for each store.
+    /// The changelog partition of each store.
     pub(crate) logs: Vec<LogIdentity>,
 }
 
-/// How the changelogs of a cluster are read.
+/// The clients, local files and limits that the restores of a service share.
 pub(crate) struct ClusterChangelogs {
     /// `None` for a simulated cluster.
     config: Option<ClientConfig>,
     source: Box<dyn ChangelogSource>,
-    /// Where stores in memory and stores on disk have their files, if there is a state directory.
+    /// The snapshots of stores in memory, and the directory of stores on disk. Both need a state directory.
     pub(crate) snapshots: Option<Arc<Snapshots>>,
     pub(crate) directory: Option<StateDirectory>,
     /// The shutdown signal of the service, if it maintains standby replicas.
@@ -81,7 +81,6 @@ impl ClusterChangelogs {
         Self { config: Some(config), ..Self::of(Box::new(source), snapshots, readiness) }
     }
 
-    /// Reads changelogs from `source`.
     pub(crate) fn of(
         source: Box<dyn ChangelogSource>,
         snapshots: Option<Arc<Snapshots>>,
@@ -96,7 +95,7 @@ impl ClusterChangelogs {
         Self { has_standby: Some(shutdown), ..self }
     }
 
-    /// Lets its tasks write and verify checkpoints with `guard`.
+    /// Sets the guard with which tasks write and verify checkpoints.
     pub(crate) fn with(self, guard: Option<Arc<CheckpointGuard>>) -> Self {
         Self { guard, ..self }
     }
@@ -125,7 +124,7 @@ pub(crate) fn for_bulk_reads(mut config: ClientConfig) -> ClientConfig {
     config
 }
 
-/// Marks a partition whose state is not restored yet. The service is ready when there is none.
+/// Marks a partition whose state is not restored yet. The service is not ready while any such marker exists.
 pub(crate) struct RestoreInProgress(Arc<ClusterChangelogs>);
 
 impl RestoreInProgress {
@@ -142,7 +141,7 @@ impl Drop for RestoreInProgress {
     fn drop(&mut self) {
         if self.0.waiting.fetch_sub(1, Ordering::AcqRel) == 1 {
             self.0.readiness.mark_met(Need::State);
-            // Another restore may have started in between.
+            // Another restore may have started since the decrement.
             if self.0.waiting.load(Ordering::Acquire) > 0 {
                 self.0.report_waiting();
             }
@@ -150,8 +149,8 @@ impl Drop for RestoreInProgress {
     }
 }
 
-/// Restores an empty state to the last commit of a partition, unless the partition is halted first. Starts from the
-/// standby replica, if there is one. Returns the changelog positions that the state then contains.
+/// Restores the empty `state` to the last commit of a partition, unless the partition is halted first. Starts from the
+/// standby replica, if there is one. Returns the changelog positions that the state has reached.
 pub(crate) async fn restore(
     changelogs: &Changelogs,
     replica: Option<Replica>,
@@ -235,7 +234,7 @@ struct Origin {
     is_discarded: bool,
 }
 
-/// Makes a restore start again, with the schemas and the identity that it has found.
+/// The error that restarts a restore, which then uses the schemas and the identity that it has already found.
 #[derive(Debug, thiserror::Error)]
 #[error("restoring the state again, because later records of `{0}` change how its earlier values must be read")]
 struct Misread(&'static str);
@@ -286,10 +285,9 @@ impl QuietContext {
     }
 }
 
-/// A restore of the changelogs of one partition.
 struct PartitionRestore {
     logs: Vec<ChangelogRead>,
-    /// The result once all changelogs are read.
+    /// The value to return once all changelogs are read.
     restored: Restored,
     /// The kind of local state that the restore starts from, for the log; `None` for snapshots or an empty state.
     origin: Option<&'static str>,
@@ -382,8 +380,7 @@ impl PartitionRestore {
         if partition_state.is_halted() {
             return Ok(Ok(Restored::default()));
         }
-        // Local state would hide the loss of changelog records until an instance without local state is assigned the
-        // partition.
+        // Local state would hide lost changelog records until the partition moves to an instance without that state.
         if (found > 0 || self.origin.is_some()) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
             return Ok(Err(unusable("changelog records were deleted after it was saved")));
         }

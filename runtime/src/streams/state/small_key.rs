@@ -5,7 +5,6 @@ use std::ops::Deref;
 /// The maximum length of an inline key, chosen so that a [`SmallKey`] is 24 bytes.
 const MAX_INLINE: usize = 22;
 
-/// An immutable byte string.
 #[derive(Clone)]
 pub(crate) enum SmallKey {
     Short { length: u8, bytes: [u8; MAX_INLINE] },

@@ -1,8 +1,7 @@
-//! Local snapshots of state stores in memory, written when an instance releases a partition.
+//! Local snapshots of in-memory stores, written when an instance releases a partition.
 //!
 //! The next owner with the same state directory loads the snapshot, and reads only the later changelog records. A
-//! snapshot is only a cache: one that is damaged, too old or of another topic is ignored, and the changelog is read in
-//! full.
+//! snapshot is only a cache: if it is damaged, too old or from another topic, the changelog is read in full instead.
 
 use std::fs;
 use std::fs::{File, TryLockError};
@@ -23,23 +22,22 @@ use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// The start of every file: a magic string and the format version.
 const MAGIC: [u8; 12] = *b"topology\0\0\0\x01";
-/// The maximum age of a snapshot. Compaction eventually removes the tombstones of keys that were deleted after it was
-/// written, by default after a day.
+/// The maximum age of a snapshot. An older snapshot could miss deletions, because compaction removes tombstones, by
+/// default after a day.
 pub(crate) const MAX_SNAPSHOT_AGE: Duration = Duration::from_hours(20);
 /// The buffer size for reads and writes, in bytes.
 const BLOCK_SIZE: usize = 1 << 18;
 
-/// The snapshots in a state directory.
 #[derive(Debug)]
 pub(crate) struct Snapshots {
     directory: PathBuf,
     writing: Mutex<Vec<JoinHandle<()>>>,
 }
 
-/// The offset up to which a store contains a partition of its changelog.
+/// The offset up to which a changelog partition has been applied to its store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ChangelogPosition {
-    /// A recreated topic has another id.
+    /// The topic id, which detects a recreated topic.
     pub(crate) topic: TopicId,
     pub(crate) next: i64,
 }
@@ -50,7 +48,6 @@ impl Snapshots {
         Self { directory, writing: Mutex::default() }
     }
 
-    /// The path of a store's snapshot.
     pub(crate) fn path(&self, changelog: &str, partition: i32) -> PathBuf {
         self.directory.join(format!("{changelog}-{partition}"))
     }
@@ -99,7 +96,7 @@ impl Snapshots {
         let writing = std::mem::take(&mut *self.writing.lock().unwrap_or_else(PoisonError::into_inner));
         let all = async {
             for written in writing {
-                // It panics only on a bug in this crate, and the changelog still has the state.
+                // A writer panics only on a bug in this crate, and the changelog still has the state.
                 written.await.ok();
             }
         };
@@ -109,8 +106,7 @@ impl Snapshots {
     }
 }
 
-/// Writes a temporary file, and renames it over the old snapshot. Does nothing if another instance is writing the same
-/// one.
+/// Writes a temporary file, and renames it over the old snapshot. Does nothing if another instance is writing it.
 fn write(path: &Path, position: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
     if let Some(directory) = path.parent() {
         fs::create_dir_all(directory)?;
@@ -130,7 +126,7 @@ fn write(path: &Path, position: ChangelogPosition, store: &mut dyn Store) -> io:
 }
 
 fn fill(file: File, position: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
-    // A process that was killed while writing has left data here.
+    // A process that was killed while writing may have left data in the file.
     file.set_len(0)?;
     let mut out = BufWriter::with_capacity(BLOCK_SIZE, Checksummed::new(file));
     out.write_all(&MAGIC)?;
@@ -191,7 +187,6 @@ impl Snapshot {
         Ok(snapshot)
     }
 
-    /// The next entry; `None` after the last one.
     pub(crate) fn next(&mut self) -> io::Result<Option<StateEntry<'_>>> {
         if self.left() == 0 && !self.read(1)? {
             return self.end().map(|()| None);
@@ -200,7 +195,6 @@ impl Snapshot {
         StateEntry::of(self.take(length)?).map(Some).ok_or_else(damaged)
     }
 
-    /// The number of buffered bytes that are not consumed yet.
     fn left(&self) -> usize {
         self.block.len() - self.done
     }
@@ -211,7 +205,7 @@ impl Snapshot {
         Ok(&self.block[self.done - length..self.done])
     }
 
-    /// The next bytes.
+    /// The next `length` bytes, without consuming them.
     fn peek(&mut self, length: usize) -> io::Result<&[u8]> {
         if self.left() < length && !self.read(length)? {
             return Err(damaged());
@@ -219,8 +213,8 @@ impl Snapshot {
         Ok(&self.block[self.done..self.done + length])
     }
 
-    /// Reads at least a block, and until `length` bytes are buffered. Returns whether the file had that many. A length
-    /// from a damaged file is never used to allocate in advance.
+    /// Reads at least one block, and enough to buffer `length` bytes. Returns whether the file had that many. Nothing
+    /// is allocated in advance, because `length` may come from a damaged file.
     fn read(&mut self, length: usize) -> io::Result<bool> {
         self.block.drain(..std::mem::take(&mut self.done));
         let missing = length.saturating_sub(self.block.len()).max(BLOCK_SIZE);
@@ -246,8 +240,8 @@ fn millis(time: SystemTime) -> i64 {
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Computes a checksum of the bytes that pass through it. Another Rust version may hash differently; its snapshots are
-/// then ignored.
+/// Computes a checksum of the bytes that pass through it. Another Rust version may hash differently, in which case
+/// existing snapshots are ignored.
 struct Checksummed<T> {
     inner: T,
     sum: DefaultHasher,

@@ -1,7 +1,7 @@
 //! Standby replicas of the state of other instances, so that a failover needs almost no restore.
 //!
-//! An instance with `standby` follows the changelogs of all partitions that are not assigned to it. Like a snapshot, a
-//! replica is a starting point: on assignment, the task reads the remaining changelog records.
+//! An instance with `standby` follows the changelogs of all partitions that are not assigned to it. When a partition is
+//! assigned, its task starts from the replica, and reads only the remaining changelog records.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -31,11 +31,9 @@ use crate::streams::erased::StateType;
 use crate::streams::operator::global_table::follow::count;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
-/// How many records are read in one batch.
 const BATCH_SIZE: usize = 1000;
 /// The pause between polls while no changes arrive.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How often the partition count is refreshed.
 const METADATA_INTERVAL: Duration = Duration::from_secs(30);
 
 pub(crate) struct StandbyReplicas {
@@ -62,11 +60,11 @@ enum ReplicaSlot {
     Standby(Replica),
 }
 
-/// The state of a partition, and the changelog positions that it contains.
+/// The state of a partition, and the changelog positions that it has reached.
 pub(crate) struct Replica {
     pub(crate) state: Checkpointed,
     pub(crate) positions: RestorePositions,
-    /// The changelogs that it has searched for schemas, as a restore does at the first value that it cannot read.
+    /// The changelogs that were already searched for schemas. As in a restore, an unreadable value starts a search.
     pub(crate) searched: Vec<&'static str>,
 }
 
@@ -96,14 +94,13 @@ impl StandbyReplicas {
 }
 
 impl ActivePartition {
-    /// Turns the state of a revoked partition into a standby replica. Returns it instead if the service is shutting
-    /// down.
+    /// Turns the state of a revoked partition into a standby replica. Returns `replica` instead during a shutdown.
     pub(crate) fn leave(self, replica: Replica) -> Option<Replica> {
         if self.replicas.shutdown.is_set() {
             return Some(replica);
         }
-        // After an interrupted restore the positions are unknown. The state would look empty, and a snapshot would be
-        // loaded on top of it.
+        // After an interrupted restore the positions are unknown. Such a replica would be treated as empty, and a
+        // snapshot would be loaded on top of it.
         if !replica.positions.is_empty() {
             self.replicas.slots().of.insert(self.partition, ReplicaSlot::Standby(replica));
         }
@@ -136,7 +133,7 @@ impl StandbyReplicas {
         replicas
     }
 
-    /// For each partition, the extents of its changelogs. They are fetched only if there can be a checkpoint to compare them with.
+    /// The offset ranges of each partition's changelogs. They are fetched only to validate a checkpoint on disk.
     fn extents(
         &self,
         client: &StandaloneConsumer,
@@ -184,7 +181,7 @@ impl StandbyReplicas {
 }
 
 impl ReplicaSlots {
-    /// Records that the cluster has responded.
+    /// Records that the cluster has responded, and drops the replicas if it was unreachable for too long.
     fn record_response(&mut self) {
         if replace(&mut self.last_response, Instant::now()).elapsed() > MAX_SNAPSHOT_AGE {
             // The tombstones of keys that were deleted meanwhile may have been compacted away.
@@ -198,13 +195,13 @@ impl ReplicaSlots {
     }
 }
 
-/// Reads the changelogs of the standby partitions. A new follower starts whenever they change, so that records fetched
-/// for an earlier replica never reach a later one.
+/// Reads the changelogs of the standby partitions. A new follower starts whenever that set of partitions changes, so
+/// that records fetched for an old replica are never applied to a new one.
 struct StandbyFollower {
     client: Arc<StandaloneConsumer>,
     logs: Vec<FollowedLog>,
     count: i32,
-    /// The generation of the slots that it was created for.
+    /// The generation of the slots when this follower was created.
     generation: u64,
 }
 
@@ -213,7 +210,7 @@ struct FollowedLog {
     id: TopicId,
     partition: i32,
     queue: PartitionQueue,
-    /// Whether it is read only to find schemas. Meanwhile the replica stays at the first value that it could not read.
+    /// Whether the changelog is being searched for schemas. Meanwhile the replica stays at the first unreadable value.
     is_searching: bool,
 }
 
@@ -276,7 +273,7 @@ impl StandbyFollower {
                     Ok(true) if log.is_searching => return Ok(()),
                     Ok(_) => {}
                     Err(error) => {
-                        // Closing its files can block, which must not delay an assignment.
+                        // Closing the replica's files can block, so release the lock that an assignment needs first.
                         let faulty = slots.of.remove(&log.partition);
                         drop(slots);
                         drop(faulty);
@@ -375,7 +372,7 @@ mod tests {
     use crate::service::readiness::Readiness;
     use crate::streams::erased::Stateless;
 
-    /// Whether a partition has a replica when it is assigned again, after it was revoked with these positions.
+    /// Revokes a partition with these positions. Returns whether its next assignment finds a replica.
     fn has_replica(positions: RestorePositions) -> bool {
         let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });

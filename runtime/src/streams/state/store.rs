@@ -30,8 +30,8 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn uncommitted(&mut self, _sink: ChangeSink<'_>) {}
 
-    /// Emits every key that has a value, as [`changes`](Self::changes) does, and a tombstone if one is needed to carry
-    /// the stream time. A store on disk omits what is on disk. No record may be in flight.
+    /// Emits every key that has a value, in the form of [`changes`](Self::changes). Adds a tombstone if one is needed
+    /// to carry the stream time. Entries on disk are omitted. No record may be in flight.
     #[doc(hidden)]
     fn all(&mut self, sink: ChangeSink<'_>);
 
@@ -53,13 +53,13 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn loaded(&mut self) {}
 
-    /// Whether its changelog values include their age, so that equal entries can have different bytes.
+    /// Whether changelog values include their age relative to the record timestamp, so equal entries can differ.
     #[doc(hidden)]
     fn has_dated_values(&self) -> bool {
         false
     }
 
-    /// How its changelog keys contain the keys of records; `None` if its state cannot be moved to other partitions.
+    /// Where the record key is within a changelog key; `None` if the state cannot be moved to other partitions.
     #[doc(hidden)]
     fn key_layout(&self) -> Option<KeyLayout> {
         None
@@ -93,7 +93,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// If the record in flight has advanced the store's own clock beyond `limit`, advances it only to `time`.
+    /// If the record in flight has advanced the store's own clock beyond `limit`, advances the clock only to `time`.
     #[doc(hidden)]
     fn hold_clock(&mut self, _limit: i64, _time: i64) {}
 
@@ -103,7 +103,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         None
     }
 
-    /// Advances its clock to a watermark. From then on records do not move it.
+    /// Advances the clock to a watermark. From then on, records do not move the clock.
     #[doc(hidden)]
     fn advance(&mut self, _watermark: i64) {}
 
@@ -123,8 +123,8 @@ pub trait Store: Send + Sync + fmt::Debug {
         self.due()
     }
 
-    /// Limits how many more entries it emits as due, or removes as expired in [`keep`](Self::keep). The others stay in the store.
-    /// Returns what was left of the previous limit. A limit of 0 in `keep` means that the step is continued.
+    /// Limits how many more entries the store emits as due, or expires in [`keep`](Self::keep). The other entries stay.
+    /// Returns the remainder of the previous limit. A limit of 0 during `keep` means that the step was interrupted.
     #[doc(hidden)]
     fn limit(&mut self, _entries: usize) -> usize {
         UNLIMITED
@@ -140,7 +140,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn len(&self) -> usize;
 
-    /// How many changelog keys have a value. A changelog that has lost records is still complete if it has all these.
+    /// How many changelog keys have a value. A truncated changelog is still complete if it restores this many keys.
     #[doc(hidden)]
     fn logged_len(&self) -> usize {
         self.len()
@@ -213,7 +213,7 @@ impl Span for Window {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IncompatibleState;
 
-/// Receives the bytes of a key, those of its value (or `None` for a tombstone) and its timestamp.
+/// Receives an encoded key, its encoded value (or `None` for a tombstone) and its timestamp.
 #[doc(hidden)]
 pub type ChangeSink<'a> = &'a mut dyn FnMut(&[u8], Option<&[u8]>, i64);
 

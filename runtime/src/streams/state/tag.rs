@@ -1,11 +1,10 @@
-//! Tags: 32 bits of a key's hash, which indexes store next to the key's location. An index can then grow without
-//! reading keys, and a lookup rarely compares the wrong key.
+//! Tags: 32 bits of a key's hash, which an index stores next to the key's location. The index can then grow without
+//! reading the keys, and a lookup rarely has to compare a key that does not match.
 
 use std::hash::BuildHasher as _;
 
 use hashbrown::DefaultHashBuilder;
 
-/// Computes the tags of keys.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tags(DefaultHashBuilder);
 

@@ -1,14 +1,12 @@
 //! A store with several values per key: sessions, versions, or the records buffered for a join.
 //!
-//! Each value has a sort key, which orders it within its key, and a time at which it is due, so expired values are
-//! found
-//! without scanning the others. The store has a clock, which is its stream time. Like
-//! [`KeyValueStore`](super::key_value::KeyValueStore), it commits or rolls back the record in flight, and writes each
-//! change to the changelog once per commit.
+//! Each value has a sort key, which orders it within its key, and a due time. An index of the due times finds expired
+//! values without a scan. The store's clock is its stream time. Like
+//! [`KeyValueStore`](super::key_value::KeyValueStore), the store commits or rolls back the record in flight, and writes
+//! each change to the changelog once per commit.
 //!
-//! On disk, the entries in memory are a write-back cache of those in [`backing`], which [`reads`] fills. [`expiry`]
-//! uses the time
-//! index, and [`store`] writes and restores the changelog.
+//! For a store on disk, the entries in memory are a write-back cache of [`backing`], and [`reads`] fills that cache.
+//! [`expiry`] uses the time index, and [`store`] writes and restores the changelog.
 
 mod backing;
 mod expiry;
@@ -30,28 +28,25 @@ use backing::Backing;
 pub(crate) use sort_key::SortKey;
 pub(crate) use store::undated;
 
-/// Values by key and sort key.
 pub(crate) struct TimeIndexedStore<P, V> {
     interner: KeyInterner,
     entries: OrderedEntries<P, Entry<V>>,
-    /// Computes when a value is due from its sort key and timestamp. That time must never decrease while the value is
-    /// stored.
+    /// Computes a value's due time from its sort key and timestamp. The due time of a stored value must never decrease.
     due: fn(P, i64) -> i64,
-    /// The time index of a store in memory. Every value has an entry at or before its due time. Entries of removed values may
-    /// remain.
+    /// The time index of a store in memory. Every value has an item at or before its due time. The items of removed
+    /// values may remain.
     order: BTreeSet<(i64, KeyId, P)>,
-    /// The position of `next_between` in that index.
+    /// The cursor of `next_between` in `order`.
     position: Option<(i64, KeyId)>,
     /// How many more items may be taken from the time index.
     limit: usize,
     backing: Option<Box<Backing<P>>>,
     /// The entries that changed since the last write to the changelog, without duplicates.
     changed: Vec<(KeyId, P)>,
-    /// How many of them had changed before the record in flight.
+    /// The length of `changed` before the record in flight.
     changed_before: usize,
     /// The undo log of the record in flight, oldest change first.
     before: Vec<UndoEntry<P, V>>,
-    /// How many values there are.
     len: usize,
     clock: Clock,
     /// The latest time that was written to the changelog.
@@ -77,7 +72,6 @@ struct UndoEntry<P, V> {
 }
 
 impl<V> Entry<V> {
-    /// Marks the entry for the next write to the changelog.
     fn mark_changed<P>(&mut self, id: (KeyId, P), changed: &mut Vec<(KeyId, P)>) {
         if !std::mem::replace(&mut self.is_changed, true) {
             changed.push(id);
@@ -142,7 +136,6 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.clock.observe(time)
     }
 
-    /// The stream time.
     pub(crate) fn now(&self) -> i64 {
         self.clock.now()
     }
@@ -152,7 +145,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.clock.before()
     }
 
-    /// Updates a value; `first` creates a missing one. Its timestamp becomes the later of the old and the new.
+    /// Updates a value, calling `first` if there is none. Its timestamp becomes the later of the old one and `time`.
     pub(crate) fn update(
         &mut self,
         key: &[u8],
@@ -197,7 +190,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
-    /// Advances the clock to the time of a change that was committed elsewhere.
+    /// Advances the clock to the timestamp of a restored change.
     pub(crate) fn restore_clock(&mut self, time: i64) {
         self.clock.restore(time);
         self.logged = self.logged.max(time);

@@ -1,4 +1,4 @@
-//! Restores the state of a task, writes its changelogs before each commit, and hands it over when the partition is revoked.
+//! Restores a task's state, writes its changelogs before each commit, and saves the state on revocation.
 
 use std::io;
 use std::sync::Arc;
@@ -100,7 +100,7 @@ impl Lifecycle for StreamTask {
         task_state.checkpoint.align(&topics, &mut inputs);
         task_state.tracker = Tracker::new(&self.plan, &self.resources, partition);
         task_state.tracker.restore(&mut task_state.stores);
-        // A test has a task for each step, and counts the idle time itself.
+        // Tests create a new task for each step, and track the idle time themselves.
         if let Changelogs::Cluster(_) = self.resources.changelogs {
             task_state.tracker.resume_idle_timeout();
             task_state.stores.step_limit().into_iter().for_each(|limit| task_state.tracker.pace(limit));
@@ -211,7 +211,7 @@ impl Lifecycle for StreamTask {
     fn checkpoint(&self, task_state: &mut StreamTaskState, ends: &[ProcessedOffset], acks: &mut AckTracker) {
         task_state.checkpoint.write(&mut task_state.stores, ends, acks);
         let Some(end) = ends.first().filter(|_| task_state.stores.has_disks()) else { return };
-        // The positions are those of earlier batches, so a restore reads this one again.
+        // The positions cover only earlier batches, so a restore from these checkpoints reapplies the current batch.
         self.advance_positions(&mut task_state.positions, end.partition_state.partition());
         task_state.positions.iter().for_each(|(changelog, _)| task_state.stores.mark_complete(changelog));
         for sealed in task_state.stores.seal_due(|changelog| Some(position_of(&task_state.positions, changelog))) {
@@ -235,7 +235,7 @@ impl Lifecycle for StreamTask {
         if let (Some(Replica { mut state, mut positions, .. }), Some(snapshots)) = (replica, &cluster.snapshots) {
             let in_memory = state.in_memory();
             positions.retain(|(changelog, _)| in_memory.contains(changelog));
-            // Otherwise the state is dropped now, so that the next owner of the partition finds its files unlocked.
+            // Without a snapshot to write, the state is dropped now, so that the next owner finds its files unlocked.
             if !positions.is_empty() {
                 snapshots.write(state, partition, positions);
             }

@@ -20,7 +20,6 @@ use crate::streams::erased::AnyState;
 use crate::streams::operator::global_table::follow::join_blocking;
 use crate::streams::state::restore::{ClusterChangelogs, QuietContext, REQUEST_TIMEOUT};
 
-/// How many events are read in one batch.
 const BATCH_SIZE: usize = 100;
 
 /// Fails if the restored state is empty although aggregates have written to this partition of `events`. The check is
@@ -47,7 +46,7 @@ pub(super) async fn check(
     Ok(())
 }
 
-/// Whether the partition has a committed event with a version. Events of other producers have none. Blocks.
+/// Whether the partition has a committed event with a version header, which only aggregates write. Blocks.
 fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResult<bool> {
     let client = Arc::new(QuietContext::consumer(config)?);
     let (first, end) = client.fetch_watermarks(events, partition, REQUEST_TIMEOUT)?;

@@ -13,19 +13,18 @@ use crate::service::settings::duration;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::query::{Keys, QueryFilter, Rows};
 
-/// The default number of keys in a response.
 const DEFAULT_LIMIT: usize = 20;
 const MAX_LIMIT: usize = 10_000;
 
-/// The parameter in which an instance passes the prefix of its environment. Earlier releases have no prefix, and refuse it.
+/// The parameter that carries the sender's environment prefix. Earlier releases have no prefixes, and reject it.
 const SENDER_PREFIX: &str = "sender_prefix";
 
-/// The parameter that this process adds to a request with [`HERE`], if it has a prefix. Its value needs no escaping.
+/// The name and value of the parameter to add to a request with [`HERE`]; `None` if this environment has no prefix. The
+/// value needs no escaping.
 pub(crate) fn sender_prefix() -> Option<(&'static str, &'static str)> {
     (!PREFIX.is_empty()).then(|| (SENDER_PREFIX, PREFIX.as_str()))
 }
 
-/// Parameters by their names.
 pub(crate) struct Parameters(BTreeMap<String, String>);
 
 impl Parameters {
@@ -53,8 +52,8 @@ impl Parameters {
         Ok(parameters)
     }
 
-    /// Rejects a request from an instance with another prefix. Addresses are cached and stored, so by now an address
-    /// can belong to the same service in another environment.
+    /// Rejects a request from an instance with another environment prefix. The sender's address for the owner may be
+    /// stale, and may now belong to the same service in another environment.
     fn check_sender(&self, own: &str) -> Result<(), HttpError> {
         if self.get(HERE).is_none() || self.get(SENDER_PREFIX).unwrap_or_default() == own {
             return Ok(());

@@ -1,7 +1,7 @@
 //! Finds and queries the other instances of a processor.
 //!
 //! Each instance stores its address in the metadata of the offsets that it commits, so the group's offsets identify the
-//! owner of each partition. That can be stale, so every response lists the partitions that the instance actually owns.
+//! owner of each partition. The metadata can be stale, so every response lists the partitions that the instance owns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,13 +18,13 @@ use crate::streams::checkpoint::ChangelogIds;
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::dispatch::StoreCatalog;
 
-/// The timeout of a request to another instance. The timeout for its tasks is shorter.
+/// The timeout of a request to another instance. It exceeds the time for which that instance waits for its tasks.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Why a partition cannot be queried, if no other reason is known.
 const NO_OWNER: &str = "it has no owner while the group rebalances";
 
-/// The reason if the task is local, but does not answer in time.
+/// Why a partition cannot be queried, if its task is local but does not answer in time.
 const TASK_BUSY: &str = "its task is busy with a record";
 
 /// The help text if another instance does not accept queries from this one.

@@ -10,7 +10,6 @@ use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::query::{QueryableStage, Row, Rows};
 
-/// The results so far.
 #[derive(Debug, Default)]
 pub(super) struct QueryResults {
     pub(super) lines: Vec<ResultLine>,
@@ -20,7 +19,7 @@ pub(super) struct QueryResults {
 /// One result from a partition. It stays JSON text, because parsing and printing it would reorder its fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ResultLine {
-    /// The sort key, as digits: the bytes of a key, or the index of a stage.
+    /// The sort key: the hexadecimal bytes of a row's key, or a stage index and a partition.
     order: String,
     partition: i32,
     json: String,
@@ -54,7 +53,7 @@ impl QueryResults {
         Some((Self { lines: lines.filter_map(line).collect(), partitions }, waiting))
     }
 
-    /// Adds another instance's results for these partitions, unless they have already answered.
+    /// Adds another instance's results for `partitions`, skipping the partitions that already have results.
     pub(super) fn take(&mut self, peer_response: Self, partitions: &BTreeSet<i32>) {
         let is_new = |partition: &i32| partitions.contains(partition) && !self.partitions.contains(partition);
         let new: BTreeSet<i32> = peer_response.partitions.into_iter().filter(is_new).collect();
@@ -62,9 +61,9 @@ impl QueryResults {
         self.partitions.extend(new);
     }
 
-    /// The sorted results as the items of a JSON array, up to `limit` keys, and whether there are more.
+    /// Sorts the results, and joins those of the first `limit` keys with commas. Also returns whether more keys exist.
     pub(super) fn items(mut self, limit: usize) -> (String, bool) {
-        // The rows of a key are in order already.
+        // The sort is stable, and the rows of each key are already in order.
         self.lines.sort_by(|one, other| one.order.cmp(&other.order));
         let mut keys: Vec<&str> = self.lines.iter().map(|line| line.order.as_str()).collect();
         keys.dedup();
@@ -75,7 +74,7 @@ impl QueryResults {
     }
 }
 
-/// The size of a stage in a partition. `stage_index` is the index of the stage in the flow.
+/// The size of a stage in a partition. `stage_index` is the index of the stage in its sub-topology.
 pub(super) fn size_line(
     stage: &QueryableStage,
     stage_index: usize,

@@ -1,7 +1,8 @@
 //! Divides the memory budget of an instance among its stores on disk.
 //!
-//! A quarter is one block cache for all trees. The rest is divided equally among the open trees: a quarter for decoded values, and
-//! half for write buffers. A tree has up to three of those: one being flushed, and twice its size being filled.
+//! A quarter of the budget is a block cache for all trees, a quarter caches decoded values, and half holds write
+//! buffers. The open trees share the last two parts equally. A tree needs room for three times its flush threshold,
+//! because its active write buffer can reach twice the threshold while the previous buffer is being flushed.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -9,15 +10,14 @@ use std::time::Duration;
 
 use lsm_tree::{Cache, DescriptorTable};
 
-/// How many files all trees keep open. The usual limit of a process is 1,024.
+/// The maximum number of open files for all trees together. A process is usually limited to 1,024.
 const MAX_OPEN_FILES: usize = 256;
-/// The bytes of budget per entry that a step emits or expires. Many tasks can run such steps at once, and each has
-/// several in flight.
+/// The memory to reserve for each entry that a step emits or expires. It is generous, because many tasks can run such
+/// steps at once, and each task has several uncommitted steps.
 const BYTES_PER_STEP_ENTRY: usize = 32 << 10;
-/// Larger steps would gain nothing.
+/// The maximum number of entries in a step. Larger steps would gain nothing.
 const MAX_STEP_ENTRIES: usize = 8192;
 
-/// The memory budget that the trees of an instance share.
 pub(crate) struct Budget {
     bytes: usize,
     pub(super) trees: AtomicUsize,
@@ -29,7 +29,7 @@ pub(crate) struct Budget {
     pub(super) progress: AtomicU64,
     /// A tree that waits for a flush or compaction counts as stalled if none finishes within this time.
     pub(super) stall_timeout: Duration,
-    /// Whether a flush runs on the thread that starts it, which makes it deterministic.
+    /// Whether a flush runs on the calling thread instead of in the background, which makes it deterministic.
     pub(super) is_synchronous: bool,
 }
 

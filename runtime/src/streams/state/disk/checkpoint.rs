@@ -1,8 +1,8 @@
 //! Local checkpoints: the files of a store on disk, with the changelog offset from which a restore continues.
 //!
-//! The files contain every change before that offset, and may contain later committed ones. Applying those again changes nothing,
-//! because a changelog record replaces the value of its key. A checkpoint is one record of the tree: a version byte followed by Avro
-//! data. It also holds the few changelog records that the store has only in memory.
+//! The files contain every change before that offset, and may contain later committed changes. Reapplying a change is
+//! harmless, because a changelog record replaces the value of its key. A checkpoint is one record of the tree: a
+//! version byte followed by Avro data. It also holds the few changelog records that the store has only in memory.
 
 use std::io;
 use std::sync::Arc;
@@ -19,19 +19,19 @@ use crate::streams::state::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
 use crate::streams::state::store::Store;
 
 const VERSION: u8 = 1;
-/// How often a store with a slowly filling write buffer is flushed. It bounds what is read again after a crash.
+/// How often a write buffer is flushed even if it is not full. This limits how much is restored after a crash.
 const INTERVAL: Duration = Duration::from_secs(30);
 
 /// The tree of one store, open while a task or a standby replica holds that store.
 pub(crate) struct LocalStore {
     tree: Arc<Tree>,
-    /// When the store was last caught up with its changelog, in milliseconds since 1970. Tombstones that were written
-    /// since then can expire.
+    /// When the store was last caught up with its changelog, in milliseconds since 1970. Compaction can eventually
+    /// remove the tombstones that were written after this time.
     complete_at: i64,
     sealed_at: Instant,
 }
 
-/// A frozen write buffer. It is lost unless [`flush`](Self::flush) is called.
+/// A frozen write buffer. It reaches the disk only if [`flush`](Self::flush) is called.
 #[must_use]
 pub(crate) struct Sealed(std::sync::Weak<Tree>);
 
@@ -91,7 +91,7 @@ impl LocalStore {
         self.complete_at = time::now();
     }
 
-    /// Whether the store must not take more changes until its last checkpoint is committed.
+    /// Whether the store must not accept more changes until the transaction of its last checkpoint has committed.
     pub(crate) fn is_congested(&self) -> bool {
         self.tree.is_congested()
     }
@@ -101,12 +101,12 @@ impl LocalStore {
         self.tree.budget().step_limit()
     }
 
-    /// Whether it is time for a checkpoint. Blocks while the disk is too far behind.
+    /// Whether a checkpoint is due. Blocks while writes are too far ahead of the running flush.
     pub(crate) fn is_due(&self) -> bool {
         (self.tree.is_full() || self.sealed_at.elapsed() >= INTERVAL) && self.tree.can_seal()
     }
 
-    /// Freezes the changes so far as the next checkpoint. The store must have emitted them all.
+    /// Freezes the write buffer as the next checkpoint. The store must have emitted all its changes.
     pub(crate) fn seal(&mut self, store: &mut dyn Store, position: Option<ChangelogPosition>) -> Sealed {
         let mut records = Vec::new();
         store.checkpoint();
@@ -129,7 +129,7 @@ impl LocalStore {
 
 impl Drop for LocalStore {
     fn drop(&mut self) {
-        // The next owner, which may be this task after a rollback, should find the directory unlocked.
+        // Waits for the flush, so that the next owner (perhaps this task, after a rollback) finds the files unlocked.
         self.tree.quiesce();
     }
 }

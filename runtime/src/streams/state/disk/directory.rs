@@ -1,7 +1,8 @@
 //! The directories of the stores on disk, each owned by one task at a time.
 //!
-//! Instances can share a state directory, and two of them can hold the same partition: one as a standby replica, or one that has not
-//! noticed its eviction yet. So a store has numbered copies, `NAME.N.lsm`, and a task locks the file `NAME.N.lock` to own one.
+//! Instances can share a state directory, and two of them can hold the same partition: one may have a standby replica,
+//! or may not have noticed yet that the group evicted it. So a store has numbered copies, `NAME.N.lsm`, and a task owns
+//! a copy by locking the file `NAME.N.lock`.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -18,7 +19,6 @@ use crate::streams::state::snapshot::MAX_SNAPSHOT_AGE;
 const MAX_COPIES: usize = 64;
 const EXTENSION: &str = "lsm";
 
-/// The directory in which an instance keeps its on-disk stores.
 #[derive(Clone)]
 pub(crate) struct StateDirectory {
     path: PathBuf,
@@ -77,7 +77,7 @@ impl Lease {
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(error),
         }
-        // The previous holder may have deleted the file since it was opened here. Locking it would have no effect.
+        // The previous holder may have deleted the lock file after it was opened. Such a lock excludes no other task.
         let inode = lock.metadata()?.ino();
         let is_current = fs::metadata(&lock_path).is_ok_and(|current| current.ino() == inode);
         Ok(is_current.then(|| Self { path: path.to_owned(), is_discarded: AtomicBool::new(false), _lock: lock }))

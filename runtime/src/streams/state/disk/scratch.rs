@@ -1,5 +1,5 @@
-//! A map on disk that several threads share, and that lasts only as long as the process. It holds the rows of a global table, or
-//! those that a replay compares. It has no checkpoints, because both are read from their start each time.
+//! A temporary map on disk, shared between threads. It holds the rows of a global table, or the rows that a replay
+//! compares. It needs no checkpoints, because each run reads those rows from the beginning.
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,16 +8,14 @@ use super::directory::StateDirectory;
 use super::tree::Tree;
 use super::{CHECKPOINT, Disk, MAX_NAME};
 
-/// Values by key.
 pub(crate) struct ScratchStore {
     tree: Arc<Tree>,
     entries: Disk,
-    /// Held while the tree is written.
+    /// Serializes writes to the tree.
     writer: Mutex<()>,
 }
 
 impl ScratchStore {
-    /// An empty store.
     pub(crate) fn open(directory: &StateDirectory, name: &str) -> io::Result<Self> {
         let lease = directory.lease(name)?;
         lease.clear()?;
@@ -26,7 +24,7 @@ impl ScratchStore {
         Ok(Self { entries: Disk::of(&tree), tree, writer: Mutex::default() })
     }
 
-    /// Sets or removes a value. Blocks while the disk is too far behind.
+    /// Sets or removes a value. Blocks while writes are too far ahead of the running flush.
     pub(crate) fn put(&self, key: &[u8], value: Option<&[u8]>) {
         let _writer = self.lock();
         match value {
@@ -41,7 +39,7 @@ impl ScratchStore {
 
     /// The decoded value of a key. Fails if any read or write has failed, because the key may then be missing by mistake.
     pub(crate) fn get<T>(&self, key: &[u8], decode: impl FnOnce(&[u8]) -> Option<T>) -> io::Result<Option<T>> {
-        // Naming a long key can write to the dictionary of such keys.
+        // Computing the local name of a long key can write to the dictionary of long keys.
         let _writer = (key.len() > MAX_NAME).then(|| self.lock());
         let value = self.entries.get(&self.entries.name(key)).and_then(|bytes| self.entries.check(decode(&bytes)));
         self.check().map(|()| value)
@@ -61,7 +59,6 @@ impl ScratchStore {
         self.check()
     }
 
-    /// The first error of the store.
     pub(crate) fn check(&self) -> io::Result<()> {
         self.tree.check()
     }

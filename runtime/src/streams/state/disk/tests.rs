@@ -38,7 +38,7 @@ impl TempDirectory {
         &self.1
     }
 
-    /// Opens a store whose changelog has `end` records. Returns it with the offset of its checkpoint.
+    /// Opens a store whose changelog has `end` records. Also returns the changelog offset of its checkpoint.
     pub(crate) fn open(&self, store: &mut dyn Store, end: usize) -> std::io::Result<(LocalStore, Option<usize>)> {
         let changelog = LogExtent { topic: "changelog", id: Some(TOPIC), first: 0, end: end as i64 };
         let (local, position) = LocalStore::open(&self.1, "store", Some(&changelog), store)?;
@@ -76,7 +76,7 @@ pub(crate) fn restore(store: &mut dyn Store, records: &[Record]) {
     }
 }
 
-/// The values that remain of a changelog after compaction.
+/// The values that a changelog retains after compaction.
 pub(crate) fn compacted(log: &[Record]) -> BTreeMap<&[u8], &[u8]> {
     let last: BTreeMap<&[u8], _> = log.iter().map(|(key, value, _)| (key.as_slice(), value.as_deref())).collect();
     last.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()

@@ -1,7 +1,7 @@
 //! An ordered set of due times, each with a key, in memory or on disk.
 //!
-//! On disk, every change is written through, and the first items are also held in memory. So the earliest time is known without
-//! I/O, and a scan never returns to the tombstones of items that were removed from the front.
+//! An index on disk writes every change through, and caches its first items in memory. So the earliest time is known
+//! without I/O, and scans never pass over the tombstones of items that were removed from the front.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::{Disk, TIME_INDEX, from_sortable, sortable};
 
-/// How many items are read from the disk at once. Twice as many are held in memory.
+/// How many items are read from the disk at once. A cached page can grow to twice this size.
 const PAGE: usize = if cfg!(test) { 2 } else { 256 };
 
 /// A due time and a key. On disk, the key is its local name.
 pub(crate) type Item = (i64, Arc<[u8]>);
 
-/// Keys in the order of their due times. A key can have several.
+/// Keys in the order of their due times. A key can have several due times.
 #[derive(Debug, Default)]
 pub(crate) struct TimeIndex {
     disk: Option<Disk>,
@@ -25,16 +25,15 @@ pub(crate) struct TimeIndex {
     sought: Mutex<Option<(Item, Page)>>,
 }
 
-/// Consecutive items.
+/// A cached run of consecutive items.
 #[derive(Debug, Default)]
 struct Page {
     items: BTreeSet<Item>,
-    /// The position from which items may exist only on disk, if any can.
+    /// The exclusive end of the cached range; `None` if no items follow on disk.
     end: Option<Item>,
 }
 
 impl TimeIndex {
-    /// The index of a store on disk.
     pub(crate) fn on(store: &Disk) -> Self {
         let disk = store.section(&[TIME_INDEX]);
         Self { front: Page::from(&disk, first_at(i64::MIN)), disk: Some(disk), sought: Mutex::default() }
@@ -62,7 +61,6 @@ impl TimeIndex {
         }
     }
 
-    /// The earliest time.
     pub(crate) fn first(&self) -> Option<i64> {
         self.front.items.first().map(|(time, _)| *time)
     }
@@ -80,7 +78,7 @@ impl TimeIndex {
         self.front.items.iter().cloned().chain(on_disk).map(|(time, name)| (time, self.key_of(name)))
     }
 
-    /// The first item at or after `position`. Successive calls need the fewest disk reads if their positions increase.
+    /// The first item at or after `position`. Calls with increasing positions need the fewest disk reads.
     pub(crate) fn seek(&self, position: &Item) -> Option<Item> {
         let Some(disk) = &self.disk else {
             return self.front.items.range((Bound::Included(position), Bound::Unbounded)).next().cloned();
@@ -97,7 +95,7 @@ impl TimeIndex {
         sought.insert((position.clone(), page)).1.items.first().cloned()
     }
 
-    /// The key of an item that [`seek`](Self::seek) has returned.
+    /// Converts the local name in an item from [`seek`](Self::seek) to its key.
     pub(crate) fn key_of(&self, name: Arc<[u8]>) -> Arc<[u8]> {
         match self.disk.as_ref().map(|disk| disk.key_of(&name)) {
             Some(std::borrow::Cow::Owned(key)) => key.into(),
@@ -137,7 +135,7 @@ impl Page {
         }
     }
 
-    /// Reads the next items if none is left.
+    /// Reads the next items from the disk if the page is empty.
     fn refill(&mut self, disk: &Disk) {
         let Some(start) = self.end.take_if(|_| self.items.is_empty()) else { return };
         let mut items = read_from(disk, &start);

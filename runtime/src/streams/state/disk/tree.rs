@@ -1,7 +1,7 @@
 //! One log-structured merge tree, whose write buffer is flushed only on request.
 //!
-//! A flush has two steps. [`Tree::seal`] freezes the write buffer and starts an empty one. [`Tree::flush`] writes the frozen buffer
-//! to a file in the background, and then compacts. Until that ends, no other buffer is sealed.
+//! A flush has two steps. [`Tree::seal`] freezes the write buffer and starts an empty one. [`Tree::flush`] writes the
+//! frozen buffer to a file in the background, and then compacts. No other buffer is sealed until both have finished.
 
 use std::io::{self, ErrorKind};
 use std::ops::Bound;
@@ -21,36 +21,36 @@ use super::directory::{Lease, at};
 use super::{Scan, verify};
 use crate::service::panics;
 
-/// The sequence number of all reads. There are no snapshots, so compaction may drop every value that a later one replaces.
+/// The sequence number of all reads. There are no snapshots, so compaction may drop every overwritten value.
 const LATEST: SeqNo = SeqNo::MAX;
 /// The size limits of the files that compaction writes. Within those limits, a tree aims for `FILES` files.
 const MIN_FILE_SIZE: u64 = 512 << 10;
 const MAX_FILE_SIZE: u64 = 16 << 20;
 const FILES: u64 = 128;
-/// How many flushed write buffers are merged into the first level at once. Each costs a lookup one more filter.
+/// How many flushed write buffers are merged into the first level at once. Each adds a filter check to a lookup.
 const FLUSHES_PER_COMPACTION: u8 = 8;
 /// The memory overhead of an entry in a write buffer, in addition to its key and value.
 const ENTRY_OVERHEAD: usize = 128;
-/// The error number of a failed device, which has no [`ErrorKind`].
+/// The OS error code of a failed device. No [`ErrorKind`] corresponds to it.
 const EIO: i32 = libc::EIO;
 
 pub(super) struct Tree {
     lsm: AnyTree,
     sequence: SequenceNumberCounter,
-    /// The memory of the write buffer that is being filled.
+    /// The estimated size of the active write buffer, in bytes.
     buffered: AtomicUsize,
     phase: Mutex<Phase>,
     fault: OnceLock<(ErrorKind, String)>,
     is_new: bool,
     is_closing: AtomicBool,
     budget: Arc<Budget>,
-    /// The last field, because the files must be closed before another task may open them.
+    /// Must be dropped last, because the files have to be closed before another task may open them.
     lease: Lease,
 }
 
 enum Phase {
     Idle,
-    /// A write buffer waits for the commit of its transaction.
+    /// A frozen write buffer waits for its transaction to commit.
     Sealed,
     /// The channel closes when the background thread has released the tree.
     Flushing(mpsc::Receiver<()>),
@@ -137,7 +137,7 @@ impl Tree {
         Box::new(Records { records, tree: Arc::clone(self), prefix })
     }
 
-    /// Runs an operation unless the tree is faulty. Its error makes the tree faulty.
+    /// Runs an operation unless the tree is faulty. If the operation fails, marks the tree as faulty.
     fn attempt<T>(&self, operation: impl FnOnce() -> lsm_tree::Result<T>) -> Option<T> {
         if self.fault.get().is_some() {
             return None;
@@ -145,7 +145,6 @@ impl Tree {
         guarded(operation).inspect_err(|error| self.fail(error)).ok()
     }
 
-    /// Marks the tree as faulty.
     pub(super) fn fail(&self, error: &io::Error) {
         if is_repaired_by_rebuild(error) {
             self.discard();
@@ -153,7 +152,7 @@ impl Tree {
         self.fault.get_or_init(|| (error.kind(), at(self.path(), error).to_string()));
     }
 
-    /// The first error. If there is one, nothing that was computed from the tree since its last commit may be committed.
+    /// Returns the first error. After an error, nothing computed from the tree since the last commit may be committed.
     pub(super) fn check(&self) -> io::Result<()> {
         self.fault.get().map_or(Ok(()), |(kind, message)| Err(io::Error::new(*kind, message.clone())))
     }
@@ -171,12 +170,12 @@ impl Tree {
         self.buffered.load(Ordering::Relaxed) >= 2 * self.budget.write_buffer()
     }
 
-    /// Whether writes have to wait for the commit of the frozen buffer.
+    /// Whether writes must wait until the transaction of the frozen buffer has committed.
     pub(super) fn is_congested(&self) -> bool {
         self.is_far_ahead() && matches!(*self.phase(), Phase::Sealed)
     }
 
-    /// Whether a write buffer can be sealed. If writes are far ahead of the last flush, this waits for it.
+    /// Whether a write buffer can be sealed. First waits for the running flush if writes are far ahead of it.
     pub(super) fn can_seal(&self) -> bool {
         if self.is_far_ahead() {
             self.wait();
@@ -314,7 +313,7 @@ impl DoubleEndedIterator for Records {
 }
 
 fn config(path: &Path, budget: &Budget, sequence: &SequenceNumberCounter) -> Config {
-    // Only the few files of the first level hold their indexes and filters outside the block cache.
+    // Only the few files of the first level pin their indexes and filters in memory. The others use the block cache.
     let (first_level, other_levels) = (|| PinningPolicy::new([true, false]), || PinningPolicy::new([false, true]));
     Config::new(path, sequence.clone(), SequenceNumberCounter::default())
         .use_cache(Arc::clone(&budget.blocks))
@@ -325,7 +324,7 @@ fn config(path: &Path, budget: &Budget, sequence: &SequenceNumberCounter) -> Con
         .filter_block_partitioning_policy(other_levels())
 }
 
-/// Removes the files of a tree from the shared table of open files, where they would retain their space after a deletion.
+/// Removes the files of a tree from the shared descriptor table. An open file uses disk space even after deletion.
 fn close_files(lsm: &AnyTree, budget: &Budget) {
     let close = || {
         lsm.current_version()
@@ -336,7 +335,7 @@ fn close_files(lsm: &AnyTree, budget: &Budget) {
     guarded(close).ok();
 }
 
-/// Runs an operation of the library, which can panic on corrupt files.
+/// Runs an `lsm-tree` operation, and converts a panic to an error. The library can panic on corrupt files.
 fn guarded<T>(operation: impl FnOnce() -> lsm_tree::Result<T>) -> io::Result<T> {
     match catch_unwind(AssertUnwindSafe(operation)) {
         Ok(Ok(result)) => Ok(result),
@@ -346,7 +345,7 @@ fn guarded<T>(operation: impl FnOnce() -> lsm_tree::Result<T>) -> io::Result<T> 
     }
 }
 
-/// Distinguishes the errors of damaged files from those of the machine, such as a full disk.
+/// Reports the errors of damaged files as corruption. Leaves other errors, such as a full disk, unchanged.
 fn classify(error: io::Error) -> io::Error {
     let is_damage = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::UnexpectedEof | ErrorKind::InvalidInput);
     if is_damage || error.raw_os_error() == Some(EIO) { corrupt(&error.to_string()) } else { error }

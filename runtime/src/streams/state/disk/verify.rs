@@ -1,7 +1,7 @@
 //! Verifies the two checksums that `lsm-tree` writes but does not check before it uses the data.
 //!
-//! A flipped bit in the list of a tree's files could omit one of them. One in a file's table of contents could abort the process with
-//! a huge allocation. This module relies on the file format of the pinned version.
+//! A flipped bit in a tree's file list could omit a file. A flipped bit in a file's table of contents could abort the
+//! process with a huge allocation. This module relies on the file format of the pinned `lsm-tree` version.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek as _, SeekFrom};
@@ -11,11 +11,12 @@ use lsm_tree::checksum::ChecksummedWriter;
 
 use super::tree::corrupt;
 
-/// The end of a table file: this magic string, two version bytes, and the checksum, offset and length of its table of contents.
+/// Starts the trailer of a table file. Two version bytes follow, then the checksum, offset and length of the table of
+/// contents.
 const TRAILER_MAGIC: &[u8] = b"SFA!";
 const TRAILER_SIZE: u8 = 38;
 
-/// Whether a directory has a tree. A process can die while it creates or deletes one.
+/// Whether a directory holds a tree. It may not, if a process died while creating or deleting the tree.
 pub(super) fn is_created(directory: &Path) -> bool {
     directory.join("current").exists()
 }

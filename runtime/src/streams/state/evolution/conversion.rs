@@ -1,6 +1,7 @@
-//! Rewrites a changelog value from the schemas of its writer to those of the reader.
+//! Rewrites a changelog value from the writer's schemas to the reader's.
 //!
-//! Avro rows are resolved, and everything around them is copied. Protobuf and JSON rows name their fields, so they are copied too.
+//! Avro rows go through schema resolution. All other bytes are copied, including Protobuf and JSON rows, which identify
+//! their own fields.
 
 use topology_codec::state_schema::{Accumulator, Chunk, Layout, RowType, StateSchema, are_equivalent};
 use topology_codec::{Cursor, SchemaFormat, encode};
@@ -13,7 +14,6 @@ use crate::streams::operator::aggregate::spilled_list_length;
 /// Converts the values of one writer.
 #[derive(Debug)]
 pub(super) struct Conversion {
-    /// The fingerprint of the reader.
     fingerprint: u32,
     layout: Layout,
     rows: Vec<RowConversion>,
@@ -28,14 +28,14 @@ struct RowConversion {
     schemas: Vec<Option<(u8, Option<Plan>)>>,
 }
 
-/// A value that is partly converted.
+/// The remaining input and the output of a conversion in progress.
 struct Rewriter<'v> {
     rest: &'v [u8],
     out: Vec<u8>,
 }
 
 impl Conversion {
-    /// The error explains why the writer's values cannot be read.
+    /// Compiles the conversion, or explains why the writer's values cannot be read.
     pub(super) fn new(writer: &StateSchema, own: &StoreSchema) -> Result<Self, String> {
         let reader = own.describe();
         if writer.layout != reader.layout {
@@ -58,27 +58,27 @@ impl Conversion {
         schemas.filter_map(|(_, plan)| plan.as_ref()).map(Plan::dropped_fields).sum()
     }
 
-    /// Converts what follows the fingerprint of a value; `None` if the reader has no equivalent. This mirrors the encodings of the
-    /// operators, whose values start with their age if they are time-indexed.
+    /// Converts `body`, the part of a value after its fingerprint; `None` if the reader's schemas cannot represent it.
+    /// This mirrors the encodings of the operators. The values of a time-indexed store start with their age.
     pub(super) fn apply(&self, key: &[u8], body: &[u8], functions: &[StoredFunction]) -> Option<Vec<u8>> {
         let (mut value, row) =
             (Rewriter { rest: body, out: self.fingerprint.to_be_bytes().to_vec() }, self.rows.first()?);
         match self.layout {
             Layout::Table => value.row(row)?,
             Layout::VersionedTable | Layout::Aggregate => {
-                // The age, or the version.
+                // Copies the age of a table row, or the version of an aggregate.
                 value.number()?;
                 value.optional_row(row)?;
             }
             Layout::Suppress | Layout::WindowedSuppress => {
                 value.number().and(value.number())?;
                 value.optional_row(row)?;
-                // A format number precedes the row that it retracts.
+                // If the update retracts a row, a format number and that row follow.
                 if value.number().is_some() {
                     value.row(row)?;
                 }
             }
-            // The stream time has an empty key, and no state.
+            // The record with the empty key holds only the stream time.
             Layout::Process if key.is_empty() => {}
             Layout::Process => {
                 let has_timer = value.number()? != 0;
@@ -88,7 +88,7 @@ impl Conversion {
                 value.optional_row(row)?;
             }
             Layout::StreamJoin => {
-                // The age, and whether it has been matched. The highest bit of the key's sequence number is the side.
+                // Copies the age and the matched flag. The top bit of the key's sequence number selects the join side.
                 value.number().and(value.number())?;
                 let [sequence, ..] = key.last_chunk::<4>()?;
                 value.row(self.rows.get(usize::from(sequence >> 7))?)?;
@@ -104,7 +104,7 @@ impl Conversion {
         Some(value.out)
     }
 
-    /// Converts the values in a chunk of the list of the function with this index.
+    /// Converts the values in one chunk of a `collect` list. `index` is the index of `function` in the accumulator.
     pub(super) fn apply_to_chunk(&self, values: &[u8], index: usize, function: &StoredFunction) -> Option<Vec<u8>> {
         let mut chunk = Rewriter { rest: values, out: Chunk::header(self.fingerprint) };
         if let Encoding::List = function.encoding {

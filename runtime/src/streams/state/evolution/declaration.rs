@@ -8,7 +8,7 @@ use super::function::StoredFunction;
 use crate::schema::prefix;
 use crate::schema::resolution::UnknownSymbols;
 
-/// The largest record of schemas. Brokers accept about twice that by default.
+/// The size limit of a schema record. Brokers accept about twice this size by default.
 const MAX_RECORD_BYTES: usize = 512 << 10;
 
 /// The schemas of one state store.
@@ -26,10 +26,10 @@ pub struct StoreSchema {
     pub(super) unversioned: Option<Unversioned>,
 }
 
-/// Format 1 of an accumulator whose result is a whole Avro record, as that of `last(event)` is.
+/// Describes format 1 of an accumulator whose result is a whole Avro record, such as that of `last(event)`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Unversioned {
-    /// The fingerprint of its store, which has only the name of the record.
+    /// The store's fingerprint in format 1, which covers the record's name but not its schema.
     pub(super) fingerprint: u32,
     /// The fingerprint of the record's current schema.
     pub(super) record: u64,
@@ -43,7 +43,7 @@ enum Row {
 }
 
 impl StoreSchema {
-    /// A store without row types yet. `id` differs between all versions of the schemas, and `fingerprint` is that of the store.
+    /// Creates a schema without row types. `id` is unique to this schema version, and `fingerprint` is the store's.
     pub fn new(changelog: &'static str, id: u64, fingerprint: u32, layout: Layout) -> Self {
         let (rows, functions) = (Vec::new(), Vec::new());
         Self {
@@ -60,14 +60,14 @@ impl StoreSchema {
         }
     }
 
-    /// Makes it the store of an aggregation. `definition` describes its functions and its window without any type.
+    /// Declares the store as an aggregation. `definition` describes its functions and its window, without their types.
     #[must_use]
     pub fn aggregation(self, definition: &'static str, functions: impl Into<Vec<StoredFunction>>) -> Self {
         Self { definition: Some(definition.to_owned()), functions: functions.into(), ..self }
     }
 
-    /// Also reads the values with the fingerprint of release 0.1.0, which has only the name of a record that is a whole result.
-    /// `record` is the fingerprint of its schema.
+    /// Also reads values with the `fingerprint` of release 0.1.0. If a result is a whole record, that fingerprint
+    /// covers only the record's name. `record` is the fingerprint of the record's current schema.
     #[must_use]
     pub fn with_unversioned(self, fingerprint: u32, record: u64) -> Self {
         Self { unversioned: Some(Unversioned { fingerprint, record }), ..self }
@@ -97,7 +97,8 @@ impl StoreSchema {
         Self { can_evolve: false, ..self }
     }
 
-    /// Declares that a later stage retracts its values, so that none may lose a symbol of an enum in a conversion.
+    /// Declares that a later stage retracts the values. A conversion then fails on an unknown enum symbol, instead of
+    /// using the default symbol.
     #[must_use]
     pub fn retracted(self) -> Self {
         Self { unknown_symbols: UnknownSymbols::Refuse, ..self }
@@ -126,7 +127,7 @@ impl StoreSchema {
         record(self.describe())
     }
 
-    /// These schemas as the initial ones, if the store can have values without a version.
+    /// The schemas to record as the initial ones; `None` if the store cannot have unversioned values.
     pub(super) fn initial(&self) -> Option<StateSchema> {
         let has_chunks = self.functions.iter().any(|function| function.list.is_some());
         let fingerprint =
@@ -152,7 +153,7 @@ impl StoreSchema {
     }
 }
 
-/// The value of the changelog record of a version. Schemas that would not fit are omitted, which rules out their evolution.
+/// Encodes a schema record. If it is too large, the row schemas are omitted, so the values can never be converted.
 pub(super) fn record(schema: StateSchema) -> Vec<u8> {
     let json = |schema: &StateSchema| serde_json::to_vec(schema).expect("it has only strings, numbers and lists");
     let record = Some(json(&schema)).filter(|record| record.len() <= MAX_RECORD_BYTES);

@@ -11,16 +11,16 @@ pub struct StoredFunction {
     /// The name and the Avro schema of its values.
     values: Option<(&'static str, &'static str)>,
     inputs: Vec<(&'static str, &'static str)>,
-    /// The position of a `collect` among the collections of the accumulator.
+    /// For a `collect`, its position among the collections of the accumulator.
     pub(super) list: Option<i32>,
-    /// The function that measures its whole accumulator, and whether the accumulator is a collection.
+    /// Measures the encoded length of the function's accumulator. The flag is whether that is a collection.
     pub(super) accumulator: Option<(Measure, bool)>,
 }
 
 /// Returns the length of the value at the start of some bytes.
 pub(super) type Measure = fn(&[u8]) -> Option<usize>;
 
-/// Where the values are in the encoding of a function.
+/// How a function encodes its accumulator, which determines where a conversion finds the values.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Encoding {
     /// The accumulator is copied unchanged. `measure` returns its length at the start of a byte slice.
@@ -70,20 +70,20 @@ impl StoredFunction {
         Self { values: Some((name, schema)), ..self }
     }
 
-    /// Adds an input field that it stores as a hash or a rank, and what identifies its type.
+    /// Adds an input field that the function stores as a hash or a rank. `input_type` identifies the field's type.
     #[must_use]
     pub fn comparing(mut self, path: &'static str, input_type: &'static str) -> Self {
         self.inputs.push((path, input_type));
         self
     }
 
-    /// Declares that it spills chunks of its list, as the collection with this position.
+    /// Declares that the function spills its list in chunks. `position` is its index among the collections.
     #[must_use]
     pub fn with_chunks(self, position: i32) -> Self {
         Self { list: Some(position), ..self }
     }
 
-    /// Declares its accumulator `A`, so that it can be stored at a different position than it has in the manifest.
+    /// Declares the accumulator type `A`, so that the function can be stored at another position than in the manifest.
     #[must_use]
     pub fn with_accumulator<A: Decode>(self, is_collection: bool) -> Self {
         Self { accumulator: Some((measure::<A>, is_collection)), ..self }

@@ -12,7 +12,6 @@ use crate::streams::operator::aggregate::Owner;
 use crate::streams::state::elements::ElementStore;
 use crate::streams::state::store::{IncompatibleState, RESERVED_PREFIX};
 
-/// Both directions of the translation.
 #[derive(Debug)]
 pub(crate) struct FunctionOrder {
     to_stored: Permutation,
@@ -23,19 +22,18 @@ pub(crate) struct FunctionOrder {
 #[derive(Debug)]
 struct Permutation {
     is_dated: bool,
-    /// For each function of the source, the function that measures its encoded length.
+    /// Measures the encoded length of each function, in source order.
     source: Vec<Measure>,
     /// For each function of the target, its position in the source.
     order: Vec<usize>,
-    /// As `order`, for the collections only. Their positions are part of the keys of their elements.
+    /// As `order`, but only for the collections. The key of an element contains the position of its collection.
     collections: Vec<usize>,
 }
 
-/// A changelog key and its value.
 type Entry<'e> = (Cow<'e, [u8]>, Option<Cow<'e, [u8]>>);
 
 impl FunctionOrder {
-    /// `order` has the position in `own` of each function of a stored accumulator. Also returns the schemas in that order.
+    /// `order` has the position in `own` of each stored function. Also returns `own` in the stored order.
     pub(super) fn new(own: &StoreSchema, order: &[usize]) -> (Self, StoreSchema) {
         let declared = own.functions[..order.len()].iter().map(|function| function.accumulator);
         let functions: Vec<(Measure, bool)> =
@@ -93,7 +91,7 @@ impl Permutation {
         Some((Cow::Borrowed(key), Some(Cow::Owned(value))))
     }
 
-    /// The position in the target of a collection of the source.
+    /// Maps the position of a collection from source order to target order.
     fn collection(&self, position: i32) -> i32 {
         let moved = (0..).zip(&self.collections).find(|(_, source)| usize::try_from(position) == Ok(**source));
         moved.map_or(position, |(target, _)| target)

@@ -1,4 +1,4 @@
-//! Every kind of store converts its values to exactly those that it would have written with the new schema.
+//! Each kind of store converts its values to the exact bytes that it would have written with the new schema.
 
 mod aggregations;
 

@@ -1,4 +1,4 @@
-//! Two versions of an aggregation, with their functions in opposite orders, take state over from each other.
+//! Two versions of an aggregation, with their functions in opposite orders, restore each other's state.
 
 use topology_codec::state_identity::AccumulatorField;
 use topology_codec::state_schema::Layout;

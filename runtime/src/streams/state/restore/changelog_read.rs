@@ -1,7 +1,8 @@
 //! Applies one partition of a changelog to its store.
 //!
-//! The schema of a value normally precedes it. It follows if the value is from a release that recorded no schemas, or if compaction has
-//! removed an earlier copy. So at the first value that it cannot read, a restore searches the rest for schemas, and then goes back.
+//! A schema record normally precedes the values that use it. It comes later if an earlier release wrote the values
+//! without schemas, or if compaction has removed its first copy. So at the first unreadable value, a restore searches
+//! the rest of the changelog for schemas, and then rewinds.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -22,17 +23,15 @@ use crate::streams::state::identity::describes_values;
 use crate::streams::state::snapshot::{ChangelogPosition, Snapshot};
 use crate::streams::watermark::checkpoint::Checkpointed;
 
-/// How often progress is reported.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct ChangelogRead {
     pub(super) topic: &'static str,
     pub(super) id: Option<TopicId>,
-    /// The local snapshot of its store.
     pub(super) snapshot: Option<Snapshot>,
     /// The records after the snapshot or replica, if there are any.
     pub(super) changes: Option<Box<dyn ChangelogStream>>,
-    /// The offset at which the restore ends. `next` is the current position.
+    /// The offset at which the restore ends, and the next offset to read.
     pub(super) end: i64,
     pub(super) next: i64,
     /// The first offset of the changelog, if the restore skips records because local state already contains them.
@@ -46,7 +45,7 @@ pub(super) struct ChangelogRead {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Search {
     Possible,
-    /// Only schemas are applied. The other records are read again from this offset.
+    /// Only schema and identity records are applied. Afterwards the restore rewinds to this offset.
     Running(i64),
     /// The search has finished, or the store has no schemas.
     Finished,
@@ -99,7 +98,7 @@ impl ChangelogRead {
         Err(ServiceError::Foreign { topic: self.topic.to_owned() })
     }
 
-    /// Searches the whole changelog for an identity if local state has none: an earlier release leaves it out of its files.
+    /// Searches the whole changelog for an identity if the local state has none, as in the files of an earlier release.
     pub(super) async fn find_identity(
         &mut self,
         source: &dyn ChangelogSource,
@@ -125,9 +124,9 @@ impl ChangelogRead {
         }
     }
 
-    /// Writes a checkpoint of its store if that is on disk and due for one.
+    /// Writes a checkpoint if the store is on disk and a checkpoint is due.
     fn checkpoint(&self, state: &mut Checkpointed) {
-        // A restore that continued from here would not see the incompatible or skipped records again.
+        // The checkpoint gets no position while records are incompatible or skipped: resuming would miss them.
         let id = self.id.filter(|_| self.incompatible.is_empty() && !matches!(self.search, Search::Running(_)));
         let position = id.map(|topic| ChangelogPosition { topic, next: self.next });
         state.seal_due(|changelog| (changelog == self.topic).then_some(position)).into_iter().for_each(Sealed::flush);
@@ -140,7 +139,7 @@ impl ChangelogRead {
         of_store(state, topic, |store| {
             let position = changes.take(&mut |key, value, time| {
                 if let Search::Running(_) = search {
-                    // A conflict is found again when the record is applied in order.
+                    // Errors are ignored, because they recur when the record is applied again after the search.
                     describes_values(key).then(|| store.restore(key, value, time).ok());
                     return;
                 }

@@ -167,7 +167,7 @@ fn a_damaged_snapshot_is_detected() {
     table.keep();
     write(&path, position(7), &mut table).expect("the file can be written");
     let intact = fs::read(&path).expect("it exists");
-    // After the header, so that only the checksum can detect it.
+    // Flips a bit in each byte after the header, where only the checksum can detect it.
     for index in 52..intact.len() {
         let mut bytes = intact.clone();
         bytes[index] ^= 1;

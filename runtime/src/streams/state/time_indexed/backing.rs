@@ -1,7 +1,7 @@
 //! The entries of a time-indexed store on disk.
 //!
-//! The entries of a key are adjacent, in the order of their sort keys, after a header. A range scan cannot use Bloom filters, so the
-//! header lists the sort keys of a key that has few entries, and those are read one by one. A new key costs one filter lookup.
+//! Each key has a header, followed by its entries in sort key order. A range scan cannot use Bloom filters, so if a key
+//! has few entries, its header lists their sort keys for point lookups. A new key costs one filter check.
 
 use std::ops::RangeInclusive;
 
@@ -12,29 +12,27 @@ use super::SortKey;
 use crate::streams::state::disk::time_index::{Item, TimeIndex};
 use crate::streams::state::disk::{self, Disk, ENTRIES, Slice};
 
-/// How many sort keys a header lists.
+/// The maximum number of sort keys that a header lists. Beyond that, the header only counts them.
 const MAX_LISTED: usize = if cfg!(test) { 3 } else { 16 };
-/// The byte after the name of a key.
+/// The byte after a key's local name, which distinguishes its header from its entries.
 const HEADER: u8 = 0;
 const ENTRY: u8 = 1;
 
-/// The part of a store that is on disk.
 pub(super) struct Backing<P> {
-    /// The section of the whole store, and that of its entries.
+    /// The disk section of the whole store, and the subsection that holds its entries.
     pub(super) store: Disk,
     entries: Disk,
     /// The time index. Each of its keys is a record key followed by a sort key.
     pub(super) index: TimeIndex,
-    /// The position of `next_between` in the index.
+    /// The cursor of `next_between` in `index`.
     pub(super) position: Option<Item>,
-    /// The cached headers, by key.
     headers: HashMap<Box<[u8]>, Header<P>>,
     /// The estimated size of the cache, and the number of stores that share its budget.
     pub(super) cached_bytes: usize,
     sharers: usize,
 }
 
-/// The entries that a key has on disk.
+/// The sort keys that a key has on disk, or only their number.
 #[derive(Clone)]
 enum Header<P> {
     Listed(Vec<P>),
@@ -87,7 +85,7 @@ impl<P: SortKey> Backing<P> {
         Box::new(listed.into_iter().map(|sort_key| (sort_key, None)))
     }
 
-    /// Scans the entries of a key in a range that is not empty.
+    /// Scans the entries of a key. `sort_keys` must not be empty.
     pub(super) fn range(
         &self,
         key: &[u8],
@@ -107,7 +105,7 @@ impl<P: SortKey> Backing<P> {
         })
     }
 
-    /// Writes or removes an entry. `existed` is whether the disk has it.
+    /// Writes or removes an entry. `existed` is whether the entry was already on disk.
     pub(super) fn write(&mut self, (key, sort_key): (&[u8], P), record: Option<&[u8]>, existed: bool) {
         let entry = self.entry_key(key, sort_key);
         match record {
@@ -174,8 +172,8 @@ impl<P: SortKey> Header<P> {
         }
     }
 
-    /// Encodes the header: the number of listed sort keys followed by the sort keys, or else the negated count. A key
-    /// without entries has no header.
+    /// Encodes the header: the number of listed sort keys followed by the sort keys, or else the negated count. Returns
+    /// `None` for a key without entries.
     fn to_bytes(&self) -> Option<Vec<u8>> {
         let mut out = Vec::new();
         match self {
@@ -204,7 +202,7 @@ impl<P: SortKey> Header<P> {
     }
 }
 
-/// Appends a sort key so that the bytes sort as the keys do: its leading time has the sign bit inverted.
+/// Appends a sort key in an encoding that preserves its order: the sign bit of its leading time is inverted.
 fn with_sort_key<P: SortKey>(mut key: Vec<u8>, sort_key: P) -> Vec<u8> {
     let start = key.len();
     sort_key.write(&mut key);
@@ -212,7 +210,7 @@ fn with_sort_key<P: SortKey>(mut key: Vec<u8>, sort_key: P) -> Vec<u8> {
     key
 }
 
-/// Splits what [`with_sort_key`] has joined.
+/// The inverse of [`with_sort_key`].
 pub(super) fn split<P: SortKey>(full_key: &[u8]) -> Option<(&[u8], P)> {
     let (key, _) = P::split(full_key)?;
     let mut sort_key = full_key[key.len()..].to_vec();

@@ -9,7 +9,6 @@ use super::reads::Needed;
 use super::{KeyId, SortKey, TimeIndexedStore, UndoEntry};
 use crate::streams::state::disk::time_index;
 
-/// A value that is due.
 #[derive(Debug)]
 pub(crate) struct Due<'a, P, V> {
     pub(crate) key: &'a [u8],
@@ -53,7 +52,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     pub(crate) fn next_due(&mut self, horizon: i64) -> Option<Due<'_, P, V>> {
         while let Some((due, id, time)) = self.pop(|due| due < horizon) {
             let later = (self.due)(id.1, time);
-            // The value is now due later, so others may come first.
+            // An update has postponed the value's due time, so other values may be due first.
             if later > due {
                 self.schedule(later, id);
                 continue;
@@ -104,7 +103,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         Some((self.interner.find(key)?, sort_key))
     }
 
-    /// Moves a cached value to the undo log.
+    /// Removes a cached value, and pushes it to the undo log.
     fn expire(&mut self, id: (KeyId, P)) {
         let entry = self.entries.get_mut(id).expect("a value that is due is cached");
         entry.mark_changed(id, &mut self.changed);
@@ -116,9 +115,9 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 
 /// For stores whose sort key is the due time.
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
-    /// The next value that is due at or after `from` and before `horizon`. It stays in the store, and is returned once
-    /// for the record in flight. It counts towards the limit, but the limit does not stop it, because nothing would
-    /// record where to resume.
+    /// The next value that is due in `from..horizon`. The value stays in the store, and is returned only once for the
+    /// record in flight. It counts towards the limit, but is returned even if the limit is exhausted, because nothing
+    /// would record where to resume.
     pub(crate) fn next_between(&mut self, from: i64, horizon: i64) -> Option<Due<'_, i64, V>> {
         let id = loop {
             let id = if let Some(backing) = &mut self.backing {
@@ -152,8 +151,8 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
         }
     }
 
-    /// Removes the next version that was superseded by `horizon`, or that is the latest and not needed. Returns whether
-    /// there was one.
+    /// Removes the next expired version, and returns whether there was one. A version expires if its successor starts
+    /// at or before `horizon`, or if it is the latest version and `is_needed` rejects it.
     pub(crate) fn expire_version(&mut self, horizon: i64, is_needed: fn(&V) -> bool) -> bool {
         while let Some((_, (key_id, sort_key), _)) = self.pop(|due| due <= horizon) {
             let next = self.first_version(key_id, sort_key.saturating_add(1)..=i64::MAX);
@@ -165,7 +164,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
                 }
                 Some(_) => sort_key,
                 None if value.is_some_and(is_needed) => continue,
-                // A deletion must expire last, or the row before it would become the latest again.
+                // A tombstone must expire last, or the row before it would become the latest again.
                 None => self.first_version(key_id, i64::MIN..=sort_key).unwrap_or(sort_key),
             };
             if expired != sort_key {
@@ -177,7 +176,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
         false
     }
 
-    /// The first version of a cached key in a range, which is then cached.
+    /// Finds and loads the first version of a cached key in a range.
     fn first_version(&mut self, key_id: KeyId, sort_keys: RangeInclusive<i64>) -> Option<i64> {
         if self.backing.is_some() {
             let key = self.interner.key(key_id).to_vec();

@@ -17,7 +17,6 @@ pub(super) enum Needed {
 }
 
 impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
-    /// A value and its timestamp.
     pub(crate) fn get(&mut self, key: &[u8], sort_key: P) -> Option<(&V, i64)> {
         self.fetch_one(key, sort_key);
         let entry = self.cached(key, sort_key)?;
@@ -46,7 +45,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.cached_range(key, sort_keys).next_back()
     }
 
-    /// Visits the values of a [`range`](Self::range) that is not empty, without caching them.
+    /// Visits the values of a [`range`](Self::range) without caching them. `sort_keys` must not be empty.
     pub(crate) fn peek(&self, key: &[u8], sort_keys: RangeInclusive<P>, mut visit: impl FnMut(P, &V, i64)) {
         let on_disk = self.backing.iter().flat_map(|backing| backing.range(key, sort_keys.clone()));
         let uncached = on_disk.filter(|(sort_key, _)| self.cached(key, *sort_key).is_none());
@@ -58,7 +57,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         all.into_iter().for_each(|(sort_key, (value, time))| visit(sort_key, value, time));
     }
 
-    /// Whether there is a value that matches, without caching it.
+    /// Whether the entry has a value that `is_wanted` accepts. Does not cache the entry.
     pub(super) fn has_matching(&self, key: &[u8], sort_key: P, is_wanted: fn(&V) -> bool) -> bool {
         if let Some(entry) = self.cached(key, sort_key) {
             return entry.value.as_ref().is_some_and(is_wanted);
@@ -104,7 +103,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
-    /// Loads entries from the disk. Those in the cache are newer, and can be deletions.
+    /// Loads entries from the disk into the cache. Cached entries, including deletions, are newer and are retained.
     #[inline]
     pub(super) fn fetch(&mut self, key: &[u8], sort_keys: RangeInclusive<P>, needed: Needed) {
         let Some(backing) = &mut self.backing else { return };

@@ -2,13 +2,13 @@
 
 /// Orders the values of one key.
 pub trait SortKey: Copy + Ord + Send + Sync + 'static {
-    /// A sentinel for tombstones that only carry the stream time. It holds no value unless its key has others.
+    /// The lowest sort key. Tombstones that only carry the stream time use it, with an empty record key.
     const NOWHERE: Self;
 
-    /// Appends it to a changelog key.
+    /// Appends the sort key to a changelog key.
     fn write(self, key: &mut Vec<u8>);
 
-    /// Splits it off the end of a changelog key.
+    /// Splits the sort key off the end of a changelog key.
     fn split(key: &[u8]) -> Option<(&[u8], Self)>;
 }
 

@@ -6,7 +6,8 @@ use super::{Entry, KeyId, SortKey, TimeIndexedStore, UndoEntry, entry};
 use crate::streams::state::disk::{self, Disk};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
-/// A changelog value, prefixed with its age, which can be negative. The timestamp of the changelog record itself is the stream time.
+/// A changelog value, prefixed with its age: the record timestamp, which is the stream time, minus the value's event
+/// time. The age can be negative.
 struct Dated<'a, V>(i64, &'a V);
 
 impl<V: Encode> Encode for Dated<'_, V> {
@@ -16,7 +17,7 @@ impl<V: Encode> Encode for Dated<'_, V> {
     }
 }
 
-/// The parts of a changelog value that do not depend on its write time: its fingerprint, event time and bytes.
+/// The parts of a changelog value that do not depend on its write time: its fingerprint, event time and payload.
 pub(crate) fn undated(record: &[u8], timestamp: i64) -> Option<(&[u8], i64, &[u8])> {
     let (fingerprint, dated) = record.split_at_checked(size_of::<StateFingerprint>())?;
     let mut cursor = Cursor::new(dated);
@@ -36,8 +37,8 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
         while let Some(UndoEntry { id, value, time }) = self.before.pop() {
             self.put(id, time, value);
         }
-        // The changelog already has the restored values, so they are not written again: it may no longer accept them.
-        // An empty entry stays listed until it is freed.
+        // Rolled-back values are not written again: the changelog already has them, and might reject them now.
+        // An empty entry stays in `changed` until it is freed.
         for id in self.changed.split_off(self.changed_before) {
             let entry = self.entries.get_mut(id).expect("a changed entry stays until it is written to the changelog");
             entry.is_changed = entry.value.is_none();
@@ -54,7 +55,7 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
         for id in std::mem::take(&mut self.changed) {
             let entry = self.entries.get_mut(id).expect("a changed entry stays until it is written to the changelog");
             entry.is_changed = false;
-            // An entry added and removed since then gets a tombstone only if no other record carries the stream time.
+            // An entry that never reached the changelog gets a tombstone only to carry the stream time.
             if entry.value.is_some() || entry.is_logged || self.clock.now() > self.logged {
                 self.key.clear();
                 self.key.extend_from_slice(self.interner.key(id.0));
@@ -125,7 +126,7 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
             let record = bytes.map(|bytes| disk::timestamped(time, bytes));
             backing.write((key, sort_key), record.as_deref(), old.is_some());
             backing.cached_bytes += disk::cached_size::<(P, Entry<V>)>(bytes.map_or(0, <[u8]>::len));
-            // A standby replica expires nothing, so it would retain these items for ever.
+            // A standby replica expires nothing, so the old value's item would stay in the time index forever.
             old.into_iter().for_each(|old| backing.unschedule((self.due)(sort_key, old), key, sort_key));
         }
         if let Some((older, value)) = value {
@@ -188,7 +189,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.backing.iter_mut().for_each(|backing| backing.position = None);
     }
 
-    /// Drops the cached entries of a store on disk if they exceed its budget. It must have emitted all its changes.
+    /// Drops the cache of a store on disk if it exceeds its budget. The store must have emitted all its changes.
     fn limit_cache(&mut self) {
         if let Some(backing) = self.backing.as_mut().filter(|backing| backing.is_cache_full()) {
             backing.empty_cache();
@@ -208,7 +209,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 }
 
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
-    /// Emits the stream time if the last changes did not carry it: a record can advance it without changing a value.
+    /// Emits the stream time if no change has carried it. A record can advance the time without changing a value.
     pub(crate) fn emit_clock(&mut self, sink: ChangeSink<'_>) {
         let now = self.clock.now();
         if now > self.logged {

@@ -11,7 +11,7 @@ fn values(store: &mut TimeIndexedStore<i64, i64>, key: &str) -> Vec<(i64, i64, i
     store.range(key.as_bytes(), i64::MIN..=i64::MAX).map(|(sort_key, value, time)| (sort_key, *value, time)).collect()
 }
 
-/// The number of pending changelog records.
+/// Drains the pending changelog records, and returns their number.
 fn emitted(store: &mut TimeIndexedStore<i64, i64>) -> usize {
     let mut count = 0;
     store.changes(&mut |_, _, _| count += 1);

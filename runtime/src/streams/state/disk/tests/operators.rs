@@ -7,7 +7,7 @@ use crate::schema::format::Utf8;
 use crate::stream::operator::foreign_key_join::ask;
 use crate::stream::*;
 
-/// Keys that are empty, prefixes of each other, or so long that they differ only after their local name is cut off.
+/// Generates keys that are empty, are prefixes of each other, or differ only after the first `MAX_NAME` bytes.
 fn key(number: i64) -> String {
     match number % 3 {
         0 => "k".repeat(number as usize / 3),
@@ -137,7 +137,7 @@ fn a_row_that_is_ahead_keeps_its_time_and_advances_no_restored_clock() {
     }
 }
 
-/// The replica was active while the row was the latest, and receives its deletion from the changelog.
+/// The replica wrote the row while it was active, and then receives the row's deletion from the changelog.
 #[test]
 fn a_row_does_not_outlive_a_restored_deletion() {
     let [mut replica, mut active] = [(); 2].map(|()| VersionedTable::<Utf8, i64>::new(1, 10));

@@ -134,7 +134,7 @@ fn a_stalled_store_is_discarded() {
     let mut budget = Budget::new(1);
     budget.stall_timeout = std::time::Duration::from_secs(2);
     folder.1 = StateDirectory::new(folder.0.clone(), budget);
-    // The background thread waits for this after its first flush, as it would for a disk that does not respond.
+    // The flush thread blocks on this lock before it compacts, which simulates a disk that does not respond.
     let stall = folder.1.budget.compaction.lock().expect("the lock is not poisoned");
     let mut table = Table::<Utf8, i64>::new(1);
     let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");

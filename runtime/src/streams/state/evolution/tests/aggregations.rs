@@ -1,9 +1,9 @@
-//! Accumulators are converted with their chunks, also those that an earlier format has left without a version.
+//! Accumulators are converted together with their chunks, including the unversioned values of an earlier format.
 
 use super::*;
 use crate::stream::aggregate::{Accumulator, Collect, Collection, CountDistinct, Fold, Last, Sum, Top};
 
-/// Every encoding of a function. The list is the second collection.
+/// An accumulator with a function of every encoding. The list is its second collection.
 #[derive(Clone, Debug)]
 struct All<V>((Collections<V>, (Last<V>, Sum<i64>)), (Top<V, 3, false>, Fold<V>));
 
