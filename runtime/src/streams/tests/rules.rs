@@ -1,6 +1,6 @@
 //! Rules that stream processors commonly break, and the tests that check each rule.
 //!
-//! | # | rule | tests, below `streams` or in the test target `streams` |
+//! | # | rule | tests (in `streams`, unless the path starts with another module, crate or test target) |
 //! |---|---|---|
 //! | 1 | a tumbling window accepts records until its end and its grace have passed | `a_window_is_open_until_its_grace_has_passed` |
 //! | 2 | a sliding window includes its end | `sliding::a_sliding_window_accepts_records_until_its_grace_has_passed` |
@@ -8,13 +8,13 @@
 //! | 4 | lateness is decided separately for each hopping window | `a_late_record_counts_in_the_windows_that_are_open` |
 //! | 5 | no window begins before 1970 | `window::no_window_begins_before_1970`, `sliding::records_before_the_end_of_the_first_window_share_it` |
 //! | 6 | a session stays open for its gap as well as its grace | `sessions::a_late_record_counts_if_it_extends_an_open_session` |
-//! | 7, 8 | merged sessions are retracted, merged in order, and then added to | `sessions::a_bridging_record_merges_sessions_in_order_and_is_added_last` |
+//! | 7, 8 | a record that bridges sessions retracts them, merges them in order, and is added last | `sessions::a_bridging_record_merges_sessions_in_order_and_is_added_last` |
 //! | 9, 10 | an outer join emits an unmatched record once, in order, when its grace period ends | `stream_join::unmatched_records_are_emitted_once_in_order_after_the_grace_period` |
 //! | 11 | a join includes both ends of its window, which are mirrored for the other side | `stream_join::window_bounds_are_inclusive_and_mirrored_for_the_other_side` |
 //! | 12 | records of the same key and time all count | `stream_join::records_of_the_same_key_and_time_all_count` |
 //! | 13 | a result has the latest time of its inputs | `stream_join::a_pair_has_the_later_time`, `totals_continue_after_every_restart` |
-//! | 14 | a row does not join records that came before it | `kafka_streams::tables::stream_table_joins_match_kafka_streams` |
-//! | 15 | records of co-partitioned topics are processed in event-time order | `engine::queue::merged::records_that_are_there_come_in_the_order_of_their_times` |
+//! | 14 | a table row does not join stream records that arrived before it | `kafka_streams::tables::stream_table_joins_match_kafka_streams` |
+//! | 15 | records of co-partitioned topics are processed in event-time order | `pipelines::any_pipeline_equals_its_batch_reference_under_any_schedule` |
 //! | 16 | the last row to arrive wins; in a versioned table, the row with the latest time | `the_last_row_to_arrive_wins`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
 //! | 17 | a null removes a row, and is an error where a value is needed | `end_to_end::manifest_tests`, the tests of `examples/warehouse` |
 //! | 18 | a row that never existed emits nothing | `change::a_join_emits_nothing_without_an_old_or_new_row` |
@@ -23,13 +23,13 @@
 //! | 21 | a stale foreign-key response is dropped | `foreign_key_join::a_response_to_an_older_version_is_stale` |
 //! | 22 | a final value is emitted once, after a restart too | `a_window_emits_its_value_once_when_it_closes` |
 //! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_emitted_while_stream_time_stands_still`, `the_last_window_closes_without_a_record_only_with_idle` |
-//! | 24 | the size of a commit changes no final value | `key_value::emits_the_last_value_of_each_key_once`, and every comparison of `streams` |
+//! | 24 | the size of a commit changes no final value | `key_value::emits_the_last_value_of_each_key_once`, and every comparison in `kafka_streams` |
 //! | 25 | keys are partitioned as by the Java client | `librdkafka::partitions::partitions_match_the_java_partitioner` |
 //! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `sales::repartitioned_records_are_counted_once` |
 //! | 27 | stream time is restored with the state | `late_records_stay_late_after_a_restart`, `stream_time_is_restored_even_if_no_value_carries_it` |
 //! | 28, 29 | state is restored up to the end of its changelog, with exactly the committed changes | `faults::restored_state_has_only_committed_changes` |
 //! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
-//! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_evicted_instance_commits_nothing`, `services::a_zombie_copier_writes_no_duplicates` |
+//! | 31, 33 | an instance that has lost a partition commits nothing for that partition | `faults::an_evicted_instance_commits_nothing`, `services::a_zombie_copier_writes_no_duplicates` |
 //! | 32 | an instance commits everything before it releases a partition | `faults::revoking_one_partition_commits_the_output_of_all` |
 //! | 34 | a reassigned partition resumes at its committed offset | `services::a_copier_recovers_promptly_after_losing_its_partitions`, `faults::a_partition_resumes_from_its_replica_at_the_last_commit` |
 //! | 35 | a timer fires once; one that is set again catches up in order | `timers::timers_fire_once_in_order_before_the_record_that_reaches_them`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
@@ -37,7 +37,7 @@
 //! | 37 | an instance with a slow record stays in the group | `services::a_hanging_handler_is_reported_until_it_returns` |
 //! | 38 | a duplicate is detected after a restart too | `dedupe::a_failed_record_is_not_recorded_as_seen` |
 //! | 39 | a dead letter is committed with the offset of its record | `sales::a_failed_record_is_dead_lettered_once` |
-//! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
+//! | 40 | the topics of a flow keep record timestamps, whatever the cluster's default timestamp type | the lint `flow::append-time`, `provision::resource::topic::risk::configs::a_stricter_value_is_a_risk` |
 //! | 41 | a transaction with a lost record is never committed | `faults::a_transaction_with_a_lost_record_is_not_committed`, `services::an_oversized_record_is_dead_lettered_in_a_transaction` |
 //! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::a_delayed_commit_does_not_rewind_revoked_partitions` |
 //! | 43 | a late request does not act on a later transaction | `faults::a_late_request_does_not_act_on_a_later_transaction`, `services::late_requests` |
@@ -50,7 +50,7 @@
 //! | 100,000 open windows | `a_hundred_thousand_open_windows_are_restored` |
 //! | state of an older flow | `sales::state_of_another_flow_stops_the_service_and_is_preserved` |
 //! | a full disk | `disk::a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint`, [`simulation`] |
-//! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_are_not_reset_when_their_changelog_is_lost` |
+//! | a changelog that was deleted | `provision::engine::plan::empty_state_for_already_consumed_input_is_a_risk`; of an aggregate: `services::accounts_are_not_reset_when_their_changelog_is_lost` |
 //!
 //! [`simulation`]: super::simulation
 
@@ -135,7 +135,7 @@ fn late_records_stay_late_after_a_restart() {
     restart(&mut sessions, &mut restored);
     assert_eq!(restored.of("b", 39, Count::merge).next(), None);
 
-    // The last record was late, and it is the only record in the changelog.
+    // The last record in the changelog is out of order, and must not set the restored clock back.
     let within = JoinWindow { before: 10, after: 10, grace: 0 };
     let mut pairs = StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Outer);
     pairs.left("a", 50, 1);
@@ -195,7 +195,7 @@ fn a_hundred_thousand_open_windows_are_restored() {
     assert_eq!(taken(&mut windows, 200_000).len(), 100_000);
     let mut restored = Counts::new(1, config);
     restart(&mut windows, &mut restored);
-    // A third of them have closed by then.
+    // A third of the windows have closed by then.
     assert_eq!(taken(&mut restored, 233_333).len(), 100_000);
     let mut counts: Vec<i64> = Vec::new();
     restored.values(b"a", &mut |_, count, _| counts.extend(count.map(Count::value::<i64>)));
@@ -232,7 +232,7 @@ fn the_last_window_closes_without_a_record_only_with_idle() {
     for harness in [&mut patient, &mut idle] {
         harness.send_at(1, &SALES, "tea", &2);
         assert_eq!(after(harness, 5), []);
-        // Nothing was due, so it is not late.
+        // No window was due, so the idle timeout has not advanced the time, and this record is not late.
         harness.send_at(0, &SALES, "tea", &3);
         assert_eq!(after(harness, 5), []);
     }
