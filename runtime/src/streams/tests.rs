@@ -157,7 +157,6 @@ fn a_query_returns_the_results_of_a_stage() {
     assert_eq!(query_rows(&state, "minutes", first("", 5), (i64::MIN, 60)), []);
 }
 
-/// A window, its value and its timestamp.
 type QueriedEntry<V> = (Option<(i64, i64)>, Option<V>, i64);
 
 /// The queryable entries of a key: the bounds of each window, if any, with the value and its timestamp.
@@ -282,7 +281,7 @@ fn a_record_that_fails_changes_nothing() {
     assert_eq!(harness.send_at(500, &SALES, "eu", &13), Outcome::Skipped);
     harness.send_at(6, &SALES, "eu", &2);
     assert_eq!(written(&mut harness, &TOTALS).last(), Some(&("eu".to_owned(), 3, 6)));
-    // Its event time has not closed any window either.
+    // The failed record has not closed any window either.
     assert_eq!(written(&mut harness, &MINUTES), []);
     harness.send_at(70, &SALES, "eu", &4);
     assert_eq!(written(&mut harness, &MINUTES), [("eu@0".to_owned(), 3, 6)]);

@@ -1,27 +1,27 @@
 //! Watermarks: event-time progress that depends on the input, and not on how tasks are scheduled.
 //!
-//! A task processes its inputs in event-time order. For a repartition topic that takes more than reading it, because each partition
-//! interleaves the output of all upstream tasks. So an upstream task stamps every record with its identity and its progress, and
-//! every transaction ends with a marker in each partition. The downstream task separates the records into one channel per upstream
-//! task and merges the channels again.
+//! A task processes its inputs in event-time order. Each partition of a shuffle (a repartition topic with watermarks)
+//! interleaves the output of all upstream tasks. So an upstream task stamps every record with its identity and its
+//! progress, and ends every transaction with a marker in each partition. The downstream task separates the records into
+//! one channel per upstream task, and merges the channels by event time.
 //!
-//! A record goes ahead of an empty channel or partition only if end offsets prove that nothing earlier has arrived there within
-//! `max_producer_delay` after the record was written: silence alone is never taken for idleness.
+//! A record overtakes an empty channel or partition only if end offsets prove that nothing earlier has arrived there
+//! within `max_producer_delay` after the record was written. A lack of records alone never counts as idleness.
 //!
 //! In reading order:
 //!
 //! * `plan`: what generated code declares, and its resolved form for one kind of task.
 //! * `engine::watermark`: stamps and markers as bytes.
-//! * `ends`: the end offsets that decide idleness; `poller` fetches them from a cluster. `catch_up` and `recency` relate an input
-//!   to them.
+//! * `ends`: snapshots of the end offsets, which decide idleness. `poller` fetches them from a cluster. `catch_up` and
+//!   `recency` compare the progress of an input with them.
 //! * `skew`: records whose event time is ahead of the wall clock.
 //! * `peers`: the event time of other partitions, which an idle partition follows.
-//! * `sequencer`: merges the inputs of a task into a batch of items. A `direct` input is one partition; a `shuffled`
-//!   input has a `channel` for each upstream task.
-//! * `tracker`: advances the watermarks of a task's stages, fires what is due, and stamps the output.
-//! * `forwarding`: the same for a stateless task.
-//! * `checkpoint`: that progress in the changelogs.
-//! * `report`: that progress in `/metrics` and `/ready`.
+//! * `sequencer`: merges the inputs of a task into a batch of items (records and control events). A `direct` input is
+//!   one partition; a `shuffled` input has a `channel` for each upstream task.
+//! * `tracker`: advances the watermarks of a task's stages, emits due results, and stamps the output.
+//! * `forwarding`: stamps the output of a stateless task.
+//! * `checkpoint`: stores a task's progress in its changelogs.
+//! * `report`: publishes a task's progress in `/metrics` and `/ready`.
 
 mod catch_up;
 mod channel;

@@ -83,7 +83,7 @@ impl Count {
         self.0 = self.0.saturating_add(other.0);
     }
 
-    /// Whether it has no records.
+    /// Whether the count is zero or less.
     pub fn is_empty(&self) -> bool {
         self.0 <= 0
     }
@@ -321,7 +321,7 @@ impl Default for Fnv {
 
 impl Hasher for Fnv {
     fn finish(&self) -> u64 {
-        // Without this mixing, the last bytes would affect only the low half.
+        // Without this mixing, the last bytes of the input would affect only the low half of the hash.
         let hash = (self.0 ^ (self.0 >> 32)).wrapping_mul(0xd6e8_feb8_6659_fd93);
         hash ^ (hash >> 32)
     }

@@ -52,8 +52,8 @@ pub struct Change<V> {
 }
 
 impl<V> Change<V> {
-    /// The changes that turn the old rows of a key into its new rows. Deletions come first, so that a reader of new values ends
-    /// with a row if any remains.
+    /// The changes that turn the old rows of a key into its new rows. Deletions come first, so that the last change is
+    /// a deletion only if no row remains.
     pub fn between(old: Vec<V>, new: Vec<V>, time: i64) -> impl Iterator<Item = Self> {
         let count = old.len().max(new.len());
         let padded =
@@ -101,7 +101,7 @@ pub fn derive<V, W>(rows: &[V], of: impl FnMut(&V) -> Option<W>) -> Vec<W> {
     rows.iter().filter_map(of).collect()
 }
 
-/// Adds the row of another input of a `merge` to the old and new rows of a key, if the key would otherwise be deleted.
+/// Prevents a `merge` from deleting a key that another input still has: adds that input's row to `old` and `new`.
 pub fn or_remaining<V: Clone>(
     mut old: Vec<V>,
     mut new: Vec<V>,

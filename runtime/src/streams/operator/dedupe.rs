@@ -58,7 +58,7 @@ impl<K: Key> Deduplicate<K> {
         is_first
     }
 
-    /// Whether a record with this event time can be the duplicate of one whose key has expired.
+    /// Whether a record with this event time is so late that the key of an earlier duplicate may have expired.
     pub fn has_expired(&self, time: i64) -> bool {
         time < self.store.now().saturating_sub(self.within)
     }
@@ -124,7 +124,7 @@ mod tests {
         assert!(seen.is_first("a", 5));
         seen.undo();
         assert!(first(&mut seen, "a", 5));
-        // The same holds after a restart.
+        // A recorded key survives a restart.
         let mut again = Deduplicate::<Utf8>::new(1, 10);
         seen.changes(&mut |key, value, time| again.restore(key, value, time).expect("the fingerprint is the same"));
         assert!(!first(&mut again, "a", 6));

@@ -98,7 +98,6 @@ pub struct SubscriptionResponse<V> {
 /// The subscription that a response is for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Addressee {
-    /// The version of the left row that subscribed.
     pub(crate) version: u64,
     /// The key of the right row, in its state-store encoding. The format `Plain` omits it.
     pub(crate) right_key: Option<Vec<u8>>,
@@ -142,13 +141,14 @@ impl Subscription {
 }
 
 impl<V> SubscriptionResponse<V> {
-    /// Whether it responds to this version of the left row.
+    /// Whether this response is for this version of the left row.
     pub fn is_for(&self, row: &impl Encode) -> bool {
         self.addressee.version == version(row)
     }
 
-    /// Whether it is from the right row that a left row references. `to` extracts the foreign key. Unlike [`is_for`](Self::is_for),
-    /// this holds across a change of the left row's schema. It requires that every subscription gets a response, as in a left join.
+    /// Whether this response is from the right row that `row` references. `to` extracts the foreign key. Unlike
+    /// [`is_for`](Self::is_for), this check survives a change of the left row's schema. It requires that every
+    /// subscription gets a response, as in a left join.
     pub fn applies_to<F: Key, L: Encode>(&self, row: &L, to: impl FnOnce(&L) -> Option<F::Value>) -> bool {
         let Some(right_key) = &self.addressee.right_key else { return self.is_for(row) };
         to(row).is_some_and(|key| written::<F>(&mut Vec::new(), key.borrow()) == right_key)
@@ -159,8 +159,8 @@ impl<V> SubscriptionResponse<V> {
 pub struct ForeignKeyIndex<F, K> {
     /// The version of each subscribed left row, keyed by the right and the left key.
     slots: KeyedStore<u64>,
-    /// The keys of `slots` in order, including those that the record in flight has removed. On disk, only those that were
-    /// used since the last commit.
+    /// The keys of `slots` in order, including keys that the record in flight has removed. If the store is on disk,
+    /// this holds only the keys that were used since the last commit.
     order: BTreeSet<Box<[u8]>>,
     /// The keys that the record in flight has changed.
     touched: Vec<Box<[u8]>>,
@@ -224,7 +224,7 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         all.filter_map(respond).collect()
     }
 
-    /// Starts a key with the length-prefixed right key, so that no other right row shares that prefix. `value` has the right key.
+    /// Writes the right key to `value`, and to `key` with a length prefix that makes prefix scans unambiguous.
     fn begin(&mut self, key: &F::Borrowed) {
         let length = written::<F>(&mut self.value, key).len();
         self.key.clear();

@@ -26,9 +26,9 @@ use crate::streams::state::disk::scratch::ScratchStore;
 use crate::streams::state::key::Key;
 use candidates::{Candidate, Candidates};
 
-/// How long the tombstone of a loaded table is retained, in case a partition that lags has an earlier row of its key.
+/// How long a tombstone is retained after the initial load, because a lagging partition may have an earlier row.
 const TOMBSTONE_RETENTION: Duration = Duration::from_mins(10);
-/// How many undeleted rows are logged at a time.
+/// The maximum number of warnings that one call of `report_undeleted` logs.
 const MAX_LOGGED: usize = 100;
 
 /// A value of the topic's value type.
@@ -39,7 +39,6 @@ type Read = Box<dyn Fn(&RawRecord<'_>) -> Result<(Vec<u8>, Option<Row>), Failure
 #[derive(Debug, Default)]
 pub(crate) struct Globals(pub(crate) Vec<GlobalTable>);
 
-/// A topic that is held in full.
 pub(crate) struct GlobalTable {
     pub(crate) schemas: TopicSchemas,
     read: Read,
@@ -57,13 +56,13 @@ struct Writer {
     is_loaded: bool,
     /// The keys that were deleted since the table was loaded, each with the time of its deletion.
     deleted: VecDeque<(Instant, Vec<u8>)>,
-    /// The deleted keys with a row in another partition that are not reported yet, each with the partition and timestamp of that row.
+    /// Deleted keys that still have a row in another partition, with its partition and timestamp, until reported.
     undeleted: HashMap<Vec<u8>, (i32, i64)>,
 }
 
 enum Rows {
     Memory(RwLock<HashMap<Vec<u8>, Candidates<Row>>>),
-    /// The values as they are in the topic. Each lookup decodes one.
+    /// Stores the values encoded as in the topic, so each lookup decodes its value.
     Disk(ScratchStore),
 }
 
@@ -72,7 +71,6 @@ impl Globals {
         self.0.iter().find(|table| table.schemas.topic == topic)
     }
 
-    /// The row of a key, if there is one.
     pub(crate) fn look_up<K: Key, V: Format>(
         &self,
         topic: &Topic<K, V>,
@@ -154,8 +152,8 @@ impl GlobalTable {
         Ok(is_latest)
     }
 
-    /// Counts and logs the rows that would reappear if compaction removed their tombstones, which are in other
-    /// partitions. Such a row cannot be distinguished from a valid row afterwards, and the service is not allowed to
+    /// Counts and logs the rows that are hidden only by a tombstone in another partition. Once compaction removes that
+    /// tombstone, such a row reappears and looks valid. The service cannot delete the row itself, because it may not
     /// write to the topic.
     fn report_undeleted(&self, metrics: &Metrics) {
         let (topic, undeleted) = (self.schemas.topic, std::mem::take(&mut self.writer().undeleted));
@@ -173,7 +171,7 @@ impl GlobalTable {
         }
     }
 
-    /// Removes the keys that have been deleted for long enough, unless their tombstones hide rows of other partitions.
+    /// Removes the keys deleted `TOMBSTONE_RETENTION` ago, unless a tombstone hides a row of another partition.
     fn expire_tombstones(&self, writer: &mut Writer, now: Instant) {
         while let Some((_, key)) = writer.deleted.pop_front_if(|(time, _)| *time + TOMBSTONE_RETENTION <= now) {
             match &self.rows {
@@ -252,7 +250,6 @@ mod tests {
         assert_eq!(files(folder.path()).len(), 0);
     }
 
-    /// A table in memory, and one on disk.
     fn both(folder: &TempDirectory) -> [Globals; 2] {
         let mut on_disk = GlobalTable::of(NAMES);
         on_disk.attach(folder.directory()).expect("the folder is writable");

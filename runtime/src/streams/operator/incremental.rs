@@ -38,11 +38,11 @@ pub trait Aggregation: Readable {
     #[doc(hidden)]
     fn fingerprint(&self) -> u32;
 
-    /// Removes the elements of the accumulators that are about to be deleted, while a record is in flight.
+    /// Called before `Store::keep`. Removes the elements of the accumulators that `keep` will delete.
     #[doc(hidden)]
     fn before_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
 
-    /// Removes the elements of the accumulators that have been deleted.
+    /// Called after `Store::keep`. Removes the elements of the accumulators that `keep` has deleted.
     #[doc(hidden)]
     fn after_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
 }
@@ -172,7 +172,7 @@ impl<K: Key, V: Stored> Incremental<Sliding<K, V>> {
 }
 
 impl<K: Key, V: Stored> Incremental<Sessions<K, V>> {
-    /// See [`Sessions::update`]. It must follow [`Sessions::of`], because it completes a merge.
+    /// See [`Sessions::update`]. Must be called after [`Sessions::of`], to complete any merge of sessions.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
         let (value, time) = self.store.update(key, window, time, |value| {
             change(value);

@@ -9,9 +9,9 @@ pub type Transition = (i64, i32);
 /// A time zone, and a fixed shift within it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LocalTime {
-    /// In ascending order. The first offset also holds before its time. Empty for UTC.
+    /// In ascending order; empty for UTC. The offset of the first transition also applies to earlier times.
     pub(super) transitions: &'static [Transition],
-    /// How much later than a multiple of their interval the windows start, in milliseconds.
+    /// The offset of the window starts from the multiples of their interval, in milliseconds.
     pub(super) shift: i64,
 }
 
@@ -38,7 +38,7 @@ impl LocalTime {
             passed -= 1;
         }
         let instant = local.saturating_sub(offset(later[..passed].last().copied().unwrap_or(*first)));
-        // A time that clocks skip is reached by the transition.
+        // A local time in a skipped hour maps to the instant of the transition.
         later.get(passed).map_or(instant, |next| instant.min(start(*next)))
     }
 }

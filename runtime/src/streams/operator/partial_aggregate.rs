@@ -26,8 +26,8 @@ pub trait Total: Encode + Decode + Send + Sync + 'static {
     }
 }
 
-/// The order of `functions` that has the fingerprint `form`, which is the FNV-1a hash of `stage` and of one line for
-/// each function.
+/// Finds the permutation of `functions` that has the fingerprint `form`. A fingerprint is the FNV-1a hash of `stage`
+/// followed by one line for each function.
 pub fn function_order(form: u32, stage: &str, functions: &[&str]) -> Option<Vec<usize>> {
     let hash = |hash: u32, text: &str| {
         text.bytes().fold(hash, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
@@ -64,7 +64,7 @@ fn form_of<T: Total>(_: &T) -> u32 {
     T::FORM
 }
 
-/// Decodes a partial aggregate; `None` unless the bytes are one with these functions.
+/// Decodes a partial aggregate; `None` if the bytes are not a partial aggregate of the functions of `T`.
 pub(crate) fn read<T: Total>(bytes: &[u8]) -> Option<T> {
     let (form, body) = bytes.strip_prefix(&MARK)?.split_first_chunk()?;
     let (form, mut cursor) = (u32::from_be_bytes(*form), Cursor::new(body));
@@ -206,7 +206,7 @@ mod tests {
         assert!(read::<Words<2>>(&both).is_none() && !join::<Words<2>>(&first, &first, &mut both));
     }
 
-    /// The formats in which releases without partial aggregates read such a topic.
+    /// Checks each format in which a release without partial aggregates may read the topic.
     #[test]
     fn earlier_releases_do_not_mistake_a_subtotal_for_a_record() {
         fn refuses<F: Format>(bytes: &[u8]) -> bool {
@@ -215,7 +215,7 @@ mod tests {
         }
         let mut bytes = Vec::new();
         write(&Words::<0>::default(), &mut bytes);
-        // Even without a body, it is longer than any number.
+        // Even without a body, a partial aggregate is longer than any number.
         bytes.truncate(MARK.len() + size_of::<u32>());
         assert!(refuses::<Utf8>(&bytes) && refuses::<Int>(&bytes) && refuses::<Long>(&bytes));
         let framed = SideSchemas::new("t-value".to_owned(), &[], &[]).read_frame(&bytes, |_, _| Ok(()));

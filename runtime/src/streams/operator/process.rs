@@ -119,7 +119,7 @@ impl<T> ProcessContext<T> {
     note = "use `stage.send(...)` to emit a value"
 )]
 pub trait Ending {
-    /// Converts it to a result.
+    /// Converts the return value to a `Result`.
     ///
     /// # Errors
     ///

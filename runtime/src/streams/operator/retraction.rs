@@ -30,7 +30,7 @@ impl<V> WindowResults<V> {
         Self(results)
     }
 
-    /// Removes the result of the window that has the same start as this one. A session keeps its start while it grows.
+    /// Removes and returns the result of the window with the same start. A session keeps its start as its end grows.
     pub fn take(&mut self, window: Window) -> Option<V> {
         let position = self.0.iter().position(|(other, _)| other.start == window.start)?;
         Some(self.0.swap_remove(position).1)

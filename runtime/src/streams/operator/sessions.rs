@@ -61,7 +61,7 @@ pub struct Sessions<K, V> {
     gap: SessionWindows,
     /// Sorted by the time of the session's first record. The timestamp of a value is that of its last record.
     store: TimeIndexedStore<i64, V>,
-    /// The sessions that were merged into another, the earliest last.
+    /// The sessions that were merged into another session, in descending order of time.
     merged: Vec<Window>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
@@ -85,7 +85,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         self.store.pass(time);
         let (gap, open) = (self.gap.gap, self.open());
         let key = written::<K>(&mut self.key, key);
-        // Sessions do not overlap, so at most one that starts before the gap reaches into it.
+        // Sessions do not overlap, so of those that start before `time - gap`, only the last can be within the gap.
         let earliest = self.store.last(key, i64::MIN..=time.saturating_sub(gap)).map(|(first, ..)| first);
         let near = self.store.range(key, earliest.unwrap_or(time.saturating_sub(gap))..=time.saturating_add(gap)).rev();
         let near = near.take_while(|(.., last)| *last >= open && *last >= time.saturating_sub(gap));
@@ -110,7 +110,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         Some(session(first, last)).into_iter()
     }
 
-    /// Whether a record with this event time might have merged this session with one that has already closed.
+    /// Whether a record with this event time might have merged `window` with a session that has already closed.
     pub fn has_closed(&self, window: Window, time: i64) -> bool {
         window.start.0 == time && time < self.store.now().saturating_sub(self.gap.grace)
     }
@@ -121,7 +121,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         self.store.update(written::<K>(&mut self.key, key), window.start.0, time, V::default, change)
     }
 
-    /// The next session that the record in flight has merged into its own. Its result must be retracted.
+    /// The next session that was merged into the session of the record in flight. Its result must be retracted.
     pub fn next_merged(&mut self) -> Option<Window> {
         self.merged.pop()
     }
@@ -231,7 +231,7 @@ mod tests {
     fn a_bridging_record_merges_sessions_in_order_and_is_added_last() {
         let mut sessions = letters();
         for (time, letter) in [(0, 'a'), (12, 'b'), (24, 'c')] {
-            // The merged sessions are retracted in order.
+            // The records are more than the gap apart, so each starts a session.
             assert_eq!(add(&mut sessions, time, letter), Some((vec![], session(time, time), letter.to_string())));
         }
         assert_eq!(add(&mut sessions, 18, 'd'), Some((vec![12, 24], session(12, 24), "(bc)d".to_owned())));

@@ -56,8 +56,8 @@ pub struct SlidingWindows {
 /// Values by key and sliding window.
 pub struct Sliding<K, V> {
     reach: SlidingWindows,
-    /// Sorted by window start. The timestamp of a value is that of its last record. A window is retained as long as its
-    /// value can seed that of another.
+    /// Sorted by window start. The timestamp of a value is that of its last record. A closed window is retained as long
+    /// as a new window may start as a copy of it.
     store: TimeIndexedStore<i64, V>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
@@ -71,8 +71,8 @@ struct Around {
     /// Whether the window that ends with the record exists, and whether the window that starts after it exists.
     has_left: bool,
     has_right: bool,
-    /// The last window that ends before the record. `later` is the latest that contains the record, and perhaps later
-    /// ones.
+    /// The start of the last window that ends before the record. `later` is the start and the last record time of the
+    /// latest window that contains the record and extends beyond it.
     earlier: Option<i64>,
     later: Option<(i64, i64)>,
     /// The time of the previous record.
@@ -181,7 +181,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         None
     }
 
-    /// A lower bound on the starts of its windows.
+    /// A lower bound on the starts of the stored windows.
     pub(super) fn first_start(&self) -> Option<i64> {
         self.store.first_due(i64::MIN)
     }

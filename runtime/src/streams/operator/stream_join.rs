@@ -100,7 +100,7 @@ pub struct StreamJoin<K, L, R> {
 /// The records of one stream, sorted by time and sequence number, each with whether it has been matched.
 type Side<T> = TimeIndexedStore<(i64, u32), (bool, T)>;
 
-/// The first sequence number of right records, so that both sides can share one changelog.
+/// The first sequence number of right records. It keeps the keys of both sides distinct in their shared changelog.
 const RIGHT: u32 = 1 << 31;
 
 impl<K, L, R> StreamJoin<K, L, R>
@@ -192,7 +192,7 @@ where
         self.was_late
     }
 
-    /// Whether the join partners of a record with this event time may have expired. There may have been none.
+    /// Whether join partners of a record with this event time may have expired. It is unknown whether any existed.
     pub fn has_expired(&self, time: i64) -> bool {
         time < self.left.now().saturating_sub(self.within.grace)
     }
@@ -202,7 +202,7 @@ where
         self.left.first_due(i64::MIN).unwrap_or(i64::MAX)
     }
 
-    /// The watermark at which the first unmatched record is emitted, given the earliest one of each side.
+    /// The watermark at which the first unmatched record is emitted, given the earliest record time of each side.
     fn first_due(&self, left: Option<i64>, right: Option<i64>) -> Option<i64> {
         let JoinWindow { before, after, grace } = self.within;
         let left = left.filter(|_| self.join != Join::Inner).map(|time| time.saturating_add(after));

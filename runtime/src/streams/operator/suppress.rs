@@ -60,7 +60,7 @@ pub struct SuppressBuffer<K, V, W = ()> {
 #[derive(Clone)]
 struct SuppressedUpdate<V>(Change<V>);
 
-/// Precedes the retracted row of a [`SuppressedUpdate`]. An entry without one ends after its new value, as all entries of format 1 do.
+/// The format version, written before the old row of a [`SuppressedUpdate`]. Format 1 ends after the new value.
 const FORMAT: i32 = 2;
 
 impl<V: Encode> Encode for SuppressedUpdate<V> {
@@ -118,8 +118,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
         self.put_change(key, window, Change { old: None, new: value, time });
     }
 
-    /// Buffers a change. It is combined with the pending change of its row, and retracts the version that was last
-    /// emitted.
+    /// Buffers a change, and combines it with the pending change of its row. The combined change retracts the version
+    /// that was last emitted.
     pub fn put_change(&mut self, key: &K::Borrowed, window: W, change: Change<V>) {
         self.combine(key, window, change, |first| first);
     }
@@ -131,7 +131,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
         self.combine(key, window, change, |first| if is_merged { i64::MIN } else { first });
     }
 
-    /// `since` maps the time of the first pending change to the time from which the row waits.
+    /// Merges a change into the pending one. `since` maps the time of the first change to the start of the wait.
     fn combine(&mut self, key: &K::Borrowed, window: W, mut change: Change<V>, since: impl FnOnce(i64) -> i64) {
         self.store.pass(change.time);
         let key = written::<K>(&mut self.key, key);
@@ -147,7 +147,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
         self.store.pass(time);
     }
 
-    /// The next value to emit. All of them must be taken before the record in flight is committed.
+    /// The next value to emit. All due values must be taken before the record in flight is committed.
     pub fn next_due(&mut self) -> Option<Emitted<K::Value, V>> {
         self.next_pending().map(|(key, change)| Emitted { key, value: change.new, time: change.time })
     }
@@ -285,7 +285,7 @@ mod tests {
             put(&mut held, key, time, 0);
             held.changes(&mut |key, value, time| again.restore(key, value, time).expect("the fingerprint is the same"));
         }
-        // The earlier wait of `a`, since 1, no longer counts.
+        // The first wait of `a`, which began at 1, has ended, so `c` is now the oldest key.
         assert_eq!(put(&mut again, "b", 26, 0), [("c".to_owned(), 0, 20)]);
     }
 }

@@ -15,7 +15,6 @@ use crate::streams::state::store::{Readable, StateFingerprint, Store, Visitor};
 pub struct Table<K, V> {
     store: KeyedStore<V>,
     is_on_disk: bool,
-    /// A reusable buffer for the current key.
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -105,7 +104,6 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
     }
 }
 
-/// Encodes a key into a reusable buffer.
 pub(crate) fn written<'b, K: Key>(buffer: &'b mut Vec<u8>, key: &K::Borrowed) -> &'b [u8] {
     buffer.clear();
     K::write(key, buffer);

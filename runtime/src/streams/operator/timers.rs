@@ -69,8 +69,8 @@ use crate::streams::state::store::{
 use key_state::{KeyState, KeyTimers};
 use queue::TimerQueue;
 
-/// How often one timer may fire before one record. A timer that fires every minute reaches this after two years without
-/// records.
+/// How often the timers of a key may fire before one record. A timer that repeats every minute reaches this limit after
+/// two years without records.
 const MAX_FIRINGS: u32 = 1_000_000;
 
 /// The suffix of every key in the changelog, which distinguishes it from the empty key of the clock entry.
@@ -82,7 +82,7 @@ pub struct Timers<K, V> {
     queue: TimerQueue,
     /// The time and the name of the timer that is firing.
     firing: Option<(i64, String)>,
-    /// The key and the time of the record in flight, while it is ahead of the watermark and its own timer may be due.
+    /// The key and time of the record in flight, while it is ahead of the watermark and timers of its key may be due.
     ahead: Option<(Arc<[u8]>, i64)>,
     clock: Clock,
     /// How many more timers may fire.
@@ -139,14 +139,14 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// Observes the event time of a record.
     pub fn pass(&mut self, time: i64) {
         self.clock.observe(time);
-        // A watermark can advance several times for one record.
+        // A watermark can advance several times for one record, so it must not release the deferred timers.
         if !self.clock.follows_watermark() {
             self.queue.release_deferred();
         }
     }
 
-    /// As [`pass`](Self::pass), for a record of this key. Its own timer is due up to the time of the record, even where the watermark
-    /// trails the records: otherwise the record could replace a timer that precedes it.
+    /// As [`pass`](Self::pass), for a record of this key. The timers of this key are due up to the time of the record,
+    /// even if the watermark is behind. Otherwise the record could replace an earlier timer before that timer fires.
     pub fn pass_record(&mut self, key: &K::Borrowed, time: i64) {
         self.pass(time);
         if time > self.clock.now() && self.queue.order.first().is_some_and(|first| first <= time) {
@@ -154,11 +154,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         }
     }
 
-    /// The next timer that is due, the earliest first. All of them must fire before the record is processed.
+    /// The next timer that is due, the earliest first. All due timers must fire before the record is processed.
     ///
     /// # Errors
     ///
-    /// When one timer fires more than a million times before one record.
+    /// When the timers of one key fire more than a million times before one record.
     pub fn next_due(&mut self) -> Result<Option<Due<K::Value>>, HandlerError> {
         let now = self.clock.now();
         self.firing = None;
@@ -177,7 +177,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         Ok(None)
     }
 
-    /// Removes the first entry of the record in flight from the queue, if it is due by the time of that record.
+    /// Dequeues the earliest timer of the key in `ahead`, if that timer is due by the time of the record.
     fn due_ahead(&mut self) -> Option<(i64, Arc<[u8]>)> {
         let (key, time) = self.ahead.take()?;
         let timers = self.slots.get(&key)?.0.timers.iter().map(|(_, timer)| timer);
@@ -220,7 +220,6 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     }
 }
 
-/// The changelog key of a key.
 fn logged<'b>(buffer: &'b mut Vec<u8>, key: &[u8]) -> &'b [u8] {
     buffer.clear();
     buffer.extend_from_slice(key);

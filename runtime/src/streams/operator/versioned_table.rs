@@ -1,9 +1,9 @@
 //! A versioned table: one value for each key and time.
 //!
 //! A lookup returns the row that was valid at the record's event time, even if the record is late. Old versions are
-//! retained for the table's history, measured in its own stream time, which rows that are ahead of the wall clock do not advance.
-//! The latest row of a key is stored however old it is, and never expires. The versions of a key expire in order, so a lookup finds the
-//! right version or none.
+//! retained for the table's history, measured in its own stream time. Rows that are ahead of the wall clock do not
+//! advance that time. The latest row of a key is stored however old it is, and never expires. The versions of a key
+//! expire in order, so a lookup finds the right version or none.
 //!
 //! Stages that retain the prices of one day, and use the price at the time of each order:
 //!
@@ -47,9 +47,9 @@ pub struct VersionedTable<K, V> {
     history: i64,
     /// The earliest time that a delayed record will look up.
     retained_since: i64,
-    /// Whether the time of a tombstone says nothing about its order among the versions of its key.
+    /// Whether tombstones are ordered by arrival, because their times are not comparable with those of rows.
     has_untimed_tombstones: bool,
-    /// A deletion is a version too.
+    /// A tombstone is stored as a version with the value `None`.
     store: TimeIndexedStore<i64, Option<V>>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
@@ -70,8 +70,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         }
     }
 
-    /// Declares that rows have the time of a field, which a tombstone lacks. A tombstone then deletes the latest row of its key, and
-    /// the next row replaces the tombstone, whatever their times are.
+    /// Declares that rows take their event time from a field, which a tombstone lacks. A tombstone then deletes the
+    /// latest row of its key, and the next row replaces the tombstone, regardless of their times.
     #[must_use]
     pub fn with_untimed_tombstones(self) -> Self {
         Self { has_untimed_tombstones: true, ..self }
@@ -106,8 +106,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         time < self.horizon() && self.first_version(key).is_none_or(|first| time < first)
     }
 
-    /// Whether [`change`](Self::change) would store a row of this time, although a later tombstone of its key can have expired. The row
-    /// may just as well be the latest of its key, so it cannot be discarded.
+    /// Whether [`change`](Self::change) would store a row of this time although a later tombstone of its key may have
+    /// expired. The row cannot be discarded, because it may also be the latest version of its key.
     #[inline]
     pub fn may_undo_deletion(&mut self, key: &K::Borrowed, time: i64) -> bool {
         let horizon = self.horizon();
@@ -115,8 +115,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
     }
 
     /// Sets or deletes the row that is valid from `time` on. Returns a change only if this is the latest version by
-    /// event time. A version is discarded if all stored ones are later, and the first of them precedes the history. Its time
-    /// then [has expired](Self::has_expired).
+    /// event time. The version is discarded if it precedes the oldest stored version of its key, and that version
+    /// already covers the start of the history. `time` then [has expired](Self::has_expired).
     pub fn change(&mut self, key: &K::Borrowed, mut time: i64, row: Option<V>) -> Option<Change<V>> {
         let mut was_deleted = false;
         if self.has_untimed_tombstones {
@@ -138,8 +138,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         is_latest.then_some(Change { old, new: row, time })
     }
 
-    /// Makes a tombstone, or the row that follows one, the latest version of its key. Returns its time, and whether it has removed a
-    /// later tombstone.
+    /// Makes a tombstone, or the row that follows a tombstone, the latest version of its key. Returns the time of the
+    /// version, and whether a later tombstone was removed.
     fn order_by_arrival(&mut self, key: &K::Borrowed, time: i64, row: Option<&V>) -> (i64, bool) {
         let (key, later) = (written::<K>(&mut self.key, key), time.saturating_add(1)..=i64::MAX);
         match self.store.last(key, later.clone()) {
@@ -188,7 +188,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Operator for VersionedTab
 
     fn restore_record(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         self.store.restore(key, value, time)?;
-        // The previous version may have left the time index while it was the latest. Now it can expire.
+        // The previous version may have left the expiry index while it was the latest, so schedule its expiry again.
         if let Some((key, from)) = value.and(i64::split(key))
             && let Some((previous, ..)) = self.store.last(key, i64::MIN..=from.saturating_sub(1))
         {
@@ -283,7 +283,7 @@ mod tests {
 
     #[test]
     fn a_row_before_a_tombstone_stays_deleted_or_is_reported() {
-        // The time of another key, and whether the deleted key has a new row then.
+        // `now` is the time of another key's row. `is_recreated` gives the deleted key a new row after that time.
         for (now, is_recreated) in (20..45).flat_map(|now| [(now, false), (now, true)]) {
             let mut rows = VersionedTable::new(1, 10);
             put(&mut rows, 20, None);

@@ -53,7 +53,7 @@ impl WindowGrid {
     pub(super) fn containing(self, time: i64) -> impl Iterator<Item = Window> + use<> {
         self.windows.starts(self.local.of(time)).filter_map(move |local| {
             let start = self.local.instant(local);
-            // Of the windows that start in a skipped hour, only the last exists.
+            // Of the windows that start in an hour that clocks skip, only the last exists.
             (self.local_start(start) == local).then(|| self.between(start, local))
         })
     }

@@ -29,13 +29,14 @@ pub struct Windows<K, V> {
     grid: WindowGrid,
     /// The windows by their start. The first ones may have closed already, if the limit has delayed their removal.
     open: BTreeMap<i64, KeyedStore<V>>,
-    /// Has a section for each window, if the store is on disk.
+    /// The files of the store if it is on disk, with a section for each window.
     disk: Option<Disk>,
     /// The closed windows whose tombstones are not in the changelog yet, each with the time at which it closed.
     closed: Vec<Closed<V>>,
-    /// How many of them had closed before the record in flight.
+    /// How many entries `closed` had before the record in flight.
     closed_before: usize,
-    /// The cursor of `next_final`: an index into `closed`. `next` is the position in that window, or else in the first of `open`.
+    /// The cursor of `next_final`: an index into `closed`, and a position in that window. Past the end of `closed`,
+    /// `next` is a position in the first window of `open`.
     next_window: usize,
     next: Position,
     /// How many more keys may be removed.
@@ -184,7 +185,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         self.open.iter().skip_while(|(start, _)| self.is_over(**start))
     }
 
-    /// Moves a window to `closed` if the limit allows. Otherwise removes one of its keys, and returns that with its value and time.
+    /// Moves a window to `closed` if the limit allows. Otherwise removes and returns one key, with its value and time.
     fn close_or_pop(&mut self, start: i64) -> Option<(Vec<u8>, V, i64)> {
         let (slots, time) = (self.open.get_mut(&start)?, self.clock.now());
         if slots.len() > self.limit
@@ -206,7 +207,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         }
     }
 
-    /// Ends the record in flight.
+    /// Resets the cursor of `next_final` when the record in flight ends.
     fn rewind(&mut self) {
         (self.closed_before, self.next_window, self.next) = (self.closed.len(), self.closed.len(), Position::default());
     }
@@ -230,7 +231,6 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn undo(&mut self) {
-        // Reopen the windows that this record has closed.
         self.open.extend(self.closed.drain(self.closed_before..).map(|closed| (closed.start, closed.slots)));
         for start in self.touched.drain(..) {
             if let Some(slots) = self.open.get_mut(&start) {
@@ -361,7 +361,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
     }
 }
 
-/// The store of one window, which has `len` keys if it is on a disk.
+/// Creates the store of one window. `len` is the number of keys that it already has on disk.
 fn window_store<V: Encode + Decode + Clone>(
     disk: Option<&Disk>,
     start: i64,

@@ -44,7 +44,7 @@ use world::{Fault, World};
 
 /// How many records each partition of the input has.
 const RECORDS: usize = 60;
-/// How many runs there are of each service.
+/// The number of seeds with which each service is run.
 const SEEDS: u64 = 12;
 /// A test stops after this many failed seeds.
 const MAX_FAILURES: usize = 5;
@@ -53,7 +53,7 @@ fn partitions() -> impl Iterator<Item = i32> {
     (0..PARTITIONS).map(|number| i32::try_from(number).unwrap_or_default())
 }
 
-/// Calls `check` with `count` seeds, or with those in `TOPOLOGY_SIMULATION`: one (`7`) or a range (`0..5000`).
+/// Calls `check` with `count` seeds, or with the seeds in `TOPOLOGY_SIMULATION`: one (`7`) or a range (`0..5000`).
 fn with_seeds(count: u64, check: impl Fn(u64) + RefUnwindSafe) {
     let seeds = std::env::var("TOPOLOGY_SIMULATION").ok().map(|seeds| {
         let (first, end) = seeds.split_once("..").unwrap_or((&seeds, ""));

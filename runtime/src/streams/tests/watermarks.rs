@@ -20,7 +20,7 @@ fn close(_: i64, state: &mut SalesState, output: &mut Output) -> Result<bool, Ha
     Ok(true)
 }
 
-/// Minutes whose watermark trails the input by `delay`.
+/// A harness that sums sales per minute, with a watermark that trails the input by `delay`.
 fn minutes(delay: i64) -> Harness {
     let (changelog, fire) = (Some("minutes-changelog"), Some(close as Tick<SalesState>));
     let watermark =

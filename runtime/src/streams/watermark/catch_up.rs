@@ -1,8 +1,7 @@
 //! Tracks the newest snapshot of end offsets that a partition or an upstream task has caught up with.
 //!
-//! A busy input may never reach its latest end offset, and an input with overlapping transactions never does. It does
-//! reach the end
-//! offset of an earlier snapshot, which gives the same guarantee for the records that were settled in that snapshot.
+//! A busy input may never reach its latest end offset, and an input with overlapping transactions never does. Reaching
+//! the end offset of an earlier snapshot is enough to release the records that were settled in that snapshot.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,7 +10,7 @@ use super::UNKNOWN;
 use super::ends::{Offsets, Snapshot, end_of};
 use super::plan::Plan;
 
-/// How many unreached snapshots a lagging input remembers. It skips later snapshots until it has reached some of these.
+/// The maximum number of snapshots that a lagging input has yet to reach. Further snapshots are skipped.
 const MAX_PENDING: usize = 128;
 
 /// The part of a snapshot that concerns the inputs of one task. A record is settled if it was written at least
@@ -24,8 +23,8 @@ pub(super) struct Settled {
     pub(super) ends: Vec<Option<i64>>,
     /// For each input, the latest event time of a settled record in any partition of its topic, as far as it is known.
     pub(super) peers: Vec<i64>,
-    /// End offsets that were all received before the snapshot was requested. The snapshot's own offsets can be from
-    /// slightly different moments.
+    /// The end offsets of the previous snapshot, which were all received before this snapshot was requested. The
+    /// offsets within one snapshot can be from slightly different moments.
     pub(super) earlier: Option<Arc<Offsets>>,
     /// The wall-clock time by which the settled records were written.
     written_by: Option<i64>,
@@ -58,7 +57,7 @@ impl Settled {
     }
 }
 
-/// The oldest of the snapshots that several inputs have reached, if each has reached one.
+/// The oldest of the snapshots that several inputs have reached; `None` if any input has reached none.
 pub(super) fn oldest<'s>(reached: impl Iterator<Item = Option<&'s Settled>>) -> Option<&'s Settled> {
     reached.min_by_key(|settled| settled.map(|settled| settled.at))?
 }
@@ -80,7 +79,7 @@ struct Goal {
 impl CatchUp {
     /// Registers a new snapshot. `end` is the end offset of the input, or `None` if its leader did not respond.
     pub(super) fn observe(&mut self, settled: &Arc<Settled>, end: Option<i64>) {
-        // In a fixed snapshot every record is settled, so an earlier one proves nothing about later records.
+        // In a fixed snapshot every record is settled, so an earlier snapshot proves nothing about later records.
         if settled.is_fixed {
             *self = Self::default();
         }

@@ -14,7 +14,7 @@ use crate::record::owned::OwnedRecord;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Progress {
     pub(super) task: TaskId,
-    /// The offset after its last item.
+    /// The offset after the channel's last item.
     pub(super) next: i64,
     pub(super) time: i64,
     pub(super) watermark: i64,
@@ -27,7 +27,7 @@ impl Progress {
         Self { task, next: 0, time: UNKNOWN, watermark: UNKNOWN, hold: UNBOUNDED, position: 0 }
     }
 
-    /// Moves past an item. A restarted upstream task begins without event time, so neither time ever goes back.
+    /// Moves past an item. `time` and `watermark` never decrease, although a restarted upstream task reports none.
     #[inline]
     pub(super) fn advance(&mut self, offset: i64, kind: &Kind) {
         self.next = offset + 1;
@@ -40,7 +40,6 @@ impl Progress {
     }
 }
 
-/// The stamp of an item of a shuffle.
 #[inline]
 pub(super) fn stamp(kind: &Kind) -> Option<&Stamp> {
     match kind {
@@ -56,13 +55,13 @@ pub(super) struct Queued {
     pub(super) time: i64,
     pub(super) watermark: i64,
     pub(super) kind: Kind,
-    /// The complete position of a marker that has one, or unknown.
+    /// The complete position of a marker, or `UNKNOWN`.
     pub(super) complete: i64,
     pub(super) record: Option<Box<OwnedRecord>>,
 }
 
 impl Queued {
-    /// Its approximate size in memory.
+    /// The approximate size in memory, in bytes.
     pub(super) fn size(&self) -> usize {
         let length = |bytes: &Option<Vec<u8>>| bytes.as_ref().map_or(0, Vec::len);
         let record = self.record.as_deref().map_or(0, |record| {
@@ -79,17 +78,17 @@ pub(super) struct Channel {
     pub(super) released: Progress,
     /// The progress up to the last item that entered the queue.
     pub(super) received: Progress,
-    /// The offset after its furthest item that was read, even if the item was dropped.
+    /// The offset after the last item that was read for this channel, even if that item was not queued.
     pub(super) seen: i64,
     pub(super) queue: VecDeque<Queued>,
     pub(super) bytes: usize,
-    /// The offset from which its items were dropped instead of queued. The partition must be read again from there.
+    /// The offset from which items were discarded instead of queued. The partition must be read again from there.
     pub(super) gap: Option<i64>,
     /// `None` for a task that is not part of the flow. Nothing waits for such a task.
     pub(super) upstream: Option<UpstreamTask>,
-    /// If positions are sums: a position up to which its task has processed every source partition, or unknown.
+    /// The latest complete position of the upstream task, or `UNKNOWN`. Used only if its position is a sum.
     complete: i64,
-    /// The position when the last snapshot was observed.
+    /// The released position when the last snapshot was observed.
     observed: Option<i64>,
     pub(super) catch_up: CatchUp,
     pub(super) recency: Recency,
@@ -120,10 +119,11 @@ impl Channel {
         }
     }
 
-    /// Registers a new snapshot. `end` is the end offset of its task's input.
+    /// Registers a new snapshot. `end` is the position of the upstream task once it has processed that snapshot.
     pub(super) fn observe(&mut self, upstream: UpstreamTask, settled: &Arc<Settled>, end: Option<i64>) {
         self.upstream = Some(upstream);
-        // Each term of a sum known before the snapshot is at most its end offset, so equal sums have equal terms.
+        // The position predates this snapshot, so none of its offsets exceeds the end offset of its partition. If the
+        // sums are equal, the task has therefore reached every end offset.
         let before = self.observed.replace(self.released.position);
         self.complete = end.filter(|_| before == end).unwrap_or(self.complete);
         self.catch_up.observe(settled, end);
@@ -145,33 +145,33 @@ impl Channel {
         }
     }
 
-    /// Compares the position of its task with the snapshots.
+    /// Compares the position of the upstream task with the snapshots.
     fn note_progress(&mut self) {
         if let Some(upstream) = self.upstream {
             self.catch_up.advance(if upstream.is_summing { self.complete } else { self.released.position });
         }
     }
 
-    /// Whether all of its items that were read have left the queue.
+    /// Whether every item that was read for this channel has been released.
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
         self.queue.is_empty() && self.seen <= self.received.next
     }
 
-    /// Whether its task has processed all its input, and all the task's output has left the queue.
+    /// Whether the upstream task has processed all its input, and all its output has been released.
     #[inline]
     pub(super) fn is_caught_up(&self) -> bool {
         self.is_empty() && (self.upstream.is_none() || self.catch_up.end() == Some(self.released.position))
     }
 
-    /// The snapshot that the channel has caught up with, if by then it had received no new record for
+    /// The snapshot that the channel has caught up with, if by then the channel had received no new record for
     /// `max_producer_delay`. `input` is the index of its topic.
     #[inline]
     pub(super) fn idle_in(&self, input: usize) -> Option<&Settled> {
         self.catch_up.reached().filter(|settled| self.is_empty() && settled.covers(input, self.recency.active_until))
     }
 
-    /// Whether it is idle as of the latest snapshot.
+    /// Whether the channel is idle as of the latest snapshot.
     pub(super) fn is_idle(&self, input: usize) -> bool {
         self.is_caught_up() && (self.upstream.is_none() || self.idle_in(input).is_some())
     }

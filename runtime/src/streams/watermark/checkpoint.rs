@@ -1,7 +1,8 @@
 //! The event-time progress of a task, stored under a reserved key in each of its changelogs.
 //!
-//! It is written in the transaction of the state that it describes. Every changelog has a copy, so that it survives the removal of
-//! any stage; the copy with the highest sequence number is the current one. The value is a version byte followed by Avro data.
+//! A checkpoint is written in the same transaction as the state that it describes. Every changelog has a copy, so the
+//! checkpoint survives the removal of any stage. The copy with the highest sequence number is current. The value is a
+//! version byte followed by Avro data.
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
@@ -20,7 +21,7 @@ use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 /// The key of the checkpoint in a changelog. No string key begins with these bytes.
 pub(crate) const KEY: &[u8] = b"\xff\xfftopology-checkpoint";
 const VERSION: u8 = 1;
-/// The version of an interrupted checkpoint, which has the same fields.
+/// The version byte of a checkpoint with `is_interrupted` set. The other fields are the same.
 const INTERRUPTED: u8 = 2;
 
 /// The copy of the checkpoint in one changelog.
@@ -126,11 +127,11 @@ impl Decode for Progress {
     }
 }
 
-/// The state of a task with its checkpoints, as changelogs, snapshots and standby replicas see it.
+/// The state of a task with its checkpoints: everything that changelogs, snapshots and standby replicas store.
 pub(crate) struct Checkpointed {
     pub(crate) state_type: StateType,
     pub(crate) state: AnyState,
-    /// One for each store.
+    /// For each store, its copy of the checkpoint.
     pub(crate) checkpoints: Vec<Option<Checkpoint>>,
     /// For each store, the encoded checkpoint of its input offsets.
     pub(crate) offsets: Vec<Option<Vec<u8>>>,
@@ -262,7 +263,7 @@ impl Store for WithCheckpoint<'_> {
 
     fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
         if key == identity::KEY {
-            // The values were loaded before the identity, although the store may not count them yet.
+            // A snapshot has its values before its identity, so the store is not empty even if its length is still 0.
             self.identity.iter_mut().for_each(|identity| identity.restore(Some(value), false, self.catalog));
             Ok(())
         } else if key == KEY || key == LOCAL_ORDER_KEY || is_reserved(key) || is_schema_key(key) {

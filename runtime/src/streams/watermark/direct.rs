@@ -15,26 +15,25 @@ use crate::engine::queue::merged::{Item, Kind, Payload};
 use crate::engine::queue::{RecordQueue, Records};
 use crate::record::time::EventTimeLimit;
 
-/// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
-/// How many consecutive records are deferred to find the time of the one after them.
+/// The maximum number of consecutive records in `Direct::deferred`.
 const MAX_DEFERRED: usize = 1 << 16;
 
 #[derive(Debug)]
 pub(super) struct Direct {
     pub(super) record_queue: RecordQueue,
-    /// Its index among the inputs of the task.
+    /// The index of this input in its task.
     input: usize,
     records: Arc<Records>,
     index: usize,
-    /// The records before `head` whose time is only an upper bound. These are the tombstones of a table with a `time`
-    /// expression, which have only a Kafka timestamp, and the first records of a stream of lookups, if their clock is
-    /// ahead. The bound can be much later than the surrounding event times, so each record takes effect no later than
-    /// the next record, unless that record is out of order.
+    /// The records before `head` whose time is only an upper bound, which can be much later than the surrounding event
+    /// times. Each takes effect no later than the next record, unless that record is out of order. Deferred are the
+    /// tombstones of a table with a `time` expression, which have only a Kafka timestamp, and the first records of a
+    /// stream of lookups if they are ahead of the wall clock.
     deferred: VecDeque<(Head, Payload)>,
     has_overflowed: bool,
     head: Option<Head>,
-    /// Whether a probe has been released for the next record.
+    /// Whether a probe, which fetches an unknown schema, has been released for the next record.
     is_probed: bool,
     /// Whether the partition has reported its end, and has had no record since.
     pub(super) is_at_end: bool,
@@ -42,14 +41,13 @@ pub(super) struct Direct {
     position: Option<i64>,
     /// The offset at which the partition last reported its end.
     end: Option<i64>,
-    /// The latest event time of all its items, and of the items that were not deferred.
+    /// `latest` is the latest event time of all items, and `latest_row` that of the items that were not deferred.
     pub(super) latest: i64,
     latest_row: i64,
     pub(super) recency: Recency,
-    /// The snapshots that reading has caught up with, and those that releasing has caught up with.
+    /// The snapshots that were reached: `catch_up` by the read position, and `processed` by the released position.
     pub(super) catch_up: CatchUp,
     pub(super) processed: CatchUp,
-    /// The latest snapshot.
     settled: Option<Arc<Settled>>,
     horizon: EventTimeLimit,
     skew: SkewGuard,
@@ -58,7 +56,7 @@ pub(super) struct Direct {
 /// The next item.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Head {
-    /// Unknown for an item that is released at once and advances no watermark.
+    /// `UNKNOWN` for an item that is released at once and advances no watermark.
     pub(super) time: i64,
     pub(super) offset: i64,
     kind: Kind,
@@ -121,7 +119,7 @@ impl Direct {
         }
     }
 
-    /// The time of the next item. While the input [needs records](Self::needs_records), a later one can lower it.
+    /// The time of the next item. While the input [needs records](Self::needs_records), a later record can lower it.
     #[inline]
     pub(super) fn next_time(&self) -> Option<i64> {
         self.head().or_else(|| self.deferred.front().map(|(first, _)| *first)).map(|head| head.time)
@@ -133,7 +131,7 @@ impl Direct {
         self.head.is_none() && self.deferred.len() < MAX_DEFERRED
     }
 
-    /// The offset of the first record that has reached the event time of an item.
+    /// The offset of the record that first advanced the partition to the event time of `head`.
     #[inline]
     pub(super) fn first_offset(&self, head: Head) -> i64 {
         if head.time > self.latest { head.offset } else { self.recency.advanced_at }
@@ -163,7 +161,7 @@ impl Direct {
                     self.index += 1;
                     self.reach_end(end, plan);
                 }
-                // The worker reports it.
+                // Release the error as an item, so that the worker reports it.
                 Some(Err(_)) => self.head = Some(Head { time: UNKNOWN, offset: -1, kind: Kind::Direct }),
                 None => {
                     match self.record_queue.stored_end() {
@@ -189,7 +187,7 @@ impl Direct {
         let time = found.ok().flatten().filter(|time| self.horizon.allows(*time));
         let written_by = self.settled.as_ref().and_then(|settled| settled.written_by(self.input, offset));
         let time = time.map_or(UNKNOWN, |time| self.skew.admit(time, written_by));
-        // A record without a time stays behind those that are deferred.
+        // A record without a time must not overtake the deferred records.
         let bound = match time {
             UNKNOWN => self.deferred.back().map(|(last, _)| last.time),
             _ => Some(time).filter(|_| is_tombstone || self.skew.needs_time),
@@ -218,8 +216,8 @@ impl Direct {
         }
     }
 
-    /// Transaction markers and deleted records have offsets too, so only the end of the partition proves that all are
-    /// processed.
+    /// Handles the end of the partition. Only the end proves that all offsets are processed, because transaction
+    /// markers and deleted records have offsets too.
     fn reach_end(&mut self, end: Option<i64>, plan: &InputPlan) {
         end.into_iter().for_each(|end| self.note_offset(end));
         (self.is_at_end, self.end) = (true, end);
@@ -227,8 +225,8 @@ impl Direct {
         self.head = end.map(|offset| Head { time: UNKNOWN, offset, kind: Kind::End });
     }
 
-    /// Compares the read position with the snapshots. The client reports an end only once, and is silent both while it
-    /// fetches the next record and while it cannot fetch at all, so only snapshots prove that nothing is missing.
+    /// Compares the read position with the snapshots. The client reports the end of a partition only once, and a
+    /// pending fetch looks the same as a failing one. So only snapshots prove that no record is missing.
     fn note_progress(&mut self) {
         let buffered = self.deferred.back().map(|(last, _)| last.offset + 1);
         // The queue of a test has no offset for its end.
@@ -246,7 +244,7 @@ impl Direct {
         let payload = if let Some((_, payload)) = self.deferred.pop_front_if(|(first, _)| first.offset == offset) {
             payload
         } else {
-            // A probe goes ahead of the deferred records, which must not be committed with it.
+            // A probe overtakes the deferred records, so the committed offset must stay before them.
             resume = self.deferred.front().map_or(resume, |(first, _)| resume.min(first.offset));
             let payload = match kind {
                 Kind::End => Payload::None,
@@ -281,7 +279,7 @@ impl Direct {
         Some(Item { input: self.input, payload: Payload::None, kind: Kind::End, offset, time, resume: offset })
     }
 
-    /// The offset that may be committed once all its items so far are processed.
+    /// The offset that may be committed once all released items are processed.
     pub(super) fn position(&self) -> Option<i64> {
         self.position.or(self.deferred.front().map(|(first, _)| first.offset)).or(self.end)
     }

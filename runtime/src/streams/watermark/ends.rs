@@ -1,10 +1,8 @@
 //! The end offsets of a processor's topics, which decide whether an upstream task is idle.
 //!
-//! A record may overtake an upstream task once that task has processed everything that its source partitions held
-//! `max_producer_delay`
-//! after the record was written. The downstream task checks this itself, so a dead or restoring task with unread input
-//! holds it back,
-//! and no clocks of different machines are compared.
+//! A record may overtake an upstream task once that task has processed its source partitions up to the end offsets that
+//! they had `max_producer_delay` after the record was written. The downstream task checks this itself, so it waits for
+//! a dead or restoring task with unread input, and no clocks of different machines are compared.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,7 +27,7 @@ pub(crate) struct Ends {
     snapshots: watch::Sender<Option<Arc<Snapshot>>>,
     /// Whether a task waits for the next snapshot.
     is_wanted: AtomicBool,
-    /// The topics whose other partitions an idle task wants to follow.
+    /// The topics for which an idle task needs the event time of the other partitions.
     wanted_peers: Mutex<Sources>,
     /// Whether a wait for `max_producer_delay` has been logged.
     pub(super) has_explained: AtomicBool,
@@ -39,7 +37,7 @@ pub(crate) struct Ends {
     pub(super) poller: OnceLock<Thread>,
 }
 
-/// The end offsets at two moments.
+/// The latest end offsets, and those of `max_producer_delay` earlier.
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     pub(super) latest: Arc<Offsets>,
@@ -49,7 +47,7 @@ pub(crate) struct Snapshot {
     pub(super) written_by: Option<i64>,
     /// The latest event time of the settled records of a topic, as far as it was read.
     pub(crate) peers: HashMap<&'static str, i64>,
-    /// How many partitions of each topic the producer knows.
+    /// The partition count of each topic that every producer is sure to know.
     pub(super) writable: HashMap<&'static str, usize>,
     /// When `latest` was requested, in milliseconds on a monotonic clock.
     pub(super) at: i64,
@@ -59,7 +57,7 @@ pub(crate) struct Snapshot {
 }
 
 impl Ends {
-    /// The value of `buffer` in a service.
+    /// The value of `buffer` outside tests.
     pub(crate) const BUFFER: usize = 8 << 20;
 
     pub(crate) fn new(declared: Declared, buffer: usize) -> Self {
@@ -120,7 +118,6 @@ impl Ends {
     }
 }
 
-/// The number of tasks of a writer.
 pub(super) fn tasks(offsets: &Offsets, writer: &Writer) -> usize {
     writer.inputs.iter().map(|topic| offsets.get(topic).map_or(0, Vec::len)).min().unwrap_or_default()
 }
@@ -134,7 +131,6 @@ impl Snapshot {
     }
 }
 
-/// The end offset of a partition, if it is known.
 pub(super) fn end_of(offsets: &Offsets, topic: &str, partition: i32) -> Option<i64> {
     *offsets.get(topic)?.get(usize::try_from(partition).ok()?)?
 }
@@ -165,12 +161,12 @@ struct Received {
 }
 
 impl History {
-    /// How many snapshots are taken during `max_producer_delay`, at most.
+    /// The maximum number of snapshots per `max_producer_delay`.
     pub(super) const RESOLUTION: i64 = 50;
     /// The milliseconds after which every producer knows a new partition: three metadata refreshes. Writing to a
     /// partition that a producer does not know is fatal.
     const METADATA_AGE: i64 = 15_000;
-    /// The milliseconds for which requests may fail without effect, capped at a fifth of the producer delay.
+    /// The shortest outage that restarts `max_producer_delay`, in milliseconds. A fifth of that delay applies if less.
     const OUTAGE: i64 = 2000;
 
     pub(crate) fn new(ends: &Ends) -> Self {
@@ -178,14 +174,14 @@ impl History {
         Self { delay, offsets: VecDeque::new(), counts: VecDeque::new(), failing_since: None }
     }
 
-    /// Records that a request, which started and ended at these times, got no complete response.
+    /// Records a request that got no complete response, with its start and end times.
     pub(super) fn fail(&mut self, [requested, received]: [i64; 2]) {
         let since = *self.failing_since.get_or_insert(requested);
         self.restart_after(received - since);
     }
 
-    /// Restarts `max_producer_delay` after an outage of this length. Producers could not write either, and the leader
-    /// election after a crash can use up their whole delay. A clean leader change is too short to count.
+    /// Restarts `max_producer_delay` after a long outage. Producers could not write during the outage either, and a
+    /// leader election after a crash can use up their whole delay. A clean leader change is too short to count.
     fn restart_after(&mut self, outage: i64) {
         if outage >= Self::OUTAGE.min(self.delay / 5) && !self.offsets.is_empty() {
             tracing::info!("an input partition is unavailable; `max_producer_delay` starts over once it is back");

@@ -1,11 +1,8 @@
-//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last committed
-//! records of each.
+//! Finds the event time of a task's peers, the other partitions of its source topic, from their last committed records.
 //!
-//! An idle task that still has results to emit holds back all downstream tasks. It follows the event time of its peers,
-//! so that it emits
-//! those results although its own partition gets no records. The other partitions can belong to any instance, so their
-//! time has to be
-//! read from the topic.
+//! An idle task that still has results to emit holds back all downstream tasks. It therefore follows the event time of
+//! its peers, and emits those results although its own partition gets no records. The peers can belong to any instance,
+//! so their time has to be read from the topic.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -25,13 +22,13 @@ use crate::streams::state::restore::StandaloneConsumer;
 
 /// How many offsets are read at the end of each partition. Some of them can be transaction markers.
 const TAIL: i64 = 16;
-/// The factor by which the tail grows after a round without a record, which happens if all its offsets were aborted or
-/// in an open transaction.
+/// The factor by which the tail grows after a round that found no record, which happens if the whole tail was aborted
+/// or is in an open transaction.
 const TAIL_GROWTH: i64 = 8;
 /// The minimum time between two rounds, and the maximum duration of a round.
 const ROUND: Duration = Duration::from_secs(2);
 
-/// The topics whose event time a task needs, each as an input of that task.
+/// The topics whose event time is needed, each with the plan and the input index of a task that reads it.
 pub(super) type Sources = BTreeMap<&'static str, (Arc<Plan>, usize)>;
 
 /// Starts to fetch a schema by its id.
@@ -42,10 +39,10 @@ pub(super) struct PeerReader {
     pub(super) times: HashMap<&'static str, i64>,
     /// The end offset up to which each partition was read.
     read: HashMap<(&'static str, i32), i64>,
-    /// How many offsets are read of each partition for which [`TAIL`] was too few.
+    /// The enlarged tail of each partition in which [`TAIL`] offsets contained no record.
     tails: HashMap<(&'static str, i32), i64>,
-    /// By topic, the event time of a record that was ahead of the wall clock, unless a normal record has followed. It
-    /// counts once the wall clock has passed it, as it does for the task that processes the record.
+    /// By topic, the event time of a record that was ahead of the wall clock, unless a normal record has followed. The
+    /// time counts once the wall clock has passed it, as in the task that processes the record.
     ahead: HashMap<&'static str, i64>,
     round: Option<Round>,
     started_at: Option<Instant>,

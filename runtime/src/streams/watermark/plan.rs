@@ -30,7 +30,7 @@ pub struct Watermark<S> {
     pub changelog: Option<&'static str>,
     /// The topics of its sub-topology whose records reach it. Its watermark is the minimum over them.
     pub inputs: &'static [&'static str],
-    /// The longest delay of a record in upstream stages, in milliseconds. The watermark trails the inputs by this.
+    /// How far the watermark trails the inputs, in milliseconds: the longest delay of a record in upstream stages.
     pub delay: i64,
     /// The upstream stages of its sub-topology that delay records.
     pub after: &'static [&'static str],
@@ -80,21 +80,21 @@ impl Shuffle {
 /// A kind of task that writes a [`Shuffle`]: there is one for each partition of its inputs.
 #[derive(Clone, Copy, Debug)]
 pub struct Writer {
-    /// The topics whose records reach the shuffle through it; not empty.
+    /// The input topics from which these tasks write to the shuffle; not empty.
     pub inputs: &'static [&'static str],
-    /// Its stages that delay those records.
+    /// The stages of these tasks that delay records on the way to the shuffle.
     pub after: &'static [&'static str],
 }
 
 impl Writer {
-    /// Identifies it in stamps. It is derived from a name, so that it survives changes elsewhere in the flow.
+    /// Identifies the writer in stamps. The id is a hash of a topic name, so it survives edits elsewhere in the flow.
     pub(super) fn id(&self) -> u32 {
         let mut hasher = Fnv::default();
         hasher.write(self.topic().as_bytes());
         hasher.finish() as u32
     }
 
-    /// The topic that represents it in reports.
+    /// The first input topic, which names the writer in reports.
     pub(super) fn topic(&self) -> &'static str {
         self.inputs.first().copied().unwrap_or_default()
     }
@@ -107,14 +107,15 @@ pub(crate) type Extractor =
 /// The limits that a processor assumes for its producers, in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ProducerLimits {
-    /// `max_producer_delay`: how long after its peers in other partitions a record may reach Kafka.
+    /// `max_producer_delay`: how much later than the records of other partitions a record may reach Kafka.
     pub(crate) producer_delay: i64,
     /// `max_clock_skew`: how far ahead of the wall clock a record may be, and still advance a watermark.
     pub(crate) clock_skew: i64,
 }
 
 impl Default for ProducerLimits {
-    /// The delay covers batching, retries and a leader election. Within the skew, a record makes its partition out of order.
+    /// The delay covers batching, retries and a leader election. The skew is small, because a record within that limit
+    /// advances the watermark and can make the following records late.
     fn default() -> Self {
         Self { producer_delay: 10_000, clock_skew: 2000 }
     }
@@ -128,7 +129,7 @@ pub(crate) struct Declared {
     pub(crate) extractors: Vec<(&'static str, Extractor)>,
     /// The topics that are read as tables.
     pub(crate) tables: Vec<&'static str>,
-    /// The inputs that wait for only some of the other inputs of their task.
+    /// The inputs that wait for only some inputs of their task, each with the inputs that it waits for.
     pub(crate) waits: Vec<(&'static str, &'static [&'static str])>,
 }
 
@@ -170,7 +171,7 @@ impl fmt::Debug for Declared {
     }
 }
 
-/// Event time in one kind of task, with names resolved to positions.
+/// The event-time declarations of one kind of task, with names resolved to indexes.
 pub(crate) struct Plan {
     pub(super) inputs: Vec<InputPlan>,
     /// The stages in flow order.
@@ -185,22 +186,22 @@ pub(super) struct InputPlan {
     /// The upstream tasks, if the topic carries watermarks.
     pub(super) writers: Option<&'static [Writer]>,
     pub(super) extractor: Option<Extractor>,
-    /// Whether records look up a table that it updates.
+    /// Whether this input updates a table that records look up.
     pub(super) is_table: bool,
-    /// Whether it updates a table that is looked up in this task or downstream. A stream that looks up a table itself
-    /// does not count, because later rows must wait for it.
+    /// Whether this input updates a table that is looked up in this task or downstream. False for a stream that itself
+    /// looks up a table, because later rows must wait for that stream.
     pub(super) feeds_table: bool,
     /// Among records of the same event time, those of the lowest rank come first.
     pub(super) rank: usize,
-    /// The inputs that must have reached the event time of a record before it is processed, this one included.
+    /// The inputs that must reach the event time of a record before the record is processed, including this input.
     pub(super) waits: Vec<usize>,
-    /// Whether markers report its position.
+    /// Whether markers report the position of this input.
     pub(super) is_reported: bool,
     /// Whether its records advance the clock of a stage, in this task or downstream.
     pub(super) has_clock: bool,
     /// Whether its records advance any watermark. Those of a table that is only looked up do not.
     pub(super) advances_time: bool,
-    /// Whether results that it delays hold back a downstream task.
+    /// Whether a stage delays its records on the way to a shuffle, which holds back downstream tasks.
     pub(super) has_hold: bool,
 }
 
@@ -226,7 +227,7 @@ pub(super) struct StagePlan {
 pub(super) struct OutputPlan {
     pub(super) topic: &'static str,
     pub(super) writer: u32,
-    /// Its writer, if the writer's position is a sum.
+    /// The writer, if its position is a sum of offsets.
     pub(super) summing: Option<Writer>,
     pub(super) upstream: Upstream,
     pub(super) is_timed: bool,
@@ -240,7 +241,7 @@ pub(super) struct Upstream {
 }
 
 impl Plan {
-    /// For a task that reads `inputs`, and has the stores of `changelogs`.
+    /// The plan of a task that reads `inputs`, and has the stores of `changelogs`.
     pub(crate) fn new(
         declared: &Declared,
         inputs: &[TopicSchemas],
@@ -312,7 +313,7 @@ impl Plan {
         !self.outputs.is_empty() || self.inputs.iter().any(|input| input.writers.is_some())
     }
 
-    /// Whether the task waits for end offsets. One that only joins tables does not: their final result is the same in any order.
+    /// Whether the task waits for end offsets. Joins of tables do not, as order cannot change their final result.
     pub(crate) fn needs_snapshots(&self) -> bool {
         let is_ordered = !self.stages.is_empty() || self.inputs.iter().any(|input| input.is_table);
         self.has_shuffles() || (self.inputs.len() > 1 && is_ordered)

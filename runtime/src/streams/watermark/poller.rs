@@ -34,7 +34,7 @@ pub(crate) fn spawn(
     if !ends.is_needed.load(Ordering::Relaxed) {
         return Ok(());
     }
-    // The event time of an aborted record must not close any window.
+    // This client reads only committed records, because an aborted record must not close any window.
     let reader = QuietContext::consumer(config).map_err(ServiceError::client)?;
     let mut config = config.clone();
     // Records of an open transaction count as unread input.

@@ -9,7 +9,6 @@ use crate::service::metrics::watermarks::{StageWatermark, Wait, WatermarkSource}
 
 pub(super) use crate::service::metrics::watermarks::{Cause, Holder, WaitReason};
 
-/// What one task reports.
 pub(crate) struct Report {
     plan: Arc<Plan>,
     partition: i32,
@@ -20,7 +19,7 @@ pub(crate) struct Report {
     waits: Mutex<Vec<Wait>>,
     /// The next event time at which a stage has a result to emit.
     pub(super) due: AtomicI64,
-    /// By output, the complete position for its next marker, or unknown.
+    /// For each output, the complete position for its next marker, or `UNKNOWN`.
     pub(super) complete: Vec<AtomicI64>,
 }
 

@@ -1,9 +1,9 @@
 //! Merges the inputs of a task in event-time order.
 //!
-//! An item is released once every input that it waits for has reached its event time, or can no longer receive anything earlier
-//! within `max_producer_delay`.
+//! An item is released once every input that it waits for has reached the item's event time, or has received nothing
+//! earlier within `max_producer_delay`.
 //!
-//! * `completion`: up to where the task has processed all its sources, for its markers.
+//! * `completion`: how far the task has processed all its sources, which its markers report.
 //! * `idle`: whether the task is idle, and how its watermarks then advance.
 //! * `waits`: reports what the task waits for.
 
@@ -48,7 +48,7 @@ pub(crate) struct Sequencer {
     waiting: Vec<Waiting>,
     /// Whether items are released without waiting. Watermarks still wait.
     is_forced: bool,
-    /// The event time to which the last item let all watermarks advance.
+    /// The event time up to which the last item allowed all watermarks to advance.
     reached: i64,
 }
 
@@ -70,7 +70,7 @@ enum Reader {
 struct Candidate {
     input: usize,
     time: i64,
-    /// `None` for the time of an idle partition's peers.
+    /// `None` if the candidate is not a record, but advances an idle partition to the time of its peers.
     offsets: Option<Offsets>,
     is_unstamped: bool,
 }
@@ -179,7 +179,7 @@ impl Sequencer {
         Some(Candidate { input, time, offsets, is_unstamped })
     }
 
-    /// Whether an item may go ahead of an input that has caught up with this snapshot.
+    /// Whether `candidate` is settled in the snapshot that `input` has caught up with, and so may overtake `input`.
     #[inline]
     fn is_settled(&self, candidate: &Candidate, input: usize, settled: Option<&Settled>) -> bool {
         settled.is_some_and(|settled| {
@@ -212,7 +212,7 @@ impl Sequencer {
         }
     }
 
-    /// Whether a direct input has its next record, or has been read as far as an item needs.
+    /// Whether a direct input has its next record, or has been read far enough for `candidate` to overtake it.
     #[inline]
     fn is_known(&self, input: usize, direct: &Direct, candidate: &Candidate) -> bool {
         if !direct.needs_records() {
@@ -221,8 +221,8 @@ impl Sequencer {
         if self.snapshot.is_none() {
             return direct.is_at_end;
         }
-        // A stream that still receives earlier records holds back the others. A table can do that forever, because its rows can have
-        // any time.
+        // A stream blocks the other inputs until it is idle. A table only has to catch up with a snapshot: its rows can
+        // have any time, so a busy table would block them forever.
         let plan = &self.plan.inputs[input];
         let yields = plan.is_table || (plan.feeds_table && !plan.has_clock);
         self.is_settled(candidate, input, if yields { direct.catch_up.reached() } else { direct.idle_in() })
@@ -314,7 +314,7 @@ impl MergedInputs for Sequencer {
     fn take(&mut self, limit: usize) -> MergedBatch {
         let mut batch = MergedBatch { partition: self.partition, ..MergedBatch::default() };
         let is_new = self.observe();
-        // The upstream tasks and the partitions for markers are unknown until the first snapshot.
+        // Until the first snapshot, the upstream tasks and the partitions that need markers are unknown.
         if self.snapshot.is_none() && self.plan.needs_snapshots() {
             return batch;
         }

@@ -2,10 +2,8 @@
 //! order.
 //!
 //! The topic itself is the buffer. The committed offset stays at the oldest unprocessed record, and the checkpoint
-//! records which later
-//! records are processed. Memory is bounded too: the records of a channel that is far ahead are dropped as they are
-//! read, and read
-//! again when they are needed.
+//! stores which later records are processed. To bound memory, the records of a channel that is far ahead are discarded
+//! as they are read, and read again when they are needed.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,7 +23,6 @@ use crate::engine::queue::RecordQueue;
 use crate::engine::queue::merged::{Bound, Item, Kind, Payload};
 use crate::engine::watermark::{self, Framing, TaskId};
 
-/// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
 /// How many batches are read before the task yields.
 const MAX_READS: usize = 64;
@@ -38,9 +35,9 @@ const SEEK_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Shuffled {
     pub(super) record_queue: RecordQueue,
     topic: &'static str,
-    /// Its index among the inputs of the task.
+    /// The index of this input in its task.
     input: usize,
-    /// Whether it feeds a table that is looked up, and advances no clock. A channel then yields to settled records even while it is active.
+    /// Whether this input feeds a lookup table and no clock. Settled records then overtake even an active channel.
     yields: bool,
     /// The first channel holds the records without a stamp.
     channels: Vec<Channel>,
@@ -48,7 +45,7 @@ pub(super) struct Shuffled {
     bytes: usize,
     limit: usize,
     cursor: Cursor,
-    /// Whether the upstream tasks are known.
+    /// Whether a snapshot has arrived, so that the upstream tasks are known.
     has_snapshot: bool,
     /// The latest event time of any channel.
     pub(super) newest: i64,
@@ -79,14 +76,14 @@ struct Cursor {
     has_gaps: bool,
 }
 
-/// The state of all channels. Arrays have one entry that includes idle channels, and one that excludes them.
+/// A summary of all channels. In each array, index 0 includes the idle channels, and index 1 excludes them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Summary {
     pub(super) head: Option<Head>,
     /// The earliest event time that can still arrive in an empty channel.
     pub(super) awaited: [i64; 2],
     pub(super) bound: [Bound; 2],
-    /// The idle channel that has caught up with the oldest snapshot.
+    /// The idle channel whose reached snapshot is the oldest.
     oldest_idle: Option<usize>,
 }
 
@@ -94,15 +91,15 @@ pub(super) struct Summary {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Head {
     pub(super) time: i64,
-    /// For a marker, this equals `first_offset`: a marker has no record that could miss a row.
+    /// For a marker, this equals `first_offset`, because a marker looks up no row and need not wait for one.
     pub(super) offset: i64,
-    /// The offset of the first item of its channel that has reached its event time.
+    /// The offset of the item that first advanced the channel to `time`.
     pub(super) first_offset: i64,
     channel: usize,
 }
 
 impl Head {
-    /// Whether it waits for no other channel, because nothing is known about its writer.
+    /// Whether the item has no stamp. Its writer is then unknown, so it waits for no other channel.
     pub(super) fn is_unstamped(&self) -> bool {
         self.channel == 0
     }
@@ -178,7 +175,7 @@ impl Shuffled {
         self.summarize();
     }
 
-    /// Whether a channel needs items. Moves the cursor to them, if they were dropped before.
+    /// Whether a channel needs items. Seeks back to those items if they were discarded.
     fn needs_items(&mut self) -> bool {
         if self.cursor.seeking.is_some() || self.cursor.refilling.is_some() {
             return true;
@@ -201,7 +198,7 @@ impl Shuffled {
         self.seek_again();
     }
 
-    /// Repeats the pending seek. A rebalance can make the client lose a seek, so it counts once its record arrives.
+    /// Repeats the pending seek. A rebalance can lose a seek, so the seek stays pending until its record arrives.
     fn seek_again(&mut self) {
         let Some((offset, _)) = self.cursor.seeking else { return };
         self.cursor.sought_at = Some(Instant::now());
@@ -337,14 +334,14 @@ impl Shuffled {
                 bound.active = bound.active.min(watermark);
             }
         }
-        // Releasing the first items would move the cursor elsewhere before the channel has been refilled.
+        // Release nothing during a refill, because a release could trigger another seek before the refill is done.
         if self.cursor.refilling.is_some() {
             (summary.head, summary.awaited) = (None, [UNKNOWN; 2]);
         }
         self.summary = summary;
     }
 
-    /// The snapshot whose settled records may go ahead of an empty channel.
+    /// The snapshot whose settled records may overtake an empty channel.
     #[inline]
     fn yields_in<'c>(&self, channel: &'c Channel) -> Option<&'c Settled> {
         if self.yields {
@@ -354,7 +351,7 @@ impl Shuffled {
         }
     }
 
-    /// The snapshot whose settled records may go ahead of all idle channels; `None` if there are none.
+    /// The snapshot whose settled records may overtake all idle channels; `None` if no channel is idle.
     #[inline]
     pub(super) fn idle_in(&self) -> Option<&Settled> {
         self.channels[self.summary.oldest_idle?].catch_up.reached()
@@ -379,7 +376,7 @@ impl Shuffled {
         Some(Item { input, payload: record.map_or(Payload::None, Payload::Buffered), kind, offset, time, resume })
     }
 
-    /// An item without a record, at the end of what was released.
+    /// An item without a record, at the current position.
     pub(super) fn end(&mut self) -> Option<Item> {
         let offset = self.position()?;
         self.cursor.committed = offset;
@@ -389,7 +386,7 @@ impl Shuffled {
     /// The offset of the oldest record that has not been released.
     pub(super) fn position(&self) -> Option<i64> {
         let first = |channel: &Channel| channel.queue.front().map(|first| first.offset).or(channel.gap);
-        // A later seek can return to the last record, so that must not be deleted.
+        // A later seek can return to the last record that was read, so that record must not be deleted from the topic.
         let cursor = if self.cursor.has_gaps { self.cursor.last } else { self.read_up_to() };
         self.channels.iter().filter_map(first).chain(cursor).min()
     }
@@ -405,7 +402,7 @@ impl Shuffled {
         self.has_snapshot && self.channels.iter().all(|channel| channel.is_idle(self.input))
     }
 
-    /// The offset after its last item that stems from a new source record.
+    /// The offset after the last item that a new source record caused.
     pub(super) fn active_until(&self) -> i64 {
         self.channels.iter().map(|channel| channel.recency.active_until).max().unwrap_or_default()
     }
@@ -416,7 +413,7 @@ impl Shuffled {
         oldest(channels.map(|channel| channel.catch_up.reached()))
     }
 
-    /// The upstream task that an item of this time waits for. Prefers one with unread input: that wait has no limit.
+    /// The upstream task that an item of this time waits for. Prefers one with unread input, which can block forever.
     pub(super) fn awaited(&self, time: i64) -> Option<Cause> {
         let behind = self.channels.iter().filter(|channel| channel.queue.is_empty() && channel.released.time <= time);
         let channel = behind
@@ -426,7 +423,7 @@ impl Shuffled {
         Some(Cause { topic: channel.upstream?.topic, partition: channel.released.task.partition, reason })
     }
 
-    /// The idle upstream task whose pending results hold back the watermark, with its hold.
+    /// The idle upstream task whose pending results hold back the watermark, with the `hold` of its last marker.
     pub(super) fn pending_results(&self) -> Option<(Cause, i64)> {
         let idle = self.channels.iter().filter(|channel| channel.is_idle(self.input));
         let channel = idle.filter(|channel| channel.released.hold < self.newest).min_by_key(|it| it.released.hold)?;

@@ -1,9 +1,8 @@
 //! Prevents records from producers with a fast clock from advancing a watermark.
 //!
-//! Such a record is processed in offset order, and has no effect on event time. A partition that gets no other records
-//! would then never
-//! emit a result. So once the wall clock has passed the first of these records, they advance event time with a
-//! corrected clock.
+//! Such a record is processed in offset order, and has no effect on event time. A partition with only such records
+//! would then never emit a result. So once the wall clock has passed the time of the first record in a run, the
+//! following records advance event time, corrected by the largest skew in that run.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,12 +22,12 @@ pub(super) struct SkewGuard {
     limit: i64,
     /// A recent reading of the wall clock.
     now: i64,
-    /// Whether a record that is ahead gets the time of the wall clock. A stream that only looks up tables needs a time to find their
-    /// rows, unless an earlier record has given it one.
+    /// Whether a record that is ahead gets the time of the wall clock. A stream that only looks up tables needs some
+    /// time for its lookups, until its first record within the limit provides one.
     pub(super) needs_time: bool,
     /// The current run of consecutive records that were ahead.
     run: Option<Run>,
-    /// How many records of its topic were ahead.
+    /// How many records of the topic were ahead of the wall clock.
     count: Arc<AtomicU64>,
 }
 
@@ -36,7 +35,7 @@ pub(super) struct SkewGuard {
 struct Run {
     /// The event time of its first record.
     first: i64,
-    /// The furthest that any of its records was ahead.
+    /// The largest lead of its records over the wall clock, in milliseconds.
     lead: i64,
 }
 
@@ -47,8 +46,8 @@ impl SkewGuard {
         Self { topic, partition, limit, now: 0, needs_time, run: None, count: metrics.ahead(topic) }
     }
 
-    /// The time to which a record advances event time; unknown if it does not advance it. `written_by` is an earlier
-    /// wall-clock time at which the record already existed, if one is known.
+    /// The time to which a record advances event time, or `UNKNOWN` if it has no effect. `written_by` is an earlier
+    /// wall-clock time at which the record already existed, if known.
     #[inline]
     pub(super) fn admit(&mut self, time: i64, written_by: Option<i64>) -> i64 {
         if written_by.is_none() && time > self.now.saturating_add(self.limit) {

@@ -22,11 +22,11 @@ use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::{Changelogs, MemoryChangelogs};
 
 const PARTITIONS: i32 = 2;
-/// The time between two snapshots, and `max_producer_delay` in rounds.
+/// `ROUND` is the milliseconds between two snapshots, and `DELAY` is `max_producer_delay` in rounds.
 const ROUND: i64 = 100;
 const DELAY: i64 = 5;
 
-/// Each repartition topic, with the inputs of its writer. `orders` looks up the last one.
+/// Each repartition topic, with the inputs of its writer. The stream `orders` looks up the last topic.
 type Route = &'static [(&'static str, &'static [&'static str])];
 
 const ONE_HOP: Route = &[("table", &["rows"])];
@@ -115,7 +115,7 @@ impl Flow {
         self.ends.publish(self.history.push(offsets, [self.now; 2]));
     }
 
-    /// Lets each of these tasks process what it may, and commit.
+    /// Lets each of these tasks process the items that its sequencer releases, and commit.
     fn run(&mut self, tasks: impl Iterator<Item = usize>) {
         for task in tasks {
             let (sequencer, tracker) = &mut self.tasks[task];
@@ -177,7 +177,7 @@ fn the_rows_of_one_partition_do_not_make_up_for_an_unread_row_of_another() {
         }
         flow.write("rows", 1, 1);
         flow.write("orders", 0, 1000);
-        // The row after each snapshot brings the sum of the processed offsets to that of the end offsets.
+        // The extra row in partition 0 makes the processed offsets add up to the sum of the end offsets.
         let round = |flow: &mut Flow, stalled: Option<usize>| {
             flow.take_snapshot();
             flow.write("rows", 0, 1);
@@ -190,7 +190,7 @@ fn the_rows_of_one_partition_do_not_make_up_for_an_unread_row_of_another() {
     }
 }
 
-/// Otherwise the later rows of its partition would wait for an hour, and lookups would pass them.
+/// If it did, the later rows of its partition would wait for an hour, and lookups would overtake them.
 #[test]
 fn a_first_row_that_is_ahead_does_not_advance_the_time_of_a_repartitioned_table() {
     for route in [ONE_HOP, TWO_HOPS] {

@@ -1,8 +1,7 @@
 //! Advances the watermarks of one task, emits the results that become due, and reports progress to downstream tasks.
 //!
 //! A watermark advances from one due time to the next, never past the due time of an upstream stage. So delayed records
-//! are emitted
-//! in the same order, however far a single step of the input jumps.
+//! are emitted in the same order, however far the event time of the input jumps.
 
 mod history;
 mod markers;
@@ -54,13 +53,12 @@ pub(crate) struct Tracker {
     sequence: i64,
     pub(super) horizon: EventTimeLimit,
     metrics: Arc<Metrics>,
-    /// For the input of a task without a sequencer.
+    /// The clock skew check of a task without a sequencer.
     skew: Option<SkewGuard>,
     /// A recent reading of the wall clock, plus `max_clock_skew`.
     skew_limit: i64,
     /// For each input, whether it has delivered a new source record since the last markers.
     has_source_progress: Vec<bool>,
-    /// The stage that fired last.
     fired: &'static str,
     pacer: Pacer,
 }
@@ -71,7 +69,7 @@ struct StageState {
     target: i64,
     /// The next input watermark at which the stage has a result to emit.
     due: i64,
-    /// The watermark of the stage with the item in flight, and without it.
+    /// `next` is the watermark including the item in flight, and `watermark` is the committed value.
     next: i64,
     watermark: i64,
 }
@@ -79,7 +77,7 @@ struct StageState {
 #[derive(Clone, Debug)]
 struct OutputState {
     target: i64,
-    /// The progress that is reported downstream with the item in flight, and without it.
+    /// The progress that is reported downstream: `next` includes the item in flight, and `stamp` is committed.
     next: Stamp,
     stamp: Stamp,
     sent: Option<markers::Sent>,
@@ -135,7 +133,7 @@ impl Tracker {
         self.skew.as_mut().map_or(timestamp, |skew| skew.admit(timestamp, None))
     }
 
-    /// Sets the targets for an item. `timestamp` is its event time if no sequencer has found one.
+    /// Sets the target watermarks for an item. `timestamp` is its event time if the task has no sequencer.
     #[inline]
     pub(crate) fn set_item_targets(&mut self, raw: &RawRecord<'_>, timestamp: i64) {
         let timestamp = if raw.sequence.is_none() { self.admit(timestamp) } else { timestamp };
@@ -144,7 +142,7 @@ impl Tracker {
             Some(sequence) => (sequence.item().time, sequence.bounds(self.inputs.len())),
             None => (timestamp, &own[..]),
         };
-        // A record without a stamp may be ahead of any number of others.
+        // An unstamped record may be ahead of any number of other records, so it does not advance the event time.
         let is_ordered = raw.sequence.is_none_or(|sequence| sequence.item().kind != Kind::Shuffled(None));
         self.current = is_ordered.then_some((raw.input, time));
         self.set_targets(|inputs, upstream, _| {
@@ -171,7 +169,7 @@ impl Tracker {
         });
     }
 
-    /// Sets the targets to the watermarks that another task has reached. `of_store` has one for each store.
+    /// Sets the targets to the watermarks that another task has reached. `of_store` has the watermark of each store.
     pub(crate) fn set_store_targets(&mut self, of_store: &[Option<i64>]) {
         let plan = Arc::clone(&self.plan);
         self.current = None;
@@ -231,13 +229,13 @@ impl Tracker {
         Ok(has_fired)
     }
 
-    /// Ends the step in flight before its item. Returns true, because the step has to be committed.
+    /// Ends the step in flight without processing its item. Returns true, because the step has to be committed.
     fn interrupt(&mut self, backlog: Backlog) -> bool {
         (self.current, self.pacer.interruption) = (None, Some(backlog));
         true
     }
 
-    /// The stage with the earliest due time that its watermark reaches.
+    /// Of the stages whose watermark can reach their due time, the stage that is due first.
     #[inline]
     fn next_due(&self) -> Option<usize> {
         let stages = self.stages.iter().zip(&self.plan.stages).enumerate();
@@ -395,7 +393,7 @@ impl Tracker {
         self.fired
     }
 
-    /// Fails for a probe until the schema of its record is known.
+    /// Fails with `UnknownSchema` if the item is a probe whose schema has not been fetched yet.
     pub(crate) fn probe(&self, raw: &RawRecord<'_>) -> Result<(), Failure> {
         let is_probe = raw.sequence.is_some_and(|sequence| sequence.item().kind == Kind::Probe);
         let input = &self.plan.inputs[raw.input];
@@ -405,7 +403,6 @@ impl Tracker {
         }
     }
 
-    /// Updates the report.
     pub(crate) fn publish(&self) {
         self.stages.iter().enumerate().for_each(|(index, stage)| self.report.set_watermark(index, stage.watermark));
         self.report.due.store(self.stages.iter().map(|stage| stage.due).min().unwrap_or(UNBOUNDED), Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! The accumulator of `collect`. A long list is a sequence of chunks, which are elements, followed by an inline tail.
+//! The accumulator of `collect`. A long list spills chunks into the element store, and keeps only its tail inline.
 
 use std::mem::take;
 
@@ -8,7 +8,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use super::collection::{Collection, Owner, encoded, read_element, read_spilled, write_spilled};
 use crate::streams::state::elements::ElementStore;
 
-/// A chunk ends with the value that reaches either limit.
+/// A chunk is full once it has `CHUNK_VALUES` values or at least `CHUNK_BYTES` bytes.
 const CHUNK_VALUES: usize = 32;
 const CHUNK_BYTES: usize = 4096;
 
@@ -19,7 +19,7 @@ pub struct Collect<T> {
     tail: Vec<T>,
     /// The values that the record in flight has retracted from a spilled list.
     retracted: Vec<T>,
-    /// The lists that the record in flight has appended by merging sessions, from the first spilled one on.
+    /// The lists of the sessions that the record in flight has merged in, starting with the first spilled list.
     appended: Vec<Self>,
 }
 
@@ -80,7 +80,7 @@ impl<T: Clone> Collect<T> {
         }
     }
 
-    /// Whether it has no values; `None` if it has spilled.
+    /// Whether the list is empty; `None` if it has spilled.
     pub fn try_is_empty(&self) -> Option<bool> {
         self.chunks.is_none().then_some(self.tail.is_empty())
     }

@@ -1,8 +1,8 @@
 //! How an accumulator spills a large collection into an [`ElementStore`].
 //!
-//! Adding and retracting only change the accumulator. After each record, its store calls [`Collection::settle`], which moves those
-//! changes to the elements. So an accumulator stays small, and copying it for a rollback or writing it to the changelog has a bounded
-//! cost. Whether a collection is spilled depends on its content and not on the commits, so a replay produces the same bytes.
+//! Adding and retracting change only the accumulator. After each record, the store calls [`Collection::settle`], which
+//! moves those changes to the element store. The accumulator thus stays small, which bounds the cost of rollback copies
+//! and changelog writes. Spilling depends on the content and not on commits, so a replay produces the same bytes.
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
@@ -21,31 +21,31 @@ pub trait Accumulator: Clone {
 
 /// The accumulator of a function that stores many values. Only the types of this crate implement it.
 pub trait Collection {
-    /// Moves the changes of the record in flight to the elements, if it is large. A collection that spills now uses `origin`.
+    /// Moves the pending changes to `elements` if the collection is large. `origin` applies if it spills now.
     #[doc(hidden)]
     fn settle(&mut self, owner: Owner<'_>, origin: i64, elements: &mut ElementStore);
 
-    /// The origin of its elements, if it is spilled.
+    /// The window start that prefixes the names of its elements; `None` unless the collection is spilled.
     #[doc(hidden)]
     fn origin(&self) -> Option<i64>;
 
-    /// Changes its origin, after its elements have been copied there.
+    /// Sets the origin, after the elements have been copied to the new prefix.
     #[doc(hidden)]
     fn set_origin(&mut self, origin: i64);
 
-    /// Whether it has no result until it is [loaded](Self::load).
+    /// Whether the collection must be [loaded](Self::load) before its result can be read.
     #[doc(hidden)]
     fn is_partial(&self) -> bool {
         false
     }
 
-    /// Reads the elements that its result needs. It must not be stored afterwards.
+    /// Reads the elements that the result needs. A loaded collection must not be written back to the store.
     #[doc(hidden)]
     fn load(&mut self, _owner: Owner<'_>, _elements: &ElementStore) {}
 }
 
-/// Identifies a collection: the key of its accumulator, and its position in the accumulator. While the collection is
-/// settled, it also has the fingerprint of the store.
+/// Identifies a collection by the key of its accumulator and its index in that accumulator. `fingerprint` is the
+/// fingerprint of the store, and is set only for `Collection::settle`.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Owner<'k> {
@@ -55,8 +55,8 @@ pub struct Owner<'k> {
 }
 
 impl Owner<'_> {
-    /// The prefix of its element names. `origin` is the start of its window when it spilled, because a session can
-    /// later grow backwards.
+    /// The prefix of the collection's element names. `origin` is the window start at the time of the spill, which is
+    /// stored because a session can later grow backwards.
     pub(crate) fn prefix(self, origin: i64) -> Vec<u8> {
         let mut prefix = Vec::with_capacity(self.key.len() + 24);
         prefix.extend_from_slice(&sortable(origin));
@@ -65,7 +65,7 @@ impl Owner<'_> {
         prefix
     }
 
-    /// The position of the collection that has an element with this name.
+    /// Extracts the position of the collection from an element name.
     pub(crate) fn position_in(name: &[u8]) -> Option<i32> {
         Self::split_at_position(name).map(|(_, position, _)| position)
     }
@@ -86,7 +86,6 @@ pub(super) fn write_spilled(summary: Option<&impl Encode>, out: &mut Vec<u8>) {
     }
 }
 
-/// Decodes what [`write_spilled`] has written.
 pub(super) fn read_spilled<T: Decode>(cursor: &mut Cursor<'_>) -> Result<Option<T>, DecodeError> {
     if cursor.clone().long()? != MARKER {
         return Ok(None);

@@ -21,9 +21,9 @@ const BUCKET_SIZE: u64 = 16;
 /// `count_distinct(...)`: the number of distinct values. It stores an 8-byte hash of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CountDistinct {
-    /// The hashes that are not in a table, in ascending order.
+    /// The inline hashes, in ascending order.
     hashes: Vec<u64>,
-    /// The table with the other hashes, if it is spilled.
+    /// The table of spilled hashes, if there is one.
     table: Option<HashTable>,
     /// The tables of the sessions that the record in flight merges into this one.
     merged: Vec<HashTable>,
@@ -45,7 +45,7 @@ impl CountDistinct {
     pub fn add_nullable(&mut self, value: Nullable<impl Hash>) {
         match value {
             Nullable::Required(value) => self.add(value),
-            // Earlier releases hashed the whole `Option`, so their state has these hashes, and may have that of null.
+            // Earlier releases hashed the whole `Option`. Hash values the same way, and remove the hash of null.
             Nullable::Optional(value) => {
                 if let Ok(position) = self.hashes.binary_search(&null()) {
                     self.hashes.remove(position);
@@ -65,7 +65,7 @@ impl CountDistinct {
         self.hashes.dedup();
     }
 
-    /// Takes the largest of its tables, and moves the hashes of the others back into the accumulator.
+    /// Returns the largest table after a merge, and moves the hashes of the other tables into `hashes`.
     fn largest_table(&mut self, owner: Owner<'_>, elements: &mut ElementStore) -> Option<HashTable> {
         if self.merged.is_empty() {
             return self.table;
@@ -80,7 +80,7 @@ impl CountDistinct {
         largest
     }
 
-    /// Its hashes without the hash of null; `None` if it has spilled.
+    /// The inline hashes, without the hash of null; `None` if the set has spilled.
     pub(super) fn into_inline(mut self) -> Option<Vec<u64>> {
         self.hashes.retain(|hash| *hash != null());
         self.table.is_none().then_some(self.hashes)
@@ -139,7 +139,7 @@ impl HashTable {
         }
         self.len += 1;
         if self.bucket_count() > count {
-            // The new bucket has the number `count`, and takes its hashes from the bucket that held them so far.
+            // Split a bucket: the new bucket, number `count`, takes over the hashes that now map to it.
             let mut moved = Vec::new();
             buckets.change(bucket_of(count, count), |hashes| {
                 moved.extend(hashes.extract_if(.., |hash| bucket_of(*hash, count + 1) == count));
@@ -157,7 +157,7 @@ impl HashTable {
     }
 }
 
-/// The lowest bits of a hash, with one bit less if that bucket does not exist yet.
+/// The bucket of a hash: its lowest bits, or one bit fewer if those bits select a bucket that does not exist yet.
 fn bucket_of(hash: u64, count: u64) -> u64 {
     let mask = (count + 1).next_power_of_two() - 1;
     if hash & mask < count { hash & mask } else { hash & (mask >> 1) }
@@ -175,7 +175,7 @@ impl<'e> Buckets<'e> {
         Self { prefix_length: prefix.len(), name: prefix, elements }
     }
 
-    /// Adds a hash to a bucket. Returns whether it is new. Most are not, so the bucket is searched without decoding it.
+    /// Adds a hash to a bucket, and returns whether it is new. Most hashes are known, so the search avoids decoding.
     fn insert(&mut self, number: u64, hash: u64) -> bool {
         self.select(number);
         let stored = self.elements.get(&self.name);
@@ -188,7 +188,7 @@ impl<'e> Buckets<'e> {
         true
     }
 
-    /// Stores a bucket if `change` returns that it has changed it.
+    /// Applies `change` to a bucket, and stores the bucket if `change` returns true.
     fn change(&mut self, number: u64, change: impl FnOnce(&mut Vec<u64>) -> bool) {
         self.select(number);
         let stored = self.elements.get(&self.name);
@@ -204,7 +204,7 @@ impl<'e> Buckets<'e> {
     }
 }
 
-/// Whether an encoded bucket has a hash. It is one block of an Avro array: a count, the items, and a zero byte.
+/// Whether an encoded bucket contains a hash. A bucket is one Avro array block: a count, the items, and a zero byte.
 fn contains(bucket: &[u8], hash: u64) -> bool {
     let mut cursor = Cursor::new(bucket);
     cursor.long().is_ok() && cursor.rest().as_chunks().0.contains(&hash.to_le_bytes())

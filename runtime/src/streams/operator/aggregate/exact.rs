@@ -6,9 +6,9 @@
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-/// The bits of a digit.
+/// The number of bits in a digit.
 const DIGIT: u32 = i32::BITS;
-/// The bits of the fraction of an `f64`.
+/// The number of bits in the fraction of an `f64`.
 const FRACTION: u32 = f64::MANTISSA_DIGITS - 1;
 /// The binary exponent of the smallest `f64`, which is the unit of the digit at position 0.
 const UNIT: i32 = -1074;
@@ -20,9 +20,9 @@ pub(super) struct ExactSum {
     digits: Vec<(i32, i32)>,
     /// How many of the values are NaN.
     nans: i64,
-    /// How many are positive infinity.
+    /// How many of the values are positive infinity.
     positive: i64,
-    /// How many are negative infinity.
+    /// How many of the values are negative infinity.
     negative: i64,
 }
 
@@ -35,7 +35,7 @@ impl ExactSum {
             _ if value.is_nan() => self.nans += times,
             _ => {
                 let bits = value.abs().to_bits();
-                // Subnormal numbers have no implicit leading bit, and the exponent of the smallest normal ones.
+                // Subnormal numbers have no implicit leading bit, and share the exponent of the smallest normal number.
                 let shift = (bits >> FRACTION).saturating_sub(1);
                 let mantissa = i128::from(bits - (shift << FRACTION)) << (shift % u64::from(DIGIT));
                 let sign = if value < 0.0 { -times } else { times };
@@ -71,13 +71,13 @@ impl ExactSum {
     #[expect(clippy::cast_precision_loss, reason = "this is the one rounding")]
     fn rounded_digits(&self) -> f64 {
         let Some((highest, _)) = self.digits.last() else { return 0.0 };
-        // Three digits have more precision than the result. Those below only break a tie, by their sign.
+        // The top three digits exceed the precision of an `f64`. The sign of the lower digits only breaks a tie.
         let lowest = highest - 2;
         let (below, top) = self.digits.split_at(self.digits.partition_point(|(position, _)| *position < lowest));
         let top: i128 =
             top.iter().map(|(position, digit)| i128::from(*digit) << (position.abs_diff(lowest) * DIGIT)).sum();
         let doubled = 2 * top + below.last().map_or(0, |(_, digit)| i128::from(digit.signum()));
-        // The whole power of two may be out of range although the result is not.
+        // Scale in two steps, because 2 to the full exponent can be out of range although the result is not.
         let exponent = lowest * DIGIT.cast_signed() + UNIT - 1;
         doubled as f64 * 2_f64.powi(exponent / 2) * 2_f64.powi(exponent - exponent / 2)
     }

@@ -1,6 +1,7 @@
-//! The spilled form of the accumulators that can retract any value: a sorted multiset with one element for each distinct value.
+//! The spilled form of the accumulators that can retract any value: a sorted multiset with one element for each
+//! distinct value.
 //!
-//! The accumulator retains the first values, which are its result. It reads the elements in order only when those change.
+//! The accumulator caches the first values, which are its result, and scans the elements only if those may change.
 
 use std::iter::repeat_n;
 use std::mem::take;
@@ -10,7 +11,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use super::collection::{Owner, encoded, read_element};
 use crate::streams::state::elements::ElementStore;
 
-/// A multiset is inline up to this weight. Each occurrence of a value weighs its encoded size, plus the overhead.
+/// The largest weight of an inline multiset. Each occurrence of a value weighs its encoded size plus `OVERHEAD`.
 const MAX_INLINE_WEIGHT: i64 = 1024;
 const OVERHEAD: i64 = 16;
 
@@ -27,7 +28,6 @@ pub(super) struct Multiset<T> {
     pub(super) changes: Vec<(T, i64)>,
 }
 
-/// How the values of a multiset are sorted.
 pub(super) struct Order<T> {
     /// Appends bytes that sort as the value does, and that identify it.
     pub(super) write: fn(&T, &mut Vec<u8>),
@@ -48,12 +48,12 @@ fn weight(value: &impl Encode, buffer: &mut Vec<u8>) -> i64 {
 }
 
 impl<T: Encode + Decode + Clone> Multiset<T> {
-    /// A multiset that gets these values when it is settled.
+    /// A multiset to which the next `settle` adds these values.
     pub(super) fn new(origin: i64, changes: Vec<(T, i64)>) -> Self {
         Self { origin, len: 0, weight: 0, first: Vec::new(), changes }
     }
 
-    /// Applies the changes to the elements. If the multiset is small now, removes them and returns its values.
+    /// Applies the changes to `elements`. If the multiset is now small, deletes its elements and returns the values.
     pub(super) fn settle(&mut self, order: &Order<T>, owner: Owner<'_>, elements: &mut ElementStore) -> Option<Vec<T>> {
         let prefix = owner.prefix(self.origin);
         let name = |value: &T| {
@@ -79,7 +79,7 @@ impl<T: Encode + Decode + Clone> Multiset<T> {
         None
     }
 
-    /// Retracting a value that it does not have changes nothing.
+    /// Changes the count of a value. Retracting an absent value has no effect.
     fn apply(&mut self, name: Vec<u8>, (value, change): (T, i64), elements: &mut ElementStore) {
         let (before, value) = elements.get(&name).map_or((0, value), |element| read_element::<(i64, T)>(&element));
         let after = (before + change).max(0);
@@ -89,7 +89,7 @@ impl<T: Encode + Decode + Clone> Multiset<T> {
     }
 }
 
-/// The value of an element, as often as it occurs.
+/// The value of an element, repeated by its count.
 fn occurrences<T: Decode + Clone>(element: &[u8]) -> impl Iterator<Item = T> + use<T> {
     let (count, value): (i64, T) = read_element(element);
     repeat_n(value, count.try_into().unwrap_or_default())

@@ -46,13 +46,13 @@ pub trait Number: Copy + Default {
         true
     }
 
-    /// Adds another number and wraps around at the ends of the range. `carry` counts the wraps: up at the top, down at the bottom.
+    /// Adds another number, wrapping around. An overflow increments `carry`, and an underflow decrements it.
     #[must_use]
     fn wrapping_plus(self, other: Self, _carry: &mut i64) -> Self {
         self.plus(other)
     }
 
-    /// Subtracts another number, as [`wrapping_plus`](Self::wrapping_plus) adds it.
+    /// Subtracts another number, with the same wrapping as [`wrapping_plus`](Self::wrapping_plus).
     #[must_use]
     fn wrapping_minus(self, other: Self, _carry: &mut i64) -> Self {
         self.minus(other)

@@ -46,7 +46,7 @@ ranked_as! {
 }
 
 impl Rank for i128 {
-    /// The number of significant bytes, which sorts lower for a negative number, and then those bytes.
+    /// Writes a length byte, inverted for a negative number, and then the significant bytes.
     fn write_rank(&self, out: &mut Vec<u8>) {
         let (bytes, sign) = (self.to_be_bytes(), if *self < 0 { u8::MAX } else { 0 });
         let significant = &bytes[bytes.iter().take_while(|byte| **byte == sign).count()..];
@@ -58,7 +58,7 @@ impl Rank for i128 {
 impl Rank for f64 {
     fn write_rank(&self, out: &mut Vec<u8>) {
         const SIGN: u64 = 1 << 63;
-        // The addition makes both zeros equal.
+        // Adding 0.0 turns -0.0 into 0.0.
         let bits = if self.is_nan() { !SIGN } else { (self + 0.0).to_bits() };
         out.extend_from_slice(&(if bits & SIGN == 0 { bits | SIGN } else { !bits }).to_be_bytes());
     }

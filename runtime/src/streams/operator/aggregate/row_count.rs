@@ -1,17 +1,17 @@
 //! The number of rows in a group, so that the group is deleted with its last row.
 //!
-//! An accumulator has this count only if none of its functions counts every row. The count is the last field, which
-//! format 1 lacks. The number of rows in a group of format 1 is unknown, unless a function proves that the last row was
+//! An accumulator has this count only if none of its functions counts every row. The count is the last field, and is
+//! missing in format 1. The number of rows in such a group is unknown until a function proves that the last row was
 //! retracted.
 
 use std::sync::Once;
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-/// Precedes the count.
+/// The format version, which is written before the count.
 const FORMAT: i32 = 2;
 
-/// The number of rows in a group; `None` if the group is older than the count.
+/// The number of rows in a group; `None` if a release without row counts created the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RowCount(Option<i64>);
 
@@ -21,8 +21,8 @@ impl RowCount {
         self.0 = self.0.map(|count| count.saturating_add(1));
     }
 
-    /// Retracts a row from a group of `stage`. If the count is unknown, `was_last` may derive from the functions
-    /// whether any rows remain.
+    /// Retracts a row from a group of `stage`. If the count is unknown, `was_last` returns whether that row was the
+    /// last, or `None` if the aggregate functions cannot tell.
     pub fn remove(&mut self, stage: &str, was_last: impl FnOnce() -> Option<bool>) {
         static WARNING: Once = Once::new();
         match self.0 {
@@ -83,7 +83,7 @@ mod tests {
 
     type Sums = Table<Utf8, (Sum<i64>, RowCount)>;
 
-    /// Changes the count of a group, and returns it as another instance restores it.
+    /// Changes the count of a group, and returns the count after a restore into a new store.
     fn change(sums: &mut Sums, key: &str, change: impl FnOnce(&mut RowCount)) -> RowCount {
         sums.update(key, 0, |(_, rows)| change(rows));
         sums.keep();

@@ -1,4 +1,4 @@
-//! `min`, `max` and `count_distinct` over updating rows. Each counts how many rows have each value, so that it can retract any.
+//! `min`, `max` and `count_distinct` over updating rows. Each counts the rows of each value, to support retraction.
 
 use std::cmp::Reverse;
 use std::hash::Hash;
@@ -79,7 +79,7 @@ impl<T: PartialOrd + Clone, const IS_MAX: bool> Extreme<T, IS_MAX> {
         Self { counts: Vec::from_iter(value.map(|value| (value, 1))), spilled: None }
     }
 
-    /// The distinct values of an accumulator that was never settled.
+    /// The distinct values of an accumulator that has not spilled.
     pub(super) fn into_inline(self) -> impl Iterator<Item = T> {
         self.counts.into_iter().map(|(value, _)| value)
     }

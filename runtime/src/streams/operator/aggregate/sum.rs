@@ -1,8 +1,8 @@
 //! The accumulator of `sum`, which stays exact while the sum is beyond the range of its type.
 //!
-//! A sum is stored as the number alone, as in every release. Only a sum that is out of range, counts its non-null
-//! values or retracts floating-point numbers uses the extended encoding. That starts with bytes that encode no integer
-//! or decimal, so an earlier release rejects it.
+//! A sum is normally stored as a plain number, as in earlier releases. It uses the extended encoding only if it is out
+//! of range, counts its non-null values or retracts floating-point numbers. The prefix of that encoding is not a valid
+//! integer or decimal, so an earlier release rejects it.
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
@@ -10,10 +10,10 @@ use super::exact::ExactSum;
 use super::number::{Number, OutOfRange};
 use crate::record::nullable::Nullable;
 
-/// The start of the extended encoding: a varint that is too long (as a floating-point number, a NaN that no operation produces),
-/// and the version.
+/// The prefix of the extended encoding: an overlong varint, followed by the version. Read as a floating-point number,
+/// the varint is a NaN that no operation produces.
 const EXTENDED: [u8; 11] = *b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01";
-/// The start of version 2, which adds the exact sum.
+/// The prefix of version 2 of the extended encoding, which adds the exact sum.
 const EXACT: [u8; 11] = *b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02";
 
 /// `sum(...)`: the sum of all values.
@@ -21,11 +21,11 @@ const EXACT: [u8; 11] = *b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02";
 pub struct Sum<T> {
     /// The sum, wrapped into the range of its type.
     wrapped: T,
-    /// How often it has wrapped; zero while the sum is in range.
+    /// The number of overflows minus the number of underflows; zero while the sum is in range.
     carry: i64,
-    /// The number of non-null values, where the sum itself can be null.
+    /// The number of non-null values, if the sum is nullable.
     values: Option<i64>,
-    /// The sum without rounding, where floating-point numbers are retracted. `wrapped` and `carry` are then derived from it.
+    /// The unrounded sum, if floating-point numbers are retracted. `wrapped` and `carry` are then derived from it.
     exact: Option<Box<ExactSum>>,
 }
 
@@ -50,8 +50,8 @@ impl<T: Number> Sum<T> {
         self.count(-1);
     }
 
-    /// Makes the values that are added from now on retractable without rounding errors. Integers and decimals always
-    /// are.
+    /// Makes the values that are added from now on retractable without rounding errors. Has no effect on integers and
+    /// decimals, which are always exact.
     pub fn make_retractable(&mut self) {
         if self.exact.is_none() && self.carry == 0 && T::of_float(0.0).is_some() {
             self.exact.insert(Box::default()).add(self.wrapped.as_f64(), 1);
@@ -63,14 +63,14 @@ impl<T: Number> Sum<T> {
         self.values = self.known_values();
     }
 
-    /// Adds a value to a sum that is null while all of its values are.
+    /// Adds a value unless it is null. A sum of only nulls is null.
     pub fn add_nullable(&mut self, value: Nullable<impl Into<T>>) {
         if let Some(value) = self.counted(value) {
             self.add(value);
         }
     }
 
-    /// Retracts a value from a sum that is null while all of its values are.
+    /// Retracts a value unless it is null. A sum of only nulls is null.
     pub fn remove_nullable(&mut self, value: Nullable<impl Into<T>>) {
         if let Some(value) = self.counted(value) {
             self.remove(value);
@@ -135,7 +135,7 @@ impl<T: Number> Sum<T> {
         }
     }
 
-    /// Starts to count values if their type is nullable.
+    /// Converts a value to an `Option`, and starts to count non-null values if its type is nullable.
     fn counted<V>(&mut self, value: Nullable<V>) -> Option<V> {
         if let Nullable::Optional(_) = value {
             self.values = self.known_values();

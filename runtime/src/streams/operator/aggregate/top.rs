@@ -15,9 +15,9 @@ use crate::streams::state::elements::ElementStore;
 /// not depend on the order of the records. With `RETRACTS`, all other values are stored too.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Top<T, const LIMIT: usize, const RETRACTS: bool> {
-    /// In order, the largest rank first.
+    /// Sorted by descending rank.
     values: Vec<Ranked<T>>,
-    /// Replaces `values` while there are many to retract.
+    /// Replaces `values` while there are too many to store inline. Used only with `RETRACTS`.
     spilled: Option<Box<Multiset<Ranked<T>>>>,
 }
 
@@ -64,7 +64,7 @@ impl<T: Encode + Clone, const LIMIT: usize, const RETRACTS: bool> Top<T, LIMIT, 
         self.first().iter().take(LIMIT).map(|(_, value)| value.clone()).collect()
     }
 
-    /// At least the first `LIMIT` values.
+    /// A prefix of the sorted values that includes the first `LIMIT`.
     fn first(&self) -> &[Ranked<T>] {
         self.spilled.as_ref().map_or(&self.values, |spilled| &spilled.first)
     }

@@ -1,9 +1,9 @@
 //! Accumulators that also read the state of release 0.1.0, in which they could not retract the results of another
 //! aggregation.
 //!
-//! That state has only the result, or the hashes of `count_distinct`. Each of those becomes one row, so the upgrade
-//! does not change the result. The result includes intermediate values until a replay corrects it, and `plan` reports
-//! that.
+//! That state has only the result, or the hashes of `count_distinct`. The result or each hash becomes one row, so the
+//! upgrade does not change the result. It still includes intermediate upstream values until a replay corrects it, which
+//! `plan` reports.
 
 use std::ops::{Deref, DerefMut};
 
@@ -13,14 +13,14 @@ use super::collection::{Collection, Owner};
 use super::{CountDistinct, DistinctRows, Max, MaxOfRows, Min, MinOfRows};
 use crate::streams::state::elements::ElementStore;
 
-/// Starts format 2. Format 1 starts with the branch of an `Option` or the length of an array.
+/// The prefix of format 2. Format 1 starts with the variant index of an `Option` or the length of an array.
 const MARKER: i64 = i64::MIN + 1;
 
 /// A retracting accumulator that replaces one without retractions, under the same fingerprint.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Upgraded<A>(A);
 
-/// An accumulator that has a predecessor. Only the types of this crate implement it.
+/// An accumulator that can read the state of its non-retracting predecessor. Only types of this crate implement it.
 pub trait Upgrade: Sized {
     /// Decodes the state of the predecessor.
     #[doc(hidden)]

@@ -29,7 +29,7 @@ impl<R> Candidates<R> {
         self.0.iter().all(|candidate| candidate.row.is_none())
     }
 
-    /// If the key is deleted, a partition with a row that only the tombstone of another partition hides, and the timestamp of that row.
+    /// If the key is deleted but still has a row in another partition: the partition and timestamp of that row.
     pub(super) fn undeleted(&self) -> Option<(i32, i64)> {
         let (latest, others) = self.0.split_first()?;
         let hidden = others.iter().find(|other| latest.row.is_none() && other.row.is_some())?;

@@ -23,7 +23,6 @@ use crate::service::readiness::{Need, Readiness};
 use crate::service::{Service, Shutdown};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
-/// How many records are read in one batch.
 const BATCH_SIZE: usize = 1000;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the lookup of an unknown schema id is retried: a new schema reaches the followers of a registry after its
@@ -43,7 +42,7 @@ struct GlobalTableFollower {
     shutdown: Shutdown,
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
-    /// Dropped by each partition once it is read to its end.
+    /// Each partition task drops its clone at the end of the partition, so the channel closes once all are loaded.
     mapping: Option<mpsc::Sender<()>>,
 }
 
@@ -95,7 +94,7 @@ impl GlobalTableFollower {
         &self.globals.0[self.number]
     }
 
-    /// Follows the partitions from `first` on with a new client. Returns it with the partition count.
+    /// Follows the partitions from `first` on with a new client. Returns the client and the partition count.
     async fn begin(&self, first: i32) -> Result<(Arc<StandaloneConsumer>, i32), KafkaError> {
         let (config, topic) = (self.config.clone(), self.table().schemas.topic);
         let started = tokio::task::spawn_blocking(move || {
@@ -122,7 +121,7 @@ impl GlobalTableFollower {
     async fn watch_partitions(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
         let topic = self.table().schemas.topic;
         while timeout(METADATA_INTERVAL, self.shutdown.wait()).await.is_err() {
-            // Until the table is loaded, the partition of such a row may still have an unread tombstone.
+            // Until the table is loaded, a row that looks undeleted may still have an unread tombstone.
             if self.table().writer().is_loaded {
                 self.table().report_undeleted(&self.metrics);
             }
@@ -156,7 +155,7 @@ impl GlobalTableFollower {
     async fn put(&self, raw: &RawRecord<'_>) {
         loop {
             match self.table().put(raw) {
-                // While the table is loaded, the rows that have been replaced in other partitions are expected.
+                // Outdated rows are expected during the initial load, and count as dropped only afterwards.
                 Ok(false) if self.table().writer().is_loaded => return self.dropped(raw, DropReason::OutdatedRow),
                 Ok(_) => return,
                 Err(Failure::UnknownSchema { schemas, id }) => {

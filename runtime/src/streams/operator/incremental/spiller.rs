@@ -17,7 +17,7 @@ const NO_WINDOW: i64 = 0;
 pub struct Spiller<V> {
     pub(super) elements: ElementStore,
     fingerprint: u32,
-    /// Whether an update returns an accumulator whose lists can be read.
+    /// Whether an update loads the spilled lists of the accumulator that it returns.
     pub(super) is_eager: bool,
     /// Copies of the accumulator that was last returned, and of the accumulator that it replaced, with their lists
     /// loaded. `None` for an accumulator without spilled lists.
@@ -25,7 +25,7 @@ pub struct Spiller<V> {
     pub(super) previous: Option<V>,
     /// The latest event time of an update, which is the timestamp of elements in the changelog.
     pub(super) time: i64,
-    /// The sweep position: a window start, and the rest of an element name. No closed window has elements before it.
+    /// Where the next sweep starts: a window start, and the rest of an element name. Earlier elements are removed.
     pub(super) swept: (i64, Vec<u8>),
     /// A reusable buffer for the current key.
     pub(super) key: Vec<u8>,
@@ -37,7 +37,7 @@ impl<V: Accumulator> Spiller<V> {
         Self { elements, fingerprint, is_eager: true, current: None, previous: None, time: i64::MIN, swept, key }
     }
 
-    /// Notes that a window can have elements.
+    /// Moves the sweep position back to a window that may get new elements.
     pub(super) fn reopen(&mut self, window: Window) {
         if window.start.0 < self.swept.0 {
             self.swept = (window.start.0, Vec::new());
@@ -62,7 +62,7 @@ impl<V: Accumulator> Spiller<V> {
         names.into_iter().for_each(|name| elements.set(name, None, true));
     }
 
-    /// Changes an accumulator of a table, whose previous result may have to be retracted.
+    /// Updates an accumulator of a table, and saves its old value in `previous` for the retraction.
     pub(super) fn update_row<K: Key>(
         &mut self,
         (key, time): (&K::Borrowed, i64),

@@ -115,7 +115,7 @@ impl<S: Store> Subject<S> {
         })
     }
 
-    /// Ends a record, and sometimes commits, writes a checkpoint or restarts. Returns whether the record counts.
+    /// Ends a record, and sometimes commits, writes a checkpoint or restarts. Returns false after a rollback.
     fn settle(&mut self, rng: &mut impl FnMut(i64) -> i64) -> bool {
         if rng(10) == 0 {
             self.store.undo();
@@ -147,7 +147,7 @@ impl<S: Store> Subject<S> {
         assert_eq!((self.store.logged_len(), compacted(&self.log).len()), (len, len));
     }
 
-    /// Asserts that collections were spilled, and that nothing is left.
+    /// Asserts that collections were spilled, and that no element is left.
     fn assert_emptied(mut self) {
         self.store.keep();
         commit(&mut self.store, &mut self.log);
@@ -160,7 +160,7 @@ impl<S: Store> Subject<S> {
 fn retractions_match_the_remaining_rows() {
     for mut subject in Subject::both("multisets", || Incremental::new(Table::<Utf8, OfRows>::new(1))) {
         let (mut rng, mut rows) = (rng(1), [Vec::new(), Vec::new()]);
-        // The groups grow beyond the limit and shrink to nothing, twice.
+        // The groups grow until they spill, and then shrink until they are empty, twice.
         for step in 0..3000 {
             let (group, is_growing) = (rng(2) as usize, step % 1500 < 500);
             let (key, mut after) = (["a", "ab"][group], rows[group].clone());
@@ -251,7 +251,7 @@ fn merged_sessions_match_those_of_a_store_that_does_not_spill() {
                 let result = subject.store.update("a", window, time, |stored| stored.add(value)).0.result();
                 assert_eq!(plain.of("a", time, OfStream::merge).next(), Some(window));
                 assert_eq!(result, plain.update("a", window, time, |stored| stored.add(value)).0.result());
-                // Otherwise the sessions expire without a final result.
+                // In odd rounds, the sessions expire without a final result.
                 while let Some(closed) = (round % 2 == 0).then(|| subject.store.next_final()).flatten() {
                     assert_eq!(Some(closed.value.result()), plain.next_final().map(|closed| closed.value.result()));
                 }
@@ -269,7 +269,7 @@ fn sliding_windows_match_those_of_a_store_that_does_not_spill() {
     for mut subject in Subject::both("slides", || Incremental::new(Sliding::<Utf8, OfStream>::new(1, REACH))) {
         let (mut rng, mut plain, mut largest) = (rng(5), Sliding::<Utf8, OfStream>::new(1, REACH), 0);
         for step in 0..900 {
-            // Records are out of order, and share few times, which limits the number of windows.
+            // Records are out of order. Their times are multiples of 25, which limits the number of windows.
             let (time, value) = (1000 + (step - rng(100)) / 25 * 25, rng(2000));
             let windows: Vec<Window> = subject.store.of("a", time).collect();
             assert_eq!(Vec::from_iter(plain.of("a", time)), windows);

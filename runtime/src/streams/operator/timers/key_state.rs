@@ -5,7 +5,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 /// The name of the timer that [`set_timer`](crate::stream::ProcessContext::set_timer) sets.
 pub(crate) const UNNAMED: &str = "";
 
-/// Precedes the named timers of a [`KeyState`]. An entry without any ends after its value, as all entries of format 1 do.
+/// The format version, written before the named timers of a [`KeyState`]. Format 1 ends after the value.
 const FORMAT: i32 = 2;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,7 +26,6 @@ impl KeyTimers {
         if name == UNNAMED { self.unnamed } else { self.search(name).ok().map(|position| self.named[position].1) }
     }
 
-    /// Sets or cancels a timer.
     pub(crate) fn set(&mut self, name: &str, time: Option<i64>) {
         match (self.search(name), time) {
             _ if name == UNNAMED => self.unnamed = time,

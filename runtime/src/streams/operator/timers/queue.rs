@@ -15,12 +15,11 @@ pub(super) struct TimerQueue {
     pub(super) order: TimeIndex,
     /// The timers that were set to a time that had already passed, with their keys and names. They wait for the next record.
     pub(super) deferred: BTreeSet<(i64, Arc<[u8]>, String)>,
-    /// The keys whose timers the record in flight has changed, and how often each has fired before it.
+    /// The keys whose timers the record in flight has changed, each with its number of firings before that record.
     pub(super) changed: HashMap<Arc<[u8]>, u32>,
 }
 
 impl TimerQueue {
-    /// Releases the timers that waited for the next record.
     pub(super) fn release_deferred(&mut self) {
         std::mem::take(&mut self.deferred).into_iter().for_each(|(time, key, _)| self.order.insert(time, &key));
     }
@@ -31,7 +30,7 @@ impl TimerQueue {
         self.order.pop_first()
     }
 
-    /// The name of the timer that fires for a removed entry. Requeues the entry if another timer has the same time.
+    /// The name of the timer to fire for a dequeued entry. Requeues the entry if another timer has the same time.
     pub(super) fn select<'t>(&mut self, (time, key): (i64, &Arc<[u8]>), timers: &'t KeyTimers) -> Option<&'t str> {
         let is_deferred = |name: &str| self.deferred.contains(&(time, Arc::clone(key), name.to_owned()));
         let mut due = timers.iter().filter(|(name, own)| *own == time && !is_deferred(name));

@@ -40,7 +40,6 @@ fn firings(expected: &[(&str, i64)]) -> Vec<(String, i64)> {
     expected.iter().map(|(key, time)| ((*key).to_owned(), *time)).collect()
 }
 
-/// A new store that is restored from the changelog of this one.
 fn restarted(timers: &mut Counts) -> Counts {
     let mut new = Counts::new(1);
     timers.changes(&mut |key, value, time| new.restore(key, value, time).expect("the fingerprint is the same"));

@@ -1,4 +1,4 @@
-//! When the records of the input reach the cluster, and when their transactions end.
+//! Schedules the arrival of input records at the cluster, and the ends of their transactions.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::record::owned::OwnedRecord;
 /// The `max_producer_delay` of every simulated processor.
 pub(super) const PRODUCER_DELAY: Duration = Duration::from_millis(DELAY as u64);
 const DELAY: usize = 500;
-/// How far an aborted record's event time is ahead of the others. Processing it would close their windows.
+/// How far an aborted record's event time is ahead of the other records. Processing it would close their windows.
 const ABORTED_LEAD: i64 = 50_000;
 
 /// The requests of the producers, in the order of their arrival.
@@ -21,7 +21,7 @@ pub(super) struct Arrivals(VecDeque<(Duration, Request)>);
 pub(super) enum Retries {
     /// Exactly `max_producer_delay`.
     InTime,
-    /// Up to five times as long.
+    /// Up to five times `max_producer_delay`.
     Overdue,
 }
 
@@ -32,19 +32,19 @@ enum Request {
     Abort(usize),
 }
 
-/// A record with its topic, and after how many milliseconds it arrives.
+/// The arrival time in milliseconds, the topic and the record.
 type Scheduled = (usize, &'static str, OwnedRecord);
 
 /// The producer of one partition.
 struct Writer {
-    /// It sends a batch at every multiple of this many milliseconds.
+    /// The interval between its batches, in milliseconds.
     linger: usize,
-    /// When its last record has arrived, which the next one cannot overtake.
+    /// The arrival time of its last record, which the next record cannot overtake.
     last: usize,
 }
 
 impl Arrivals {
-    /// Schedules records that are created in this order: as a backlog, as live input, or as one followed by the other.
+    /// Schedules records in order of creation: as a backlog, as live input, or as a backlog followed by live input.
     pub(super) fn draw(rng: &World, world: &World, input: Vec<(&'static str, OwnedRecord)>, retries: Retries) -> Self {
         let backlog = [input.len(), 0, rng.below(input.len())][rng.below(3)];
         let (mut created, mut writers, mut input) = (0, BTreeMap::new(), input.into_iter());

@@ -10,16 +10,16 @@ use super::event::{Event, mixed};
 pub(super) enum Operator {
     /// Drops the multiples of a number.
     Filter(i64),
-    /// Sums in final windows of a size, which begin at an interval.
+    /// Sums in tumbling or hopping windows, and emits final results.
     Window {
         size: i64,
         every: i64,
     },
-    /// Sums in final tumbling windows of this size, in the local time of [`ZONE`].
+    /// Sums in tumbling windows of this size in the local time of [`ZONE`], and emits final results.
     Zoned(i64),
-    /// Sums in final sessions with this gap.
+    /// Sums in sessions with this gap, and emits final results.
     Session(i64),
-    /// Sums in final sliding windows of this size.
+    /// Sums in sliding windows of this size, and emits final results.
     Sliding(i64),
     Dedupe(i64),
     /// Emits the last value of a key that has had no record for this long.
@@ -33,14 +33,14 @@ pub(super) enum Operator {
     },
     /// Joins with the latest side record of the key, unless that is a tombstone.
     Lookup,
-    /// The same with this grace period.
+    /// As `Lookup`, with this grace period.
     DelayedLookup(i64),
 }
 
 /// A time zone whose clocks skip a second soon after the first record, and later repeat one.
 pub(super) const ZONE: &[(i64, i32)] = &[(0, 0), (1001, 1), (1002, 0)];
 
-/// The row that a side record has for a lookup; `None` for a tombstone.
+/// The table row for the value of a side record. Multiples of 4 are tombstones.
 pub(super) fn row(value: i64) -> Option<i64> {
     (value % 4 != 0).then_some(value)
 }

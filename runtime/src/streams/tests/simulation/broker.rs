@@ -15,12 +15,11 @@ pub(super) struct Broker {
     unmarked: BTreeMap<usize, BTreeSet<TopicPartition>>,
     /// The producers by transactional id.
     producers: BTreeMap<String, Producer>,
-    /// The groups by name.
     groups: BTreeMap<&'static str, Group>,
     positions: BTreeMap<TopicPartition, Position>,
     /// The offsets in open transactions, each with the number of its transaction.
     pending: Vec<(usize, TopicPartition, Position)>,
-    /// How many offsets have been sent.
+    /// How many times offsets have been added to a transaction.
     sequence: usize,
     /// The requests that are in transit, each with the transactional id and the epoch of its sender.
     late: Vec<(String, u32, LateRequest)>,
@@ -107,7 +106,7 @@ impl Broker {
         self.producers.entry(id.to_owned()).or_default().epoch
     }
 
-    /// Times out the open transaction of a producer.
+    /// Times out the open transaction of a producer, and bumps its epoch.
     pub(super) fn expire(&mut self, id: &str) {
         let producer = self.producers.entry(id.to_owned()).or_default();
         producer.epoch += 1;
@@ -156,7 +155,7 @@ impl Broker {
         (0..self.unmarked.len()).for_each(|_| self.write_markers(0));
     }
 
-    /// Ends all transactions, because no producer will continue them.
+    /// Ends all transactions, for when no producer is left to continue them.
     pub(super) fn end_all(&mut self) {
         for number in 0..self.states.len() {
             self.end(

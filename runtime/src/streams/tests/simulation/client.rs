@@ -25,7 +25,7 @@ pub(super) struct Client {
     pub(super) is_fenced: AtomicBool,
     /// Whether a transaction was ended, but the response was lost.
     pub(super) is_ended: AtomicBool,
-    /// Whether it has sent a request twice.
+    /// Whether the client has sent a request twice.
     has_repeated: AtomicBool,
     /// Whether a late request has ended its transaction. The brokers refuse the rest of that transaction.
     is_torn: AtomicBool,
@@ -35,10 +35,10 @@ pub(super) struct Client {
 pub(super) struct Process {
     pub(super) world: Arc<World>,
     pub(super) scheduler: Scheduler,
-    /// Whether its commit thread waits for a request, and has no open transaction.
+    /// Whether the commit thread waits for work, and has no open transaction.
     pub(super) is_idle: AtomicBool,
     pub(super) transactional_id: String,
-    /// The topics that it writes, by index, and the topics that it reads.
+    /// The output topics, at the indexes that records use, followed by the input topics.
     pub(super) topics: Vec<&'static str>,
     pub(super) is_killed: AtomicBool,
     /// The topics of records that were accepted and then failed.
@@ -65,7 +65,6 @@ impl Client {
         }
     }
 
-    /// Its transactional id and epoch.
     fn own(&self) -> (&str, u32) {
         (&self.id, self.epoch.load(Ordering::Relaxed))
     }

@@ -24,7 +24,7 @@ const INSTANCES: usize = 3;
 pub(super) const FAULT_STEPS: usize = 3000;
 pub(super) const MAX_RECOVERY_STEPS: usize = 100_000;
 
-/// A run checks whether it is done after this many steps.
+/// The number of steps between two checks of whether a run is done.
 const CHECK_INTERVAL: usize = 8;
 /// The milliseconds between two checks after the run is done.
 const SETTLE_TICK: u64 = 75;
@@ -38,14 +38,14 @@ pub(super) struct Simulation {
     /// The partitions, and the instance that owns each.
     pub(super) assignment: BTreeMap<TopicPartition, Option<usize>>,
     pub(super) instances: Vec<Instance>,
-    /// How many processes there have been.
+    /// How many processes have been started.
     pub(super) processes: usize,
     pub(super) topics: Vec<&'static str>,
     /// The input that was not written yet.
     pub(super) input: Vec<(&'static str, OwnedRecord)>,
     /// The input that is written at scheduled times.
     pub(super) arrivals: Arrivals,
-    /// The task that gets no records for now.
+    /// The task that is stalled: it receives no records while faults are injected.
     pub(super) stalled: Option<TopicPartition>,
     /// How many steps are taken with faults.
     pub(super) fault_steps: usize,
@@ -94,7 +94,7 @@ impl Simulation {
         new
     }
 
-    /// For a service with watermarks, whose input is written by [`Arrivals`] or by another service.
+    /// A simulation of a service with watermarks, whose input is written by [`Arrivals`] or by another service.
     pub(super) fn without_input(world: &Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
         let (input, fault_steps, settle_time) = (Vec::new(), FAULT_STEPS / 2, 3 * PRODUCER_DELAY);
         Self { input, fault_steps, settle_time, ..Self::of(Arc::clone(world), service, topics) }
@@ -139,7 +139,7 @@ impl Simulation {
 
     fn kill(&mut self, slot: usize) {
         self.instances[slot].kill();
-        // Its tasks end with it.
+        // Let the aborted tasks end.
         self.work();
         self.unassign(slot);
         let next = self.process(slot);
@@ -157,7 +157,7 @@ impl Simulation {
         }
     }
 
-    /// An instance learns the state of its group. An evicted one rejoins once it has released all partitions.
+    /// Updates an instance's view of its group. An evicted instance rejoins once it has released all partitions.
     fn catch_up(&mut self, slot: usize) {
         let instance = &mut self.instances[slot];
         instance.membership.catch_up();
@@ -231,7 +231,7 @@ impl Simulation {
             self.catch_up(slot);
             let instance = &mut self.instances[slot];
             instance.poll_ends();
-            // A task can have two inputs.
+            // Step each task twice, because a task can have two inputs.
             let assignment = Vec::from_iter(instance.assignment.keys().copied()).repeat(2);
             assignment.into_iter().for_each(|tp| instance.step(tp));
         }
@@ -240,12 +240,11 @@ impl Simulation {
         self.step();
     }
 
-    /// Occasionally injects a fault.
     fn fail(&mut self, slot: usize) {
         if self.world.fails(Fault::Kill, 300) {
             self.kill(slot);
         } else if self.world.fails(Fault::Eviction, 200) {
-            // Its partitions are reassigned before it notices.
+            // The partitions are reassigned before the instance notices its eviction.
             self.instances[slot].is_evicted = true;
             self.unassign(slot);
             self.regroup();

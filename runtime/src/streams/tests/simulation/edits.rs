@@ -1,9 +1,8 @@
 //! Edits a flow randomly between two runs, under all faults. Either the results equal the batch reference, or the
 //! service rejects its state.
 //!
-//! For a table, the reference is a fresh computation with the edited flow. For a stream, it applies the edit from the
-//! committed offsets
-//! on, as the manual describes. An edit that needs no rebuild must not be rejected.
+//! For a table, the reference is a fresh computation with the edited flow. For a stream, the reference applies the edit
+//! from the committed offsets on, as the manual describes. An edit that needs no rebuild must not be rejected.
 //!
 //! * `flow`: the flows, their edits and the reference.
 //! * `engine`: builds both versions as generated code would.
@@ -29,7 +28,7 @@ const FAULT_STEPS: usize = 600;
 /// How the second version replaces the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Deployment {
-    /// After the first has processed all input so far.
+    /// After the first version has processed all input so far.
     Drained,
     /// At any moment, with unprocessed records in the repartition topic.
     Abrupt,
@@ -50,7 +49,7 @@ impl Deployment {
     }
 }
 
-/// Records in event-time order. Those of a table include tombstones, so that a store is empty now and then.
+/// Generates records in event-time order. The input of a table has tombstones, so that a store is sometimes empty.
 fn input(rng: &World, world: &World, flow: &Flow) -> Vec<(&'static str, OwnedRecord)> {
     let (keys, mut time) = (1 + rng.below(8), 1_000_000);
     let record = |_| {
@@ -107,7 +106,7 @@ fn simulate(seed: u64) -> bool {
     let refusal = simulation.stopped.clone();
     if let Some(refusal) = &refusal {
         assert!(old.may_refuse(edit) && refusal.contains("`topology replay "), "{refusal}: {case}");
-        // The message offers a rollback, so that must not give wrong results either.
+        // The error message suggests a rollback, so the old version must still give correct results.
         if old.kind == Kind::Table {
             simulation.deploy(version::<0>, 0);
             Simulation::finish(std::slice::from_mut(&mut simulation));

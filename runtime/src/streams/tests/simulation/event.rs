@@ -1,6 +1,5 @@
 //! The records between the stages of a random flow.
 
-/// A record between stages.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Event {
     pub(super) time: i64,

@@ -68,7 +68,7 @@ fn a_transaction_that_is_aborted_leaves_nothing_in_the_state() {
 
 #[test]
 fn a_late_request_does_not_act_on_a_later_transaction() {
-    // Lost records cause aborts, which are delayed too. So few commits remain that some seeds delay no request.
+    // Lost records cause aborts, which can be delayed too. They leave so few commits that some seeds delay no request.
     for faults in [&[Fault::Delay][..], &[Fault::Delay, Fault::LostRecord]] {
         with_seeds(FEW_SEEDS, |seed| {
             let world = Arc::new(World::new(seed).with_only(faults));

@@ -13,7 +13,7 @@ use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::snapshot::Snapshots;
 
-/// The memory budget of an instance. It holds a few entries of each store, so most commits flush and empty the caches.
+/// The memory budget of an instance. It fits only a few entries per store, so most commits flush the caches.
 const BUDGET: usize = 20_000;
 
 /// A temporary directory that is deleted on drop.
@@ -28,7 +28,7 @@ impl Files {
     pub(super) fn new() -> Self {
         static FOLDERS: AtomicUsize = AtomicUsize::new(0);
         let number = FOLDERS.fetch_add(1, Ordering::Relaxed);
-        // Snapshots are synced to disk, which would take most of a run.
+        // Prefer a RAM disk, because syncing snapshots would take most of the time of a run.
         let memory = Path::new("/dev/shm");
         let parent = if memory.is_dir() { memory.to_owned() } else { std::env::temp_dir() };
         let folder = parent.join(format!("topology-simulation-{}-{number}", std::process::id()));
@@ -46,7 +46,7 @@ impl Files {
         self.snapshots.finish(Duration::from_secs(60)).await;
     }
 
-    /// The snapshots in order, without unfinished ones and those of running processes.
+    /// The snapshot files in order, without unfinished snapshots and the files of running processes.
     fn all(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(&self.folder).expect("it exists").filter_map(Result::ok);
         let is_state = |path: &PathBuf| path.is_file() && path.extension().is_none();
@@ -95,7 +95,7 @@ impl Files {
             }),
             3 => fs::write(path, earlier.unwrap_or_default()),
             4 => fs::remove_file(path),
-            // Writes fail until space is freed.
+            // Simulates a full disk: a directory in place of the temporary file fails writes until it is removed.
             _ if new.is_dir() => fs::remove_dir(&new),
             _ => {
                 fs::remove_file(&new).ok();

@@ -1,11 +1,11 @@
 //! Randomly generated flows: stateful stages of any kind, in sequence and in parallel.
 //!
 //! Each stage exists twice: built from the stores of the [`engine`] as generated code builds it, and in the
-//! [`reference`](mod@reference) implementation. The output of every stage is written, so a difference shows in the
-//! stage where it starts. So is every drop, with its reason.
+//! [`reference`](mod@reference) implementation. Every stage writes its output and its dropped records with their
+//! reasons, so a difference shows in the stage where it starts.
 //!
 //! * `graph`: the kinds of stages, and how they are connected.
-//! * `collections`, `groups`: the accumulators of two kinds, each with its reference.
+//! * `collections`, `groups`: the accumulators of two kinds of stages, each with its reference.
 
 mod collections;
 mod engine;
@@ -149,7 +149,7 @@ fn any_flow_on_disk_resumes_from_local_state() {
     with_seeds(FLOWS, |seed| check(seed, World::new(seed).with_only(faults), || drawn().standby()));
 }
 
-/// Changelogs are applied to stores that have been active.
+/// A standby replica applies changelogs to stores that an active task has used before.
 #[test]
 fn any_flow_resumes_from_a_standby_replica() {
     let faults = &[Fault::Revocation, Fault::Compaction];

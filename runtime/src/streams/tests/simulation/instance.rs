@@ -55,22 +55,22 @@ pub(super) struct Instance {
     commit_thread: JoinHandle<()>,
 }
 
-/// The group membership of the instance, as far as it knows.
+/// The instance's own view of its group membership, which can be stale.
 pub(super) struct Membership {
     pub(super) member: String,
     pub(super) generation: Mutex<Option<i32>>,
     world: Arc<World>,
 }
 
-/// A partition that the instance owns, or believes it owns. Its state is restored while it waits for its offset, or
-/// afterwards.
+/// A partition that the instance owns, or believes it owns. Its state is restored during or after the lookup of its
+/// committed offset.
 #[derive(Debug)]
 pub(super) struct Partition {
     inputs: Vec<Fetch>,
     task: task::JoinHandle<()>,
 }
 
-/// One of the topics that its task reads.
+/// The fetch state of one input topic of a task.
 #[derive(Debug)]
 struct Fetch {
     topic: &'static str,
@@ -113,7 +113,7 @@ impl Instance {
         let mut changelogs =
             ClusterChangelogs::of(logs, Some(Arc::clone(&files.snapshots)), Arc::new(Readiness::new()));
         changelogs.directory = Some(files.directory());
-        // The first instance writes snapshots; those with standby replicas do so only at shutdown.
+        // The first instance writes snapshots regularly. Instances with standby replicas do so only at shutdown.
         changelogs.has_standby = (service.streams.has_standby && slot > 0).then(|| shutdown.clone());
         let connect = |written: &[TopicSchemas]| {
             let process = Arc::new(Process {
@@ -183,7 +183,6 @@ impl Instance {
         &self.process.world
     }
 
-    /// Whether its commit thread waits for a request.
     pub(super) fn is_idle(&self) -> bool {
         self.process.is_idle.load(Ordering::Relaxed)
     }
@@ -299,7 +298,7 @@ impl Instance {
     pub(super) fn leave(&mut self) -> Vec<TopicPartition> {
         let ended = self.assignment.iter().filter(|(_, partition)| partition.task.is_finished());
         let left: Vec<TopicPartition> = ended.map(|(tp, _)| *tp).collect();
-        // As in a real member, no task waits for an offset renewal, which would overwrite the next owner's commit.
+        // Like a real member, abandon pending offset renewals, which would overwrite the next owner's commit.
         let removed = left.iter().filter_map(|tp| self.assignment.remove(tp));
         removed.flat_map(|partition| partition.inputs).for_each(|input| input.partition_state.lose());
         left
@@ -334,7 +333,7 @@ impl Instance {
     pub(super) fn join(self) {
         // The thread exits at its next request, or when its channel is dropped with the other fields.
         let Self { process, commit_thread, .. } = { self };
-        // The pending commits of a stateless task keep their own channel open, so a transaction has to time out.
+        // The pending commits of a stateless task keep the channel open, so advance the time until they time out.
         while process.scheduler.run(commit_thread.thread()) {
             process.world.advance_time(15);
         }

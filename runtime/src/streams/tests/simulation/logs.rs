@@ -11,7 +11,6 @@ use super::world::World;
 use crate::streams::state::changelog_reader::{BoxFuture, ChangelogSource, ChangelogStream, LogExtent};
 use crate::streams::state::store::ChangeSink;
 
-/// The changelogs of the simulated cluster.
 pub(super) struct Logs(pub(super) Arc<World>);
 
 impl ChangelogSource for Logs {

@@ -1,9 +1,7 @@
-//! Watermarks under adversarial schedules: random flows with several repartitions, in one processor or in a chain of
-//! two.
+//! Watermarks under adversarial schedules: random flows with several repartitions, in one processor or a chain of two.
 //!
-//! If the producers stay within their limits, every stage must equal the [`batch`](super::batch) reference, and no
-//! record is dropped.
-//! Otherwise the dropped records must explain every difference, and the metrics must count them.
+//! If the producers stay within their limits, every stage must equal the [`batch`](super::batch) reference and drop
+//! nothing. Otherwise the dropped records must explain every difference, and the metrics must count them.
 //!
 //! * `graph`, `input`: the flow and the records of a seed.
 //! * `engine`: builds the flow as generated code would.
@@ -58,7 +56,7 @@ fn simulate(seed: u64, limits: Limits, edit: fn(&mut Pipeline)) -> Outcome {
     let mut last = start(&world, &pipeline, 0);
     last.arrivals = Arrivals::draw(&rng, &world, input.records(), retries);
     if let Some(level) = pipeline.chain {
-        // A processor that is killed or stalled exceeds the producer delay of its readers, unless they start after it.
+        // A stall of the first processor can exceed the producer delay of the second, unless the second starts later.
         let is_backlog = rng.below(3) == 0 || (limits == Limits::Respected && pipeline.chain_merges());
         last = run_first_processor(last, (!is_backlog).then(|| start(&world, &pipeline, level)))
             .unwrap_or_else(|| start(&world, &pipeline, level));
@@ -89,7 +87,7 @@ fn start(world: &Arc<World>, pipeline: &Pipeline, level: usize) -> Simulation {
 /// Runs the first processor of a chain to completion. Returns the second processor, if it ran concurrently.
 fn run_first_processor(first: Simulation, second: Option<Simulation>) -> Option<Simulation> {
     let mut all: Vec<Simulation> = [first].into_iter().chain(second).collect();
-    // They share the clock.
+    // The simulations share one clock, so each advances it by only its share of a tick.
     let count = all.len() as u64;
     all.iter_mut().for_each(|simulation| simulation.tick /= count);
     Simulation::finish(&mut all);
@@ -174,7 +172,7 @@ fn the_last_results_do_not_wait_for_a_repeated_marker() {
     }
 }
 
-/// Checks that the test above has losses to count, even if every source partition is in order.
+/// Checks that `Limits::Exceeded` causes losses to count, even if every source partition is in order.
 #[test]
 fn overdue_records_are_dropped() {
     let in_order = |pipeline: &mut Pipeline| (pipeline.disorder, pipeline.chain) = (0, None);

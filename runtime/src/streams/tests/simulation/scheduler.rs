@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, Thread};
 
-/// Passes control between the driver, which is the thread that created this, and the commit thread of one process.
+/// Passes control between the driver (the thread that created the scheduler) and the commit thread of one process.
 #[derive(Debug)]
 pub(super) struct Scheduler {
     driver: Thread,
@@ -32,7 +32,6 @@ impl Scheduler {
         }
     }
 
-    /// Marks the commit thread as ended.
     pub(super) fn end(&self) {
         self.has_ended.store(true, Ordering::Release);
         self.resume_driver();

@@ -1,11 +1,9 @@
 //! Finds the complete position of a task whose position is a sum of offsets.
 //!
-//! A sum alone proves nothing while its sources are busy: one term can exceed its end offset while another falls short.
-//! So the task
-//! compares each term itself, and reports the sum of the end offsets of a snapshot that it has fully processed. End
-//! offsets only grow,
-//! so a downstream task knows that any snapshot whose sum is not greater has been processed too. No clocks are
-//! compared.
+//! While the sources are busy, the sum proves nothing: one partition can be past its end offset while another is
+//! behind. So the task checks each partition itself, and reports the sum of the end offsets of a snapshot that it has
+//! fully processed. End offsets only grow, so a downstream task knows that every snapshot with an equal or smaller sum
+//! is processed too. No clocks are compared.
 
 use std::sync::atomic::Ordering;
 

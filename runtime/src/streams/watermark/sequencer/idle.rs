@@ -1,5 +1,5 @@
-//! Decides whether a task is idle, and advances an idle task: to its own latest event time, or to that of its peers if
-//! it has pending results.
+//! Decides whether a task is idle, and advances the watermarks of an idle task. They advance to the task's own latest
+//! event time, or to the time of its peers if the task has pending results.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -12,12 +12,12 @@ use crate::streams::watermark::catch_up::Settled;
 /// The idle timeout runs only while the end offsets are at most this old.
 const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
 
-/// The state with which a direct input follows its peers.
+/// The state of a direct input that follows the event time of its peers while idle.
 #[derive(Debug, Default)]
 pub(super) struct Following {
-    /// The offset after its last record, and since when that is known, on the clock of the snapshots.
+    /// The offset after the last record, and the time of the first snapshot that saw no later record.
     idle_since: Option<(i64, i64)>,
-    /// The event time that it may advance to without a record.
+    /// The event time to which the input may advance without a record.
     pub(super) time: Option<i64>,
 }
 
@@ -25,7 +25,7 @@ impl Sequencer {
     /// Whether the idle timeout may run: all inputs and their upstream tasks have processed their records.
     pub(super) fn is_idle(&self) -> bool {
         let is_current = self.snapshot.as_ref().is_some_and(|snapshot| snapshot.received.elapsed() < MAX_SNAPSHOT_AGE);
-        // The rows of a table wait until its streams are idle, so time must not advance before then.
+        // With several inputs, table rows wait until the streams are idle, so time must not advance before then.
         let is_alone = self.inputs.len() == 1 || self.snapshot.is_none();
         let inputs = || self.inputs.iter().zip(&self.plan.inputs).enumerate();
         let has_streams = |settled: &Settled| {
@@ -44,10 +44,10 @@ impl Sequencer {
         })
     }
 
-    /// Records how far a batch advances the watermarks. To an empty batch, adds an item that advances them to the
-    /// latest event time.
+    /// Records how far a batch advances the watermarks. If the batch is empty and the task is idle, adds an item that
+    /// advances them to the latest event time.
     ///
-    /// Watermarks move only with items, and a shuffle's last item can be bounded by channels that become idle later.
+    /// Watermarks move only with items, and channels that are idle now may have held back the last item's watermark.
     pub(super) fn advance_when_idle(&mut self, batch: &mut MergedBatch) {
         if let Some(last) = batch.items.last() {
             let bounds = batch.bounds[batch.bounds.len() - self.inputs.len()..].iter().zip(&self.plan.inputs);
@@ -55,7 +55,7 @@ impl Sequencer {
             self.reached = bounds.fold(last.time, |reached, (bound, _)| reached.min(bound.active).min(bound.hold));
             return;
         }
-        // A replay must not pass the watermarks of the service, which has yet to emit what is due after them.
+        // A replay must not advance beyond the service's watermarks, because the service emits the later results.
         let is_live = self.snapshot.as_ref().is_some_and(|snapshot| !snapshot.is_fixed);
         let inputs = self.inputs.iter().zip(&self.plan.inputs).filter(|(_, plan)| plan.advances_time);
         if !is_live || inputs.map(|(input, _)| input.latest()).max() <= Some(self.reached) || !self.is_idle() {

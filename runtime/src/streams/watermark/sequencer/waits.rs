@@ -1,4 +1,4 @@
-//! Reports what a task waits for: always in `/ready`, and in the log if it takes longer than `max_producer_delay` explains.
+//! Reports what a task waits for: always in `/ready`, and in the log if a wait far exceeds `max_producer_delay`.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -15,7 +15,7 @@ const LOG_MARGIN: i64 = 5000;
 pub(super) struct Waiting {
     input: usize,
     cause: Cause,
-    /// The offset of the waiting item, or the hold. A change of this value starts a new wait.
+    /// The offset of the waiting item, or the `hold` of the upstream task. A change of this value starts a new wait.
     progress: i64,
     /// When the wait began, on the clock of the snapshots.
     since: i64,
@@ -44,7 +44,7 @@ impl Sequencer {
         self.waiting = current;
     }
 
-    /// The cause for which the next item of an input waits, with the offset of that item.
+    /// Why the next item of an input waits, with the offset of that item.
     fn blocked(&self, input: usize) -> Option<(Cause, i64)> {
         let candidate = self.candidate(input)?;
         let mut awaited = self.plan.inputs[input].waits.iter().filter(|other| !self.allows(**other, &candidate));

@@ -1,8 +1,8 @@
 //! Prevents times that are ahead of the wall clock from expiring the history of a versioned table.
 //!
 //! Such a table follows no watermark: its stream time is the time of its latest row. A row can get a future time from
-//! its own record,
-//! or inherit it from an earlier record through an aggregation. The table then advances only as far as the task has.
+//! its own record, or inherit it from an earlier record through an aggregation. The table then advances only to the
+//! event time of the task.
 
 use super::Tracker;
 use crate::engine::RawRecord;
@@ -11,7 +11,7 @@ use crate::streams::erased::AnyState;
 use crate::streams::watermark::UNKNOWN;
 
 impl Tracker {
-    /// Corrects the clocks that the step in flight has advanced, before it is committed. `record` is its record with the event time.
+    /// Limits the clocks of versioned tables before a step is committed. `record` is the step's record and event time.
     pub(crate) fn hold_clocks(&mut self, record: Option<(&RawRecord<'_>, i64)>, state: &mut AnyState) {
         let admitted = record.map_or(UNKNOWN, |(raw, time)| match raw.sequence {
             Some(sequence) => sequence.item().time,
@@ -23,7 +23,7 @@ impl Tracker {
             self.skew_limit = time::now().saturating_add(self.max_clock_skew());
         }
         let reached = reached.min(self.skew_limit);
-        // The time of a record that was ahead when it entered the flow may have passed since.
+        // Use the stricter limit for a record that was ahead on entering the flow: the wall clock may have caught up.
         let limit = if record.is_some_and(|(_, time)| time > admitted) { reached } else { self.skew_limit };
         state.each(&mut |_, store| store.hold_clock(limit, reached));
     }

@@ -8,8 +8,8 @@ use crate::engine::watermark::Marker;
 use crate::streams::erased::AnyState;
 use crate::streams::watermark::UNBOUNDED;
 
-/// How often a marker is repeated, in milliseconds. A downstream task that has lost its checkpoint learns from it that this task is
-/// idle.
+/// How often a marker is repeated, in milliseconds. The repetition tells a downstream task that has lost its checkpoint
+/// that this task is idle.
 const REPEAT_INTERVAL: i64 = 60_000;
 
 /// The last marker of an output.

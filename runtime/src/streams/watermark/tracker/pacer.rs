@@ -18,7 +18,7 @@ use crate::streams::watermark::UNBOUNDED;
 pub(super) struct Pacer {
     /// How many entries a step may emit, and how many each store may expire.
     pub(super) limit: usize,
-    /// How many have been emitted or expired since the last flush.
+    /// How many entries have been emitted or expired since the last flush.
     pub(super) used: usize,
     /// The work that remains after the last committed step.
     pub(super) backlog: Backlog,
@@ -26,8 +26,8 @@ pub(super) struct Pacer {
     pub(super) interruption: Option<Backlog>,
     /// Whether the last step was committed without its item.
     was_interrupted: bool,
-    /// Whether the last committed step, which may be that of a previous owner, emitted only some of the due results.
-    /// After a restore the backlog is only an estimate.
+    /// Whether the last committed step, possibly of a previous owner, emitted only some of the due results. This is
+    /// separate from `backlog`, which is only an estimate after a restore.
     pub(super) is_partial: bool,
 }
 
@@ -55,14 +55,14 @@ impl Pacer {
         self.limit < UNLIMITED
     }
 
-    /// Starts to commit the step in flight.
+    /// Updates the backlog when the step in flight is committed.
     pub(super) fn end_step(&mut self) {
         self.was_interrupted = self.interruption.is_some();
         self.backlog = self.interruption.take().unwrap_or(Backlog::Nothing);
         self.is_partial = self.backlog == Backlog::Results;
     }
 
-    /// Commits the changes of one store. An interrupted step expires nothing, because those entries may still have to be emitted.
+    /// Commits one store. An interrupted step expires nothing, because closed entries may still have to be emitted.
     pub(super) fn commit(&mut self, store: &mut dyn Store) {
         let limit = if self.was_interrupted { 0 } else { self.limit };
         store.limit(limit);
@@ -103,12 +103,11 @@ impl Tracker {
         self.pacer.used >= self.pacer.limit
     }
 
-    /// Whether expired entries remain.
     pub(crate) fn has_pending_expiry(&self) -> bool {
         self.pacer.backlog == Backlog::Expiry
     }
 
-    /// Removes some of the expired entries that remain. Returns whether there were any, which interrupts the next item.
+    /// Removes some of the remaining expired entries. Returns whether it removed any, which postpones the next item.
     #[inline]
     pub(crate) fn expire(&mut self, state: &mut AnyState) -> bool {
         if !self.has_pending_expiry() {
@@ -121,7 +120,7 @@ impl Tracker {
         self.pacer.was_interrupted
     }
 
-    /// Prepares a flush. It continues the expiry if no step has done so since the last one.
+    /// Prepares a flush: removes more expired entries if none were emitted or expired since the last flush.
     pub(crate) fn before_flush(&mut self, state: &mut AnyState) {
         if self.pacer.used == 0 {
             self.expire(state);

@@ -16,7 +16,7 @@ impl Tracker {
         }
         self.each_store(state, |tracker, stage, store| {
             let checkpoint = tracker.plan.stages[stage].store.and_then(|store| checkpoints[store].as_ref());
-            // The records in a store can be ahead of its watermark.
+            // Restoring the records can have advanced the store's clock beyond its watermark.
             checkpoint.and_then(|checkpoint| checkpoint.watermark).into_iter().for_each(|time| store.reset_clock(time));
             tracker.stages[stage].watermark = store.now().unwrap_or(crate::streams::watermark::UNKNOWN);
             tracker.note_due(stage, store);
@@ -31,7 +31,7 @@ impl Tracker {
                 continue;
             };
             input.clone_from(restored);
-            // A task that was removed from the flow would never lift its hold.
+            // An upstream task that was removed from the flow would otherwise hold back the watermark forever.
             let is_current = |task: TaskId| plan.writers.into_iter().flatten().any(|writer| writer.id() == task.writer);
             for channel in input.channels.iter_mut().filter(|channel| !is_current(channel.task)) {
                 channel.hold = crate::streams::watermark::UNBOUNDED;
@@ -47,7 +47,7 @@ impl Tracker {
         }
     }
 
-    /// Lets the idle timeout count from the restored watermarks, which it may have advanced beyond the last record.
+    /// Starts the idle timeout from the restored watermarks, which an earlier timeout may have already advanced.
     pub(crate) fn resume_idle_timeout(&mut self) {
         for (stage, plan) in self.stages.iter().zip(&self.plan.stages) {
             for input in &plan.upstream.inputs {
@@ -58,7 +58,7 @@ impl Tracker {
 
     /// Replaces the checkpoints with the current progress.
     pub(crate) fn checkpoint(&mut self, checkpoints: &mut [Option<Checkpoint>]) {
-        // A replay starts without a checkpoint. The wall clock keeps its sequence numbers above the earlier ones.
+        // A replay starts without a checkpoint, so the wall clock keeps its sequence numbers above the earlier ones.
         self.sequence = time::now().max(self.sequence + 1);
         let inputs = self.plan.inputs.iter().map(|input| input.schemas.topic.to_owned()).zip(self.inputs.clone());
         let markers = self.outputs.iter().zip(&self.plan.outputs).filter_map(|(output, plan)| {

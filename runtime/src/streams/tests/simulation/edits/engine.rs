@@ -14,7 +14,7 @@ use crate::streams::tests::simulation::*;
 
 pub(super) const SOURCE: Topic<Utf8, Nullable<Long>> = Topic::new("source");
 pub(super) const BY_GROUP: Topic<Utf8, TableChanges<Long, i64>> = Topic::new("by-group-repartition");
-/// Each field of a group has a key of its own.
+/// The output topic, with one key for each field of each group.
 pub(super) const RESULTS: Topic<Utf8, Nullable<Long>> = Topic::new("results");
 const ROWS_CHANGELOG: &str = "rows-changelog";
 const SUMS_CHANGELOG: &str = "sums-changelog";
@@ -41,7 +41,6 @@ pub(super) fn install(flows: [&Flow; 2], medium: Medium) {
     VERSIONS.set(flows.map(version).into());
 }
 
-/// Where the stores keep their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Medium {
     Memory,
@@ -89,7 +88,7 @@ impl Totals {
         }
     }
 
-    /// Writes its fields, or their tombstones if it has no rows.
+    /// Writes each field, or a tombstone for each field if the group has no rows.
     fn write(&self, fields: &[Field; 3], group: &str, output: &mut Output) -> Result<(), HandlerError> {
         self.0.iter().zip(fields).try_for_each(|(sum, Field { name, .. })| {
             output.update(&RESULTS, &format!("{group} {name}"), &(!self.1.is_empty()).then(|| sum.value()))

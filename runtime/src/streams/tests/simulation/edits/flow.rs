@@ -20,7 +20,7 @@ pub(super) struct Flow {
 /// What a flow aggregates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// The rows of a table, which it retracts too.
+    /// The rows of a table, with retractions.
     Table,
     Stream,
     /// A stream in tumbling windows.
@@ -30,7 +30,7 @@ pub(super) enum Kind {
     },
 }
 
-/// A sum of the remainders of a division.
+/// An aggregate function: the sum of `row % divisor`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Field {
     pub(super) name: &'static str,
@@ -44,7 +44,7 @@ pub(super) enum Edit {
     Key,
     /// The fields of the aggregation are reordered.
     Order,
-    /// One of its functions gets another argument.
+    /// One function of the aggregation gets another argument.
     Argument,
     WindowSize,
     LongerGrace,

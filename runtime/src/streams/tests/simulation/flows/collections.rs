@@ -39,7 +39,7 @@ impl Collections {
     }
 }
 
-/// The result after records with these values.
+/// The expected result after records with these values.
 pub(super) fn reference(values: impl Iterator<Item = i64>) -> i64 {
     let (mut distinct, mut counts) = (BTreeSet::new(), BTreeMap::<i64, u32>::new());
     for value in values {

@@ -94,7 +94,7 @@ fn remind(timers: &mut Timers<Utf8, i64>, (key, time): (&str, i64), value: Optio
     timers.put(key, turn).map(|value| Event { time, key: key.to_owned(), value }).collect()
 }
 
-/// Fires the named timers that are due, and sets or cancels the one that the event names.
+/// Fires the named timers that are due, and then sets or cancels the timer that the event's value selects.
 fn alarms(timers: &mut Timers<Utf8, i64>, event: &Event, wait: i64) -> Result<Vec<Event>, HandlerError> {
     let mut fired = Vec::new();
     timers.pass(event.time);
@@ -115,7 +115,7 @@ fn alarms(timers: &mut Timers<Utf8, i64>, event: &Event, wait: i64) -> Result<Ve
     Ok(fired)
 }
 
-/// Applies a row to a versioned table and emits the change, or looks one up.
+/// Applies a row to a versioned table and emits the change, or looks up a row.
 fn history(rows: &mut VersionedTable<Utf8, i64>, event: &Event, dropped: &mut Option<DropReason>) -> Option<Event> {
     let value = if event.value % 3 == 0 {
         let (time, row) = row(event);

@@ -6,9 +6,8 @@ use crate::stream::{Join, JoinWindow, SessionWindows, SlidingWindows, SuppressCo
 use crate::streams::tests::simulation::event::{Event, mixed};
 use crate::streams::tests::simulation::world::World;
 
-/// The maximum number of stages in a flow.
 pub(super) const MAX_STAGES: usize = 5;
-/// All durations are multiples of this. The remainder of a record's time is its number, so no two times are equal.
+/// All durations are multiples of this unit. A record's time modulo `UNIT` is its index, so no two times are equal.
 pub(super) const UNIT: i64 = 64;
 /// The maximum lateness of a record.
 pub(super) const LATEST: i64 = 60 * UNIT;
@@ -30,13 +29,13 @@ pub(super) enum Kind {
     Sliding(SlidingWindows, Emit),
     /// Joins even values with odd ones.
     Pairs(JoinWindow, Join),
-    /// Treats every third value as a [`row`], and joins the others with it.
+    /// Treats each multiple of 3 as a [`row`] of a table, and joins the other values with that table.
     Lookup(Medium),
     /// As `Lookup`, with a versioned table, whose changes it emits too.
     History(i64, Tombstones),
-    /// Sums values, and emits the sum after this time, and once more if it is odd.
+    /// Sums values, and emits the sum after this delay. The timer repeats while the sum is odd.
     Remind(i64),
-    /// Sets one of three named timers to fire after this time, or cancels it, and emits its number when it fires.
+    /// Sets one of three named timers with this delay, or cancels it. A firing timer emits its number.
     Alarms(i64),
     /// Adds and retracts many values for each record.
     Collections,
@@ -70,9 +69,8 @@ pub(super) enum Medium {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Flow(pub(super) Vec<(Vec<usize>, Kind)>);
 
-/// A running stage.
 pub(super) trait Stage {
-    /// Processes an event, and returns its output. Sets `dropped` if it drops the event or may give a partial result.
+    /// Processes an event, and returns the output. Sets `dropped` if the event is dropped or its result may be partial.
     fn process(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
 
     /// Commits the changes of the record in flight.
@@ -88,7 +86,7 @@ pub(super) fn row(event: &Event) -> (i64, Option<i64>) {
     ((event.time - age).max(0), Some(event.value).filter(|value| value % 2 == 0))
 }
 
-/// Receives the number of a stage with an event that it emits, or with one that it drops and the reason.
+/// Receives a stage number and an emitted event, or a dropped event with the reason.
 type Observer<'a> = &'a mut dyn FnMut(usize, &Event, Option<DropReason>) -> Result<(), HandlerError>;
 
 /// The key under which the output of a stage, or its drop, is compared.
@@ -154,7 +152,7 @@ fn from(rng: &World, number: usize) -> Vec<usize> {
     from
 }
 
-/// A random duration, at most this long.
+/// A random duration of at most `max_units` units.
 pub(super) fn units(rng: &World, max_units: usize) -> i64 {
     i64::try_from(rng.below(max_units + 1)).unwrap_or_default() * UNIT
 }

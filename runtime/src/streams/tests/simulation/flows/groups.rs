@@ -7,7 +7,6 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use crate::stream::aggregate::{Accumulator, Collection, Count, RowCount, Top};
 use crate::streams::tests::simulation::event::mixed;
 
-/// How many rows the result has.
 const LIMIT: usize = 3;
 
 #[derive(Clone, Debug, Default)]

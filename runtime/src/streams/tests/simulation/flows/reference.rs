@@ -1,8 +1,7 @@
 //! The reference implementation of stages: each stores all its input, and scans all of it.
 //!
-//! The engine cannot know whether an expired entry would have affected a record, so it counts every record that one
-//! could have affected.
-//! The reference retains expired entries, and asserts that every real loss is among the counted records.
+//! The engine cannot know whether an expired entry would have affected a record, so it counts every record at risk as
+//! dropped. The reference retains expired entries, and asserts that every real loss is among the counted records.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +10,6 @@ use super::*;
 use crate::DropReason;
 use crate::streams::tests::simulation::event::mixed;
 
-/// A stage that stores everything.
 pub(super) struct ReferenceStage {
     kind: Kind,
     /// The latest time that it has seen.
@@ -22,7 +20,7 @@ pub(super) struct ReferenceStage {
     expired: Vec<Seen>,
     /// Why the last event counts as dropped.
     dropped: Option<DropReason>,
-    /// The time and the entries before the record in flight.
+    /// `now`, `seen` and `expired` before the record in flight.
     before: (i64, Vec<Seen>, Vec<Seen>),
 }
 
@@ -63,7 +61,7 @@ impl ReferenceStage {
         taken
     }
 
-    /// Asserts that an event counts as dropped if an expired entry of its key belongs to it.
+    /// Asserts that an event counts as dropped if an expired entry of its key satisfies `belongs`.
     fn assert_counted(&self, event: &Event, belongs: impl Fn(&Seen) -> bool) {
         let lost = self.expired.iter().find(|seen| seen.key == event.key && belongs(seen));
         assert!(lost.is_none() || self.dropped.is_some(), "{event:?} misses {lost:?} uncounted in {:?}", self.kind);
@@ -162,7 +160,7 @@ impl Stage for ReferenceStage {
                 vec![Event { value: mixed(value, row), ..event.clone() }]
             }
             Kind::History(history, tombstones) => {
-                // The stream time of a versioned table is that of its rows.
+                // Only rows advance the stream time of a versioned table.
                 self.now = before;
                 let horizon = before.saturating_sub(history);
                 if value % 3 == 0 {
@@ -182,7 +180,7 @@ impl Stage for ReferenceStage {
         match self.kind {
             Kind::Dedupe(within) => drop(self.expire(|seen| seen.first < now - 2 * within)),
             Kind::History(history, _) => {
-                // A version is needed until a later one is valid, and a tombstone until it is valid itself.
+                // A row expires once the next version reaches the horizon, and a last tombstone once it does so itself.
                 let (horizon, all) = (now.saturating_sub(history), self.seen.clone());
                 let later = |old: &Seen| {
                     all.iter().filter(|new| new.key == old.key && new.first > old.first).map(|new| new.first).min()

@@ -25,7 +25,6 @@ const CHANGELOGS: [[&str; 2]; 3] =
     [["a0-changelog", "a1-changelog"], ["b0-changelog", "b1-changelog"], ["c0-changelog", "c1-changelog"]];
 
 thread_local! {
-    /// The pipeline that is simulated on this thread.
     static PIPELINE: RefCell<Arc<Pipeline>> = RefCell::default();
     pub(super) static IS_ON_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
@@ -347,7 +346,7 @@ impl Pipeline {
     }
 }
 
-/// The flow of a source that no stage reads directly.
+/// The stateless flow of a source that no stage reads directly: it forwards records to the next topic.
 fn forward<const TO_SIDE: bool>(key: &str, value: &i64, output: &mut Output) -> Result<(), HandlerError> {
     let is_chained = !TO_SIDE && PIPELINE.with_borrow(|pipeline| pipeline.chain == Some(1));
     if is_closing(key) {

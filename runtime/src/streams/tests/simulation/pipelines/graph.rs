@@ -1,8 +1,8 @@
 //! The stages of a random pipeline, and the processors that they belong to.
 //!
-//! A pipeline is up to three sub-topologies, its levels, with a `key_by` between them. One stage may have a second input, which is read
-//! directly, through a repartition, or in a loop from the pipeline's own source. In a chain, a declared topic replaces one `key_by`, and
-//! the levels behind it are a second processor.
+//! A pipeline has up to three levels: sub-topologies with a `key_by` between them. One stage may have a second input,
+//! which is read directly, through a repartition, or in a loop from the pipeline's own source. In a chain, a declared
+//! topic replaces one `key_by`, and the levels downstream of that topic form a second processor.
 
 use std::ops::Range;
 
@@ -15,7 +15,7 @@ pub(super) const NAMES: [[&str; 2]; 3] = [["a0", "a1"], ["b0", "b1"], ["c0", "c1
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pipeline {
-    /// The stages of each sub-topology. Only the first may have none.
+    /// The stages of each sub-topology. Only the first sub-topology may be empty.
     pub(super) levels: Vec<Vec<Operator>>,
     /// The level with a second input, and how that input reaches it.
     pub(super) side: Option<(usize, Side)>,
@@ -25,7 +25,7 @@ pub(super) struct Pipeline {
     pub(super) disorder: i64,
     /// The grace period of every stage of the first processor.
     grace: i64,
-    /// Whether the flow declares its watermarks. Without that it runs as it did in `d97618be`.
+    /// Whether the flow declares its watermarks. If not, it runs as it did in `d97618be`.
     pub(super) has_watermarks: bool,
 }
 
@@ -52,14 +52,14 @@ impl Pipeline {
         let levels = 2 + rng.below(2);
         let chain = (rng.below(4) == 0).then(|| 1 + rng.below(levels - 1));
         let mut new = Self { chain, disorder, grace, has_watermarks: true, ..Self::default() };
-        // Whether events have distinct times and arrive in their order, which dedupe, timers and lookups need to be defined.
+        // Dedupe, timers and lookups have defined results only if events have distinct times and arrive in order.
         let mut is_ordered = disorder == 0 && limits == Limits::Respected;
         for level in 0..levels {
             let count = if level == 0 { rng.below(3) } else { 1 + rng.below(2) };
             let mut stages = Vec::new();
             while stages.len() < count {
                 let operator = new.draw_operator(rng, level, is_ordered);
-                // A sub-topology downstream of a repartition has state.
+                // Start each sub-topology with a stateful stage, because one downstream of a repartition needs state.
                 if matches!(operator, Operator::Filter(_)) && stages.is_empty() {
                     continue;
                 }
@@ -113,10 +113,11 @@ impl Pipeline {
         levels.is_some_and(|levels| levels.len() > 1 || self.side_in(&levels).is_some())
     }
 
-    /// The grace period of the stages of a level. The second processor adds the delays of the first, as `flow::unordered-source` asks.
+    /// The grace period of the stages of a level. The second processor adds the delays of the first, as the lint
+    /// `flow::unordered-source` requires.
     pub(super) fn grace(&self, level: usize) -> i64 {
         let upstream = self.levels[..self.processor_of(level).start].iter().flatten();
-        // In a loop one side runs ahead of the other, and so does the time of a pair, by up to the join window.
+        // In a loop, one side runs ahead of the other, so a joined record can be ahead by up to the join window.
         let lead = |operator: Operator| match operator {
             Operator::Join { before, after, .. } if self.side == Some((0, Side::Loop)) => before.max(after),
             _ => 0,

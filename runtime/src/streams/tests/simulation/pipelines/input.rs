@@ -49,11 +49,11 @@ impl Input {
         }
         let all = |topic: &'static str| (0..world.partitions).map(move |partition| (topic, partition));
         let mut closed: Vec<_> = records.iter().map(|(topic, partition, _)| (*topic, *partition)).collect();
-        // A join's partition holds back the watermark for as long as it has unmatched records, even if they are all of one side.
+        // Close all partitions, because unmatched join records hold back the watermark even if one side is empty.
         if let Some((0, Side::Repartitioned | Side::Loop) | (_, Side::Direct)) = pipeline.side {
             closed.extend(all(MAIN.name()).chain(all(SIDE.name()).filter(|_| has_side)));
         }
-        // The other partitions then follow their peer, if their tasks write a repartition topic.
+        // Sometimes close only partition 0. The others follow it if their tasks write a repartition topic.
         if rng.below(3) == 0 {
             closed.clear();
         }

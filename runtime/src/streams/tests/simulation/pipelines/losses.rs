@@ -1,7 +1,7 @@
-//! Compares the output of a stage with the batch reference, except where the records that it has counted as dropped explain a difference.
+//! Compares the output of a stage with the batch reference, ignoring differences that dropped records explain.
 //!
-//! An aggregation ignores a late record, so the reference leaves it out too, and no difference remains. Any other counted record may
-//! be missing from the results that it belongs to, and from no others.
+//! An aggregation ignores a late record, so the reference omits that record too. Any other dropped record may be
+//! missing from the results that it belongs to, but must not affect other results.
 
 use std::ops::RangeInclusive;
 
@@ -39,12 +39,12 @@ pub(super) fn unexplained(
     })
 }
 
-/// The times that the results of a record can have.
+/// The event times of the results that a record can affect.
 fn reach(operator: Operator, input: &[Event], record: &Event) -> RangeInclusive<i64> {
     let around = |distance: i64| record.time - distance..=record.time + distance;
     match operator {
         Operator::Window { size, every } if every < size => around(size - 1),
-        // The last of its windows begins after it.
+        // The last window of a record starts 1 ms after that record.
         Operator::Sliding(size) => around(size + 1),
         Operator::Join { before, after, .. } => around(before.max(after)),
         Operator::Session(gap) => {
