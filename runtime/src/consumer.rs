@@ -168,7 +168,6 @@ where
     }
 }
 
-/// A topic and the handler of its records.
 struct HandlerTask<K: Format, V: Format, H> {
     topic: Topic<K, V>,
     schemas: TopicSchemas,
@@ -206,7 +205,6 @@ impl<K: Format, V: Format, H: Handler<K, V>> Task for HandlerTask<K, V, H> {
     }
 }
 
-/// A topic and its batch handler.
 struct BatchTask<K: Format, V: Format, H> {
     topic: Topic<K, V>,
     schemas: TopicSchemas,

@@ -1,17 +1,16 @@
 //! The engine that consumers and processors run on: group membership, the task loop, retries, dead letters and
 //! transactions.
 //!
-//! * [`application`]: what a service declares, and how it starts. [`policy`]: its start offset and error handling.
+//! * [`application`]: a service's declaration and startup. [`policy`]: its start offset and error handling.
 //! * [`group`]: the group member, which gives each assigned partition to a [`Route`].
 //! * [`worker`]: the loop that runs a [`Task`] for one partition. [`key_parallelism`]: several workers that divide its
 //!   keys. [`offline`]: a task outside any group. [`stateless`]: the task of a stateless flow.
 //! * [`queue`], [`raw`], [`partition_state`]: the input of a task and its progress. [`watermark`]: watermarks as record
 //!   headers.
-//! * [`output`], [`transactions`]: what a task writes, and how that is committed with its offsets.
-//!   [`offset_metadata`]: what is committed with each offset.
-//! * [`failure`], [`failure_router`]: why a record failed, and its way to a retry topic or the dead-letter topic.
-//! * [`enrich`], [`mod@header`]: what a flow can ask about a record. [`reply`]: senders that wait for the outcome of a
-//!   record.
+//! * [`output`], [`transactions`]: a task's output, and the transactions that commit it with the input offsets.
+//!   [`offset_metadata`]: the metadata that is committed with each offset.
+//! * [`failure`], [`failure_router`]: why a record failed, and its routing to a retry topic or the dead-letter topic.
+//! * [`enrich`], [`mod@header`]: external lookups and header access for flows. [`reply`]: replies to commands.
 //! * [`latency`]: processing-time metrics. [`flow_settings`]: the settings that user code sees.
 
 pub(crate) mod application;

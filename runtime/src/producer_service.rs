@@ -38,7 +38,7 @@ impl fmt::Debug for ProducerService {
 }
 
 impl ProducerService {
-    /// Creates a service.
+    /// Creates a service without topics.
     pub fn new(info: ServiceInfo) -> Self {
         Self { info, topics: Vec::new(), extensions: Vec::new() }
     }

@@ -24,7 +24,7 @@ pub struct Certificate {
     pub key: Vec<u8>,
     /// The subject in the order of RFC 2253, as Kafka writes it: `CN=billing,O=shop`.
     pub subject: String,
-    /// When it expires.
+    /// When the certificate expires.
     pub expires: SystemTime,
 }
 
@@ -41,7 +41,8 @@ pub(crate) struct CertificateFiles {
 struct State {
     /// The last usable certificate.
     certificate: Option<Arc<Certificate>>,
-    /// The contents of its files. Decrypting a key is slow by design, so unchanged files are not parsed again.
+    /// The contents of the certificate and key files. Decrypting a key is slow by design, so unchanged files are not
+    /// parsed again.
     contents: [Vec<u8>; 2],
     /// The last problem that was logged.
     logged: Option<Error>,

@@ -63,7 +63,7 @@ impl Credentials {
         &self.extensions
     }
 
-    /// Adds the claims of the token to a broker's rejection of it, which never says which claim is wrong.
+    /// Appends the token's claims to an `invalid_token` error, because the broker never says which claim is wrong.
     pub fn explain(&self, rejection: &str) -> String {
         let token =
             self.tokens.as_ref().filter(|_| rejection.contains("invalid_token")).and_then(|tokens| tokens.last());

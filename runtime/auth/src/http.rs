@@ -14,9 +14,10 @@ use crate::{Certificate, Credentials, Error, Route, TrustFile, locked};
 
 type AgentConfig = ConfigBuilder<AgentScope>;
 
-/// Shorter values would match parts of ordinary words, so they are removed from messages only as whole words.
+/// A secret shorter than this is redacted only as a whole word, because it could match part of an ordinary word.
 const MIN_REDACTED_BYTES: usize = 8;
-/// The words in the names of headers that carry credentials, as in the manifest. Other short values stay in messages.
+/// A header whose name contains one of these words is secret, as in the manifest. The values of other headers are
+/// redacted only if they have at least `MIN_REDACTED_BYTES`.
 const SECRET_HEADERS: [&str; 10] =
     ["auth", "cookie", "credential", "jwt", "key", "pass", "secret", "session", "signature", "token"];
 
@@ -40,7 +41,7 @@ struct CurrentAgent {
 }
 
 impl HttpClient {
-    /// A client for the server at `url`, which has no login. `config` has the settings other than TLS and the proxy.
+    /// Creates a client for `url`, which must have no login. `config` returns all settings except TLS and the proxy.
     pub fn new(url: &str, credentials: Credentials, config: impl Fn() -> AgentConfig + Send + Sync + 'static) -> Self {
         let route = Route::to(url);
         let trust = trust_file(url, &route, credentials.ca_file());
@@ -84,7 +85,7 @@ impl HttpClient {
         secrets.fold(message.to_owned(), |message, secret| without(&message, secret))
     }
 
-    /// Starts a request with the configured headers, and with the token or else `authorization`. May wait for a token.
+    /// Starts a request with the configured headers. A token overrides `authorization`. May wait for the token.
     pub fn request(&self, authorization: Option<&str>) -> Result<Builder, Error> {
         authorization.unwrap_or_default().clone_into(&mut locked(&self.authorization));
         let bearer = self.credentials.token()?.map(|token| format!("Bearer {}", token.reveal()));

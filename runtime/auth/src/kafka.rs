@@ -1,9 +1,9 @@
 //! Creates librdkafka clients that always have the current certificate and token.
 //!
 //! librdkafka reads certificates only once, and the Rust client refreshes a token only while it is polled, without SASL
-//! extensions. `handshake`, `trust` and `oauthbearer` close these gaps, and `rebootstrap` reconnects a client that has lost all of its
-//! brokers. `producer` is the client of every transactional writer, and `epoch` protects it from delayed requests. These
-//! modules are the only `unsafe` code of the crate.
+//! extensions. `handshake`, `trust` and `oauthbearer` work around these limits, and `rebootstrap` reconnects a client
+//! that has lost all of its brokers. `producer` is the client of every transactional writer, and `epoch` protects it
+//! from delayed requests. These modules are the only `unsafe` code of the crate.
 
 mod epoch;
 #[cfg(feature = "tls")]
@@ -80,7 +80,7 @@ impl ClientConfig {
         self.create_with(|properties| T::from_config_and_context(properties, context))
     }
 
-    /// Like [`ClientConfig::create_with_context`], for a client that `create` creates on this thread.
+    /// Like [`ClientConfig::create_with_context`], but calls `create`, which must create the client on this thread.
     pub fn create_with<T: KafkaClient>(
         &self,
         create: impl FnOnce(&rdkafka::ClientConfig) -> KafkaResult<T>,
@@ -131,7 +131,7 @@ impl<T> Deref for Authenticated<T> {
     }
 }
 
-/// The error of a rejected property repeats its value, which may be a secret.
+/// Redacts the value, which may be a secret, from the error for a rejected property.
 fn without_value(error: KafkaError) -> KafkaError {
     let KafkaError::ClientConfig(code, reason, name, value) = error else { return error };
     KafkaError::ClientConfig(code, reason.replace(&format!("\"{value}\""), "\"***\""), name, "***".to_owned())

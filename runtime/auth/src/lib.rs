@@ -43,7 +43,7 @@ pub enum Error {
     Authorities {
         /// The path of the file.
         file: String,
-        /// The cause: a phrase.
+        /// The cause, as a phrase.
         reason: String,
     },
     /// The client certificate or its key cannot be used.
@@ -51,20 +51,20 @@ pub enum Error {
     Certificate {
         /// The path of the certificate.
         file: String,
-        /// The cause: a phrase.
+        /// The cause, as a phrase.
         reason: String,
     },
     /// The token source has no valid token.
     #[error("cannot get a token from {origin}: {reason}")]
     Token {
-        /// The token source: a noun phrase.
+        /// The token source, as a noun phrase.
         origin: String,
-        /// The cause: a phrase.
+        /// The cause, as a phrase.
         reason: String,
     },
 }
 
-/// No lock of this crate guards an invariant that a panic could break.
+/// Locks a mutex and ignores poisoning, because no lock of this crate guards an invariant that a panic could break.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,7 +1,7 @@
-//! Chooses the proxy of an HTTP client by curl's rules, and never one for the loopback interface.
+//! Chooses the proxy of an HTTP client by curl's rules. Loopback addresses are always reached directly.
 //!
-//! `ureq` reads the same variables by rules of its own, so every client of a registry, an identity provider or a collector is
-//! configured here. Requests to the instances of a service never use a proxy.
+//! `ureq` interprets the proxy variables differently, so every client of a registry, an identity provider or a
+//! collector is configured here. Requests to the instances of a service never use a proxy.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
@@ -60,7 +60,7 @@ impl Route {
         self.proxy.is_none()
     }
 
-    /// Adds the proxy and its variable, or a variable that does not apply, to the reason why a request got no response.
+    /// Appends a hint to a connection error: the proxy that was used, or why a configured proxy was not used.
     pub fn explain(&self, reason: impl std::fmt::Display) -> String {
         match (&self.proxy, &self.unused) {
             (Some((proxy, variable)), _) => {
@@ -76,7 +76,7 @@ impl Route {
         self.proxy.as_ref().is_some_and(|(proxy, _)| proxy.protocol() == ProxyProtocol::Https)
     }
 
-    /// The route, and a warning for each variable that it ignores. No message has a value, which may contain a password.
+    /// Returns the route, and a warning for each ignored variable. Warnings omit values, which may contain passwords.
     fn choose(url: &str, lookup: impl Fn(&str) -> Option<String>) -> (Self, Vec<String>) {
         let read = |name: &'static str| Some((name, lookup(name).filter(|value| !value.trim().is_empty())?));
         let first = |names: &[&'static str]| names.iter().copied().find_map(read);
@@ -103,7 +103,7 @@ impl Route {
             }
         }
         let unused = ignored.first().cloned().or_else(|| {
-            // Released versions used any of these for every URL.
+            // Earlier releases applied each of these variables to every URL, so explain why it has no effect.
             let (name, _) = first(&["HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy"])?;
             Some(format!("{name} does not apply to this URL; set {} to use one", variables[0]))
         });
@@ -114,7 +114,7 @@ impl Route {
     }
 }
 
-/// Omits the proxy, which would show the start of its password.
+/// Omits the proxy, whose `Debug` output shows the start of its password.
 impl std::fmt::Debug for Route {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Route")
@@ -130,7 +130,7 @@ fn usable(value: &str) -> Result<Proxy, &'static str> {
     if proxy.uri().path().contains('@') {
         return Err(MALFORMED);
     }
-    // `ureq` takes the default port in place of one that is not a number.
+    // `ureq` would silently replace an invalid port with the default port.
     let address = proxy.uri().authority().and_then(|authority| authority.as_str().rsplit(['@', ']']).next());
     let port = address.and_then(|address| address.split_once(':')).map_or("", |(_, port)| port);
     if !port.is_empty() && port.parse::<u16>().is_err() {
@@ -173,7 +173,7 @@ fn is_loopback(host: &str) -> bool {
     }
 }
 
-/// Whether an entry of `NO_PROXY` applies to a host. Unlike curl, it also accepts `*.example.com` and `10.*`.
+/// Whether a `NO_PROXY` entry matches a host. Unlike curl, this also supports `*.example.com` and `10.*`.
 fn covers(entry: &str, host: &str) -> bool {
     if let Some(prefix) = entry.strip_suffix('*') {
         return host.starts_with(prefix);

@@ -1,7 +1,7 @@
 //! Bearer tokens and their sources.
 //!
 //! * `cache`: refreshes a token in the background.
-//! * `oidc`, `program`, `aws`: the sources that are more than a file.
+//! * `oidc`, `program`, `aws`: get a token from an identity provider, a command, or AWS credentials.
 
 #[cfg(feature = "tls")]
 mod aws;
@@ -38,7 +38,6 @@ pub struct Token {
     expires: Option<SystemTime>,
 }
 
-/// Where tokens come from.
 pub(crate) enum Source {
     Static(String),
     File(String),
@@ -64,7 +63,7 @@ impl Token {
         &self.value
     }
 
-    /// When it expires, if the source or the token says so.
+    /// When the token expires, if its source or its claims specify that.
     pub fn expires(&self) -> Option<SystemTime> {
         self.expires
     }
@@ -123,11 +122,10 @@ impl Token {
 }
 
 impl Source {
-    /// Gets a token. The error is a phrase.
     fn fetch(&self) -> Result<Token, String> {
         match self {
             Self::Static(value) => Token::parse(value, Issued::NoLaterThan(SystemTime::now())),
-            // The file may be in the middle of a rewrite, so a failure counts only if it lasts.
+            // The file may be in the middle of a rewrite, so retry before reporting an error.
             Self::File(path) => (0..10).find_map(|_| read_settled(path).ok()).map_or_else(|| read_settled(path), Ok),
             Self::Command(program) => Token::parse(&program.output()?, Issued::NoLaterThan(SystemTime::now())),
             Self::Oidc(client) => Token::parse(&client.request()?, Issued::Now),
@@ -169,13 +167,13 @@ fn segment(token: &str, index: usize) -> Option<Value> {
     serde_json::from_slice(&json).ok().filter(Value::is_object)
 }
 
-/// Some providers send numbers as strings.
+/// Parses a number of seconds, which some providers send as a string.
 fn seconds(number: &Value) -> Option<Duration> {
     let seconds: f64 = number.as_f64().or_else(|| number.as_str()?.parse().ok())?;
     Duration::try_from_secs_f64(seconds.min(MAX_SECONDS)).ok()
 }
 
-/// Shortens another program's message to one line.
+/// Shortens another program's message to one line, and redacts any JWT in it.
 fn excerpt(text: &str) -> String {
     let words: Vec<&str> =
         text.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty()).collect();

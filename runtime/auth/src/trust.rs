@@ -19,12 +19,12 @@ pub struct TrustFile {
 pub struct Authority {
     /// The subject in the order of RFC 2253.
     pub subject: String,
-    /// When it expires.
+    /// When the certificate expires.
     pub expires: SystemTime,
 }
 
 impl TrustFile {
-    /// Does not read the file yet.
+    /// Stores the path, without reading the file yet.
     pub fn new(path: &str) -> Self {
         Self { path: path.to_owned(), last: Mutex::default() }
     }

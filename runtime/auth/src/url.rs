@@ -25,7 +25,7 @@ impl Url {
         &self.address
     }
 
-    /// What follows the path, from its `?` or `#` on. It may be empty.
+    /// The query and the fragment, including the leading `?` or `#`. Empty if the URL has neither.
     pub fn reveal_query(&self) -> &str {
         &self.query
     }
@@ -50,7 +50,7 @@ impl From<&str> for Url {
         let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
         let host = authority.rsplit('@').next().unwrap_or_default();
         let has_port = |(_, port): (&str, &str)| port.bytes().all(|byte| byte.is_ascii_digit()) || port.ends_with(']');
-        // Generated passwords contain `/`, which users rarely encode.
+        // An invalid port suggests an unencoded `/` in the password, so search beyond the authority for the `@`.
         let searched = if host.rsplit_once(':').is_none_or(has_port) { authority } else { rest };
         let Some(end) = searched.rfind('@') else { return Self::new(text, None) };
         let (user, password) = rest[..end].split_once(':').unwrap_or((&rest[..end], ""));
@@ -64,7 +64,7 @@ impl From<&String> for Url {
     }
 }
 
-/// A string that is not percent-encoded as a whole is taken literally.
+/// Percent-decodes a string, or returns it unchanged if any of its escapes is invalid.
 fn decoded(text: &str) -> String {
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     match percent_decode_str(text).decode_utf8() {

@@ -39,7 +39,7 @@ pub enum Server {
 pub struct VariableError {
     /// The variable's name.
     pub variable: String,
-    /// What is wrong with it: a phrase.
+    /// What is wrong with the variable, as a phrase.
     pub problem: String,
 }
 
@@ -54,7 +54,7 @@ impl Server {
 }
 
 impl Credentials {
-    /// Reads the credentials for a server. `lookup` is asked for every known variable; an empty one counts as not set.
+    /// Reads the credentials for a server. Calls `lookup` for every known variable; an empty value counts as unset.
     pub fn read(server: Server, mut lookup: impl FnMut(&str) -> Option<String>) -> Result<Self, VariableError> {
         let specific: &[&str] = match server {
             Server::Brokers => &["SASL_MECHANISM", "SASL_EXTENSIONS", "AWS_REGION"],

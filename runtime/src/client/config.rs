@@ -43,11 +43,11 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
         .set("enable.auto.offset.store", "false")
         .set("enable.auto.commit", "true")
         .set("auto.commit.interval.ms", "1000")
-        // Applies to offsets that retention has deleted. `Start::Latest` is implemented by committing offsets at the
-        // first start.
+        // Applies only if retention has deleted the committed offset. `Start::Latest` instead commits the end offsets
+        // at the first start.
         .set("auto.offset.reset", "earliest")
         // The partitions of a killed member are reassigned after this time. The 45 s default of Kafka and librdkafka
-        // suits members that stop polling for long, which ours never do. Most brokers allow 6 s to 30 min.
+        // allows for long pauses in polling, which our members never make. Most brokers allow 6 s to 30 min.
         .set("session.timeout.ms", "10000")
         .set("heartbeat.interval.ms", "3000")
         // librdkafka's default. Handlers may exceed it, because the polling thread does not wait for them.
@@ -61,9 +61,9 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
         .set("fetch.error.backoff.ms", "100")
         // Check a full prefetch queue again soon: the default of 1 s would stall the consumer under load.
         .set("fetch.queue.backoff.ms", "20")
-        // The prefetch limits and the fetch size of each partition. librdkafka's defaults of 100,000 records, 64 MiB
-        // and 1 MiB are meant for all partitions together. Here each partition has its own queue, in which a 100-byte
-        // record takes 500 bytes. A record above the limit is still fetched, on its own.
+        // Each partition has its own prefetch queue, so these limits apply per partition. librdkafka's defaults
+        // (100,000 records, 64 MiB and a fetch size of 1 MiB) assume one shared queue. A queued 100-byte record takes
+        // 500 bytes. A record above the limit is still fetched, on its own.
         .set("queued.min.messages", "1000")
         .set("queued.max.messages.kbytes", "512")
         .set("fetch.message.max.bytes", "131072");
@@ -107,9 +107,9 @@ pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> Cli
         .set("partitioner", "murmur2_random")
         // Waiting 5 ms fills batches and adds little latency.
         .set("linger.ms", "5")
-        // Apache Kafka processes the requests of a connection sequentially anyway, and records that wait here form
-        // larger batches. Also, an idempotent client has one batch per partition in flight, and busy-polls until it may
-        // send the next one, unless a request to the same broker is queued.
+        // Apache Kafka processes a connection's requests sequentially anyway, and records that wait in the client form
+        // larger batches. The limit also avoids busy-polling: an idempotent client spins while a partition's batch is
+        // in flight, unless a request to the same broker is queued.
         .set("max.in.flight.requests.per.connection", "1")
         // Costs a third more client CPU than no compression, and halves the bytes on disk and in replication.
         .set("compression.type", "lz4")
@@ -130,7 +130,7 @@ pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> Cl
     let mut config = producer_config(service, topics);
     config
         .set("message.timeout.ms", "0")
-        // The input records that produced the queued records are held in memory too.
+        // A smaller queue, because the input records of the queued output are held in memory too.
         .set("queue.buffering.max.messages", "20000");
     overridden(config, service.settings())
 }
@@ -138,7 +138,7 @@ pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> Cl
 /// The properties of a producer of commands whose sender waits for the reply.
 pub(crate) fn caller_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let mut config = producer_config(service, topics);
-    // The sender of a command has timed out after 10 s.
+    // The sender of a command times out after 10 s, so a later delivery is useless.
     config.set("linger.ms", "0").set("message.timeout.ms", "10000").set("max.in.flight.requests.per.connection", "5");
     overridden(config, service.settings())
 }
@@ -150,8 +150,8 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         // A process that replaces this one has the same id, and aborts the transaction that was left open. Other
         // instances have different ids.
         .set("transactional.id", format!("{group}-{}", instance_name(service)))
-        // `read_committed` consumers are blocked for this long when a process disappears permanently. Records that
-        // cannot be written in time are written again in the next transaction.
+        // If a process disappears permanently, its open transaction blocks `read_committed` consumers for this long.
+        // The records of a transaction that times out are written again in the next one.
         .set("transaction.timeout.ms", "30000")
         // The client looks up the group coordinator again only when a connection opens or closes. If the coordinator
         // has died and no other connection changes, a commit hangs forever (librdkafka #5511). Closing idle connections
@@ -176,7 +176,6 @@ fn instance_name(service: &Service) -> String {
     format!("{}-{}", host_name(), service.settings().instance())
 }
 
-/// The host name of this machine or container.
 pub(crate) fn host_name() -> String {
     let name = crate::librdkafka::host_name().or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
     if name.trim().is_empty() { "host".to_owned() } else { name.trim().to_owned() }
@@ -196,9 +195,9 @@ fn common(service: &Service) -> ClientConfig {
         // `topology apply` creates topics. By default a producer would create them too, with the broker's settings
         // instead of the manifest's, and would recreate deleted topics.
         .set("allow.auto.create.topics", "false")
-        // New partitions are discovered after this time; the default is 5 minutes. The maximum age of cached metadata
-        // is kept at its usual value. It would otherwise be three of these intervals, which is shorter than an outage
-        // can be.
+        // New partitions are discovered after this time; the default is 5 minutes. `metadata.max.age.ms` is set to its
+        // usual value, because librdkafka would derive it as three refresh intervals, and the cache would expire in an
+        // outage.
         .set("topic.metadata.refresh.interval.ms", "5000")
         .set("metadata.max.age.ms", "900000")
         .set("statistics.interval.ms", STATISTICS_INTERVAL.as_millis().to_string());
@@ -225,7 +224,6 @@ fn overridden(mut config: ClientConfig, settings: &Settings) -> ClientConfig {
     config
 }
 
-/// Whether a topic exists in the cluster.
 pub(crate) fn topic_state<C: ClientContext>(client: &Client<C>, topic: &str) -> TopicState {
     partition_count(client, topic).map_or_else(TopicState::Unknown, |_| TopicState::Exists)
 }
@@ -244,7 +242,6 @@ pub(crate) fn partition_count<C: ClientContext>(client: &Client<C>, topic: &str)
     }
 }
 
-/// The state of a topic in the cluster's metadata.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum TopicState {
     Exists,
@@ -264,7 +261,7 @@ where
             let state = state.clone();
             let result = tokio::task::spawn_blocking(move || state(topic)).await.map_err(ServiceError::client)?;
             let TopicState::Unknown(reason) = result else { break };
-            // The request only times out; the reason for a failed login arrives as a client error.
+            // A failed login makes the request time out without a reason; the reason arrives as a client error.
             let login = service.readiness().login_failure().filter(|_| reason.starts_with(NO_BROKER));
             let login = login.map(|failure| service.settings().security().credentials.explain(&failure));
             service.set_waiting(Need::Topics, &login.unwrap_or(reason));
@@ -281,7 +278,7 @@ pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
     /// A broker with an outstanding request is unreachable after this many microseconds without a response.
     const UNRESPONSIVE_MICROS: i64 = 15_000_000;
     let mut brokers = statistics.brokers.values().filter(|broker| broker.nodeid >= 0).peekable();
-    // A client knows no broker at first, and again when it has bootstrapped after an outage.
+    // A client knows no broker at startup, or right after it has bootstrapped again following an outage.
     if brokers.peek().is_none() {
         return;
     }

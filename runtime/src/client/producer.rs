@@ -87,7 +87,7 @@ pub(crate) type Extension = Arc<dyn Any + Send + Sync>;
 pub(crate) struct Shared {
     pub(crate) client: Target,
     pub(crate) topics: Vec<TopicSchemas>,
-    /// The partition count of each topic, as the cluster reported it at startup. 1 in memory, unless it is set.
+    /// The partition count of each topic, as the cluster reported it at startup. An in-memory producer defaults to 1.
     partition_counts: Vec<AtomicI32>,
     /// The largest `max.message.bytes` among the topics.
     max_message_bytes: usize,
@@ -240,7 +240,7 @@ impl Producer {
             let shared = Arc::clone(&self.shared);
             let is_empty = tokio::task::spawn_blocking(move || shared.client.flush(FLUSH_TIMEOUT).is_ok()).await;
             self.report_lost()?;
-            // The task fails only when the runtime shuts down, and the service flushes again then.
+            // The blocking task fails only when Tokio shuts down, and the service then makes a final flush anyway.
             if is_empty.unwrap_or(true) {
                 return Ok(());
             }
@@ -319,7 +319,6 @@ impl Producer {
         written
     }
 
-    /// The maximum size of a record, in bytes.
     pub(crate) fn max_record_size(&self) -> usize {
         self.shared.max_message_bytes.saturating_sub(BATCH_OVERHEAD)
     }
@@ -372,7 +371,7 @@ impl Producer {
 
     /// Waits until all sent records are acknowledged or have failed, for at most `deadline`. Blocks.
     pub(crate) fn finish(&self, deadline: Duration) -> Result<(), ServiceError> {
-        // An application may hold the client for longer, and must not see records arrive that were reported as lost.
+        // Purge after a timeout, or an application that keeps the client alive could deliver records reported as lost.
         self.shared.client.flush(deadline).inspect_err(|_| self.shared.client.purge())?;
         self.report_lost().map_err(ServiceError::Lost)
     }
@@ -384,7 +383,7 @@ impl Producer {
         config::await_topics(service, names, move |topic| producer.topic_state(topic)).await
     }
 
-    /// Whether a topic can be written to. A topic with pinned schema ids needs its partition count first.
+    /// Checks that a topic exists, and stores its partition count, which a topic with pinned schema ids needs.
     fn topic_state(&self, topic: &str) -> TopicState {
         let count = match self.shared.client.partition_count(topic) {
             Ok(count) => count,
@@ -415,7 +414,7 @@ impl Producer {
         self.shared.client.take_end(self.number(topic).ok()?, partition)
     }
 
-    /// The partition, among `count`, to which a record with this key is written on a cluster.
+    /// The partition that a record with this key is written to, in a cluster topic with `count` partitions.
     pub(crate) fn partition_of(&self, topic: &str, key: &[u8], count: i32) -> i32 {
         match self.shared.topics.iter().find(|schemas| schemas.topic == topic) {
             Some(schemas) => schemas.partitioning.partition_among(key, count),

@@ -62,7 +62,7 @@ pub(crate) struct Enrichment {
     prefetched: HashMap<RecordPosition, EnrichCall>,
     /// The result of each `enrich` for the current record.
     results: Vec<Option<EnrichResult>>,
-    /// Whether the next attempt is for the same record, and none of its results has been taken.
+    /// Whether the next attempt reuses `results`, because it is for the same record and no result has been taken.
     pub(crate) is_retained: bool,
 }
 
@@ -83,7 +83,7 @@ impl EnrichConfig {
         F: Future<Output = Result<T, HandlerError>> + Send + 'static,
     {
         let make_call = move |raw: &RawRecord<'_>, schemas: &TopicSchemas| -> Option<EnrichFuture> {
-            // A record that cannot be decoded, or that makes a filter panic, fails in the same way in the stages.
+            // Ignore a decoding error or a panicking filter here: the stages hit the same failure, and report it.
             let message = raw.decode(&topic, schemas).ok()?;
             let future = catch_unwind(AssertUnwindSafe(|| call(message.key, message.value))).ok()??;
             Some(Box::pin(async move { future.await.map(|result| Box::new(result) as EnrichResult) }))
@@ -109,7 +109,7 @@ impl EnrichConfig {
             Arc::clone(&enricher.permits),
             enricher.deadline,
         );
-        // The call starts before the span of its record does.
+        // The record's own span does not exist yet, so the call uses the trace context from the record's headers.
         #[cfg(feature = "opentelemetry")]
         let future = opentelemetry::trace::FutureExt::with_context(future, raw.trace_context());
         Some(EnrichCall(tokio::spawn(async move {
@@ -167,7 +167,8 @@ impl Enrichment {
                 .or_else(|| self.enrich_config.call(enricher, raw, schemas));
             let Some(mut call) = call else { continue };
             let result = match (&mut call.0).await {
-                // The runtime is shutting down and cancels this task next. `on_error` must not skip the record.
+                // Tokio is shutting down and cancels this task next. Wait, because an error could make `on_error` skip
+                // the record.
                 Err(ended) if ended.is_cancelled() => std::future::pending().await,
                 result => result.map_err(|ended| Failure::Panicked(ended.to_string()))?,
             };

@@ -40,9 +40,9 @@ pub(crate) enum Failure {
     Panicked(String),
     /// Application code exceeded its deadline.
     DeadlineExceeded(Duration),
-    /// The callback of a timer that fired before the record has failed. The timer fires again before the next record.
+    /// A timer callback failed before the current record was processed. The timer fires again before the next record.
     Timer { changelog: &'static str, time: i64, cause: Box<Failure> },
-    /// A stage failed to emit a result that the watermark made due. The result is due again before the next record.
+    /// A stage failed to emit a due result, such as a closed window. The result is due again before the next record.
     Due { stage: &'static str, cause: Box<Failure> },
     /// An output was not acknowledged.
     Undelivered(SendError),
@@ -60,8 +60,8 @@ impl Failure {
         }
     }
 
-    /// Whether the record itself caused the failure. A record is never skipped because of the cluster or another
-    /// record.
+    /// Whether the record itself caused the failure. Only then may it be skipped, and never for a failure of the
+    /// cluster or of another record.
     pub(crate) fn is_the_records_fault(&self) -> bool {
         match self {
             Self::Undelivered(error) => matches!(error, SendError::Refused { .. }),
@@ -109,8 +109,7 @@ impl fmt::Display for Failure {
 
 /// Runs application code with an optional timeout, and catches panics both in the call and in its future.
 ///
-/// The future is passed pinned because it contains the message, and moving that between calls costs more than many
-/// handlers do.
+/// The future is passed pinned because it contains the message, and moving a message costs more than many handlers do.
 pub(crate) async fn bounded<T>(
     handling: Pin<&mut impl Future<Output = Result<T, HandlerError>>>,
     deadline: Option<Duration>,

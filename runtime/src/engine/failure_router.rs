@@ -57,7 +57,7 @@ impl FailureTopics {
         self.names().next().is_none()
     }
 
-    /// The producer's view of these topics. Any record that fits into one of the `sources` must fit into them too.
+    /// The producer's settings for these topics. Their size limit fits any record of `sources` plus failure headers.
     pub(crate) fn schemas(&self, sources: &[TopicSchemas]) -> Vec<TopicSchemas> {
         let largest = sources.iter().filter_map(|topic| topic.max_message_bytes).max().unwrap_or_default();
         let limit = largest.max(config::MAX_MESSAGE_BYTES) + HEADER_BYTES;
@@ -66,7 +66,6 @@ impl FailureTopics {
     }
 }
 
-/// Routes the failed records of one service.
 #[derive(Clone, Debug)]
 pub(crate) struct FailureRouter {
     topics: FailureTopics,
@@ -79,12 +78,10 @@ pub(crate) struct FailureRouter {
     probes: bool,
 }
 
-/// The destination of a failed record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FailureDestination {
     /// The retry topic with this index.
     Retry(usize),
-    /// The dead-letter topic.
     DeadLetters,
 }
 
@@ -135,7 +132,7 @@ impl FailureRouter {
         later.or_else(|| self.topics.dead_letters.map(|_| FailureDestination::DeadLetters))
     }
 
-    /// Whether a failure topic has refused the record, which then has no destination.
+    /// Whether the failure is a refusal by a retry or dead-letter topic. Such a record cannot be routed any further.
     pub(crate) fn is_refused_by(&self, failure: &Failure) -> bool {
         let Failure::Undelivered(SendError::Refused { topic, .. }) = failure else { return false };
         self.has(topic)

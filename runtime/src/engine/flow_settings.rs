@@ -7,7 +7,7 @@ use std::any::Any;
 use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 
-/// A generated `Settings`. It is leaked once for each processor, so that an expression can return a borrow of it.
+/// A processor's generated `Settings`. The value is leaked once per processor, so that expressions can borrow from it.
 pub(crate) type SettingsValue = &'static (dyn Any + Send + Sync);
 
 thread_local! {

@@ -1,7 +1,7 @@
 //! A member of a consumer group: one thread that owns the client, and one task for each assigned partition.
 //!
-//! The thread always polls, so that the group never considers a member with slow handlers dead. It sees events only:
-//! the records of a partition go from the client straight to its task, which takes no more than it can process. The
+//! The thread always polls, so that slow handlers never make the group consider the member dead. It receives only
+//! events: records go from the client straight to the partition's task, which takes no more than it can process. The
 //! thread commits the offsets that tasks report. A task whose partition was revoked cannot commit anything.
 
 mod assignment;
@@ -35,7 +35,7 @@ pub(crate) async fn run(
     routes: Vec<Arc<dyn Route>>,
 ) -> Result<(), ServiceError> {
     let (group, shutdown) = (membership.group, service.shutdown().clone());
-    // Handlers may block the timers of their own runtime.
+    // Run the timer on the `watch` runtime, because blocking handlers can stall the timers of their own runtime.
     let overdue = service.watch().spawn(async move {
         shutdown.wait().await;
         sleep(ShutdownDeadline::GROUP).await;

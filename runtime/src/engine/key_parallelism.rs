@@ -17,7 +17,6 @@ use super::partition_state::{PartitionProgress, PartitionState};
 use super::queue::{RecordQueue, Records, Share};
 use super::worker::{TaskContext, Worker};
 
-/// The maximum number of queued and in-flight records per partition.
 const MAX_WAITING: usize = 2000;
 /// The maximum number of records that are taken from the queue at once.
 const MAX_POLL_RECORDS: usize = 256;
@@ -41,7 +40,7 @@ pub(super) struct KeyParallelism<H: EngineTask> {
 struct KeyWorker {
     partition_state: Arc<PartitionState>,
     records: UnboundedSender<Share>,
-    /// The offsets that were dispatched to it and are not known to be complete.
+    /// The offsets of the dispatched records that are not known to be complete.
     waiting: VecDeque<i64>,
     task: JoinHandle<()>,
     progress_sample: Option<PartitionProgress>,
@@ -109,7 +108,6 @@ impl<H: EngineTask> KeyParallelism<H> {
         self.finish().await;
     }
 
-    /// Dispatches each record to the worker of its key.
     async fn dispatch(&mut self, records: Arc<Records>) {
         for index in 0..records.len() {
             let raw = match records.get(index) {

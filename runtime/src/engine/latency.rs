@@ -14,7 +14,7 @@ pub(super) struct LatencySampler {
     started: Instant,
     tries: u32,
     done: u64,
-    /// The number of attempts in the current sample.
+    /// The number of attempts after which the current sample ends.
     length: u32,
 }
 
@@ -34,7 +34,6 @@ impl LatencySampler {
         self.length = 1;
     }
 
-    /// Counts a completed record.
     pub(super) fn done(&mut self) {
         self.done += 1;
     }

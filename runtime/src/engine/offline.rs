@@ -33,7 +33,7 @@ pub(crate) trait OfflineTask: Send {
     /// Moves as much of the state as possible to disk. Called before the first record.
     fn spill(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()>;
 
-    /// Combines its inputs. Called before the first record.
+    /// Merges the input queues into one. Called before the first record.
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue;
 
     /// Makes one attempt at the next record.
@@ -54,7 +54,7 @@ pub(crate) trait OfflineTask: Send {
     fn finish<'a>(&'a mut self, partition: i32, acks: &'a mut AckTracker) -> Done<'a, ServiceError>;
 }
 
-/// The watermark of a store, by its changelog.
+/// Returns the watermark of a store, given the name of its changelog.
 pub(crate) type StoreWatermarks<'a> = &'a (dyn Fn(&'static str) -> Option<i64> + Sync);
 
 type Done<'a, E, T = ()> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;

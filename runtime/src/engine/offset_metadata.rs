@@ -4,8 +4,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs};
 
-/// The service's own metadata, which is set at startup, and the retired changelogs, which are derived from the metadata
-/// of assigned partitions.
+/// The service's own metadata, which is set at startup, and the retired changelogs: those that the metadata of assigned
+/// partitions lists, but the current flow no longer writes.
 #[derive(Debug, Default)]
 pub(crate) struct OffsetMetadata {
     /// Empty unless the service is a stateful processor.
@@ -23,7 +23,7 @@ impl OffsetMetadata {
         !self.own.is_empty()
     }
 
-    /// Records the changelogs that `flow` leaves behind when it continues from an offset with the metadata `earlier`.
+    /// Marks as retired the changelogs that the offset metadata `earlier` lists and `flow` no longer writes.
     pub(crate) fn continue_from(&self, earlier: &str, flow: &PendingResults) {
         self.retired().add(earlier, flow.outputs.iter().map(String::as_str));
     }

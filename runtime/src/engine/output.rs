@@ -65,7 +65,7 @@ pub struct Staged {
     timestamp: Option<i64>,
     headers: Vec<(String, Option<Vec<u8>>)>,
     pub(crate) earlier: Compaction,
-    /// The position of the value of its [`STAMP`] header.
+    /// The position in `Output::bytes` of the value of the record's [`STAMP`] header.
     stamp: Option<Range<usize>>,
 }
 
@@ -117,7 +117,6 @@ impl Output {
         }
     }
 
-    /// Enables per-stage record counts.
     pub(crate) fn counting(self, stages: StageCounts) -> Self {
         Self { stages, ..self }
     }
@@ -213,7 +212,6 @@ impl Output {
         self.enrichment.result(number).ok_or_else(|| HandlerError::retry(why))
     }
 
-    /// Discards the output of the previous record.
     pub(crate) fn clear(&mut self) {
         (self.time, self.extracted_time) = (None, None);
         self.bytes.clear();

@@ -20,7 +20,7 @@ pub(crate) struct PartitionState {
     pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
     /// Which incarnation of the topic is being read.
     pub(crate) topic: TopicIdentity,
-    /// The offsets after the last fetched record that hold no record, such as those of transaction markers.
+    /// The range after the last fetched record whose offsets have no record, such as those of transaction markers.
     vacant: Mutex<Range<i64>>,
     /// The offset after the last completed record; -1 before the first.
     next: AtomicI64,
@@ -92,8 +92,8 @@ impl PartitionState {
         (next >= 0).then(|| self.past_markers(next))
     }
 
-    /// The offset to commit once all records before `end` are processed: the transaction markers that follow are
-    /// included, so that their deletion is not mistaken for lost records.
+    /// Extends `end` past the transaction markers that follow it. Committing that offset keeps a later deletion of the
+    /// markers from being mistaken for lost records.
     pub(crate) fn past_markers(&self, end: i64) -> i64 {
         let vacant = self.vacant();
         if vacant.contains(&end) { vacant.end } else { end }
@@ -147,12 +147,12 @@ impl PartitionState {
 
     /// Records that the handler has started on the last taken record, or has returned from it.
     pub(crate) fn mark_handler_transition(&self) {
-        // Only the task writes it.
+        // Only the task writes this counter, so a load and a store suffice.
         self.handler_transitions.store(self.handler_transitions.load(Ordering::Relaxed) + 1, Ordering::Release);
     }
 
-    /// The offset of the record that the handler is processing, and the time at which `progress` first saw it. Call
-    /// this regularly with the same `progress`.
+    /// The offset of the record in the handler, and the time at which a call first saw it there. Call this regularly
+    /// with the same `progress_sample`.
     pub(crate) fn running_since(&self, progress_sample: &mut Option<PartitionProgress>) -> Option<(i64, Instant)> {
         let handler_transitions = self.handler_transitions.load(Ordering::Acquire);
         if handler_transitions.is_multiple_of(2) {

@@ -73,8 +73,8 @@ impl RecordQueue {
         Self::Given(unbounded_channel().1, None)
     }
 
-    /// The inputs that [`Lifecycle::open`](super::task::Lifecycle::open) has combined, without the records that were
-    /// read ahead.
+    /// Returns the input queues that [`Lifecycle::open`](super::task::Lifecycle::open) has merged. Records that were
+    /// read ahead are discarded.
     pub(crate) fn into_inputs(self) -> Vec<Self> {
         if let Self::Sequenced(sequencer) = self {
             return sequencer.into_inputs();
@@ -135,14 +135,14 @@ impl RecordQueue {
     }
 }
 
-/// The operations that a sequencer calls on its inputs.
+/// The operations that a sequencer, which merges a task's inputs by event time, calls on each input.
 impl RecordQueue {
     /// Whether the queue reports the end of its partition as an item among its records.
     pub(crate) fn is_fetched(&self) -> bool {
         matches!(self, Self::Fetched(_))
     }
 
-    /// For an unfetched queue: `Some` if an empty queue means the end of the partition, with the end offset if known.
+    /// `Some` if an empty in-memory queue means the end of its partition. The inner value is the end offset, if known.
     pub(crate) fn stored_end(&self) -> Option<Option<i64>> {
         match self {
             Self::Fetched(_) => None,
@@ -151,8 +151,7 @@ impl RecordQueue {
         }
     }
 
-    /// Starts no earlier than the offset of a checkpoint. Returns false if that is for an earlier topic of the same
-    /// name.
+    /// Skips the records before a checkpoint's offset. Returns `false` if the topic was recreated since the checkpoint.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<crate::librdkafka::TopicId>) -> bool {
         if let Self::Fetched(queue) = self { queue.resume(offset, id) } else { true }
     }
@@ -201,7 +200,7 @@ impl Records {
         0
     }
 
-    /// Whether the batch shows that event time has advanced. A repeated marker or a table row does not.
+    /// Whether the batch shows new source records with an event time. Repeated markers and table rows do not count.
     pub(crate) fn has_source_progress(&self) -> bool {
         if let RecordSource::Sequenced(batch) = &self.from {
             return batch.has_source_progress;

@@ -11,7 +11,7 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
 
-/// An undecoded record. Its bytes stay valid until it is complete, so every attempt decodes the same bytes.
+/// An undecoded record. Its bytes stay valid until processing completes, so every attempt decodes the same bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RawRecord<'a> {
     /// The index of its topic among the co-partitioned inputs.
@@ -64,7 +64,6 @@ impl<'a> RawRecord<'a> {
         }
     }
 
-    /// The raw headers, in order.
     pub(crate) fn headers(&self) -> Vec<Header<'a>> {
         let mut headers: Vec<Header<'a>> = match self.headers {
             RawHeaders::Fetched(headers) => headers.iter().collect(),
@@ -81,7 +80,7 @@ impl<'a> RawRecord<'a> {
         Self { hidden_headers: self.hidden_headers + count, ..*self }
     }
 
-    /// Whether it is data, and not a control item of a sequencer.
+    /// Whether this is a data record, rather than a control item such as a watermark marker.
     #[inline]
     pub(crate) fn is_record(&self) -> bool {
         if let Some(sequence) = self.sequence {
@@ -90,7 +89,7 @@ impl<'a> RawRecord<'a> {
         true
     }
 
-    /// Whether it directly follows the last processed record of its partition.
+    /// Whether the record is processed in offset order, unlike control items and records of a shuffle.
     #[inline]
     pub(crate) fn is_in_order(&self) -> bool {
         if let Some(sequence) = self.sequence {
@@ -99,7 +98,7 @@ impl<'a> RawRecord<'a> {
         true
     }
 
-    /// The offset that may be committed once it is processed.
+    /// The offset that may be committed once the record is processed.
     #[inline]
     pub(crate) fn resume(&self) -> i64 {
         if let Some(sequence) = self.sequence {
@@ -123,7 +122,6 @@ impl<'a> RawRecord<'a> {
         lent.map_err(|cause| failure(Side::Key, &schemas.key, cause))?
     }
 
-    /// Decodes the key and the value.
     #[inline]
     pub(crate) fn decode<K: Format, V: Format>(
         &self,

@@ -86,7 +86,7 @@ impl CommandReply {
         Self { refusal: Some(CommandRefusal::Rejected(reason.into())), ..Self::accepted(version) }
     }
 
-    /// The version is unknown, because processing failed before it was read.
+    /// The reply to a command that could not be processed. The version is unknown, and reported as 0.
     pub(crate) fn failed(reason: String) -> Self {
         Self { refusal: Some(CommandRefusal::Failed(reason)), ..Self::accepted(0) }
     }
@@ -132,7 +132,7 @@ pub(crate) struct RefusedCommand {
 
 impl Default for PendingReplies {
     fn default() -> Self {
-        // A random start keeps another process that consumes the command from mistaking the id for its own.
+        // Start at a random id, so that a process does not mistake the commands of another process for its own.
         let seed = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), std::process::id());
         Self { waiting: Mutex::default(), next: AtomicU64::new(seed), refused: None }
     }

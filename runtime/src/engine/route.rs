@@ -28,15 +28,15 @@ pub(crate) trait Route: Send + Sync {
         vec![self.schemas().topic]
     }
 
-    /// Whether stream time advances for its tasks while their input is idle.
+    /// Whether stream time advances for the route's tasks while their input is idle.
     fn advances_when_idle(&self) -> bool {
         false
     }
 
-    /// Whether its tasks need end-of-partition events.
+    /// Whether the route's tasks need end-of-partition events.
     fn needs_ends(&self) -> bool;
 
-    /// Makes one attempt at a record that was read from another topic.
+    /// Makes one attempt at a record that was read from a retry topic.
     fn handle_once<'a>(
         &'a self,
         raw: &'a RawRecord<'a>,

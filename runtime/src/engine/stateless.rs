@@ -35,7 +35,7 @@ pub(crate) struct StatelessTask {
 }
 
 impl StatelessTask {
-    /// Passes a record through the stages, and leaves their output to be written.
+    /// Passes a record through the stages. The caller writes their output.
     #[inline]
     pub(crate) async fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Result<(), Failure> {
         output.enrichment.take(raw, &self.schemas).await?;

@@ -96,12 +96,12 @@ pub(crate) trait Lifecycle: Task {
         ready(Ok(()))
     }
 
-    /// Combines the inputs of a task whose state is restored.
+    /// Merges the input queues into one. Called after the state is restored.
     fn open(&self, _task_state: &mut Self::State, _partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {
         inputs.into_iter().next().unwrap_or_else(RecordQueue::closed)
     }
 
-    /// Whether its tasks need end-of-partition events.
+    /// Whether the task needs end-of-partition events.
     fn needs_ends(&self) -> bool {
         false
     }
@@ -114,8 +114,8 @@ pub(crate) trait Lifecycle: Task {
         false
     }
 
-    /// Whether the last call of [`process`](Task::process) or [`punctuate`](Punctuation::punctuate) has only emitted a part of the
-    /// results that were due. That part must be submitted, and the call repeated.
+    /// Whether the last call of [`process`](Task::process) or [`punctuate`](Punctuation::punctuate) emitted only some
+    /// of the due results. The caller must then submit those results, and repeat the call.
     fn take_interruption(&self, _task_state: &mut Self::State) -> bool {
         false
     }
@@ -125,7 +125,7 @@ pub(crate) trait Lifecycle: Task {
         false
     }
 
-    /// Whether its stores cannot take more changes until earlier ones are committed.
+    /// Whether the task's stores cannot take more changes until earlier changes are committed.
     fn is_congested(&self, _task_state: &Self::State) -> bool {
         false
     }
@@ -163,7 +163,7 @@ pub(crate) trait Lifecycle: Task {
     fn close(&self, _task_state: Self::State, _partition: i32) {}
 }
 
-/// The hooks by which time advances without a record.
+/// The hooks that advance stream time without a record.
 pub(crate) trait Punctuation: Task {
     /// Whether stream time advances while the input is idle.
     fn punctuates(&self) -> bool {
@@ -192,7 +192,7 @@ pub(crate) trait Punctuation: Task {
     }
 }
 
-/// The hooks for callers that wait for the task: interactive queries and commands.
+/// The hooks that respond to interactive queries and commands.
 pub(crate) trait Requests: Task {
     /// Resolves when an interactive query arrives. Cancel-safe.
     fn query_arrived(&self, _task_state: &mut Self::State) -> impl Future<Output = ()> + Send {

@@ -57,7 +57,7 @@ pub(crate) struct Transactions {
     producer: Producer,
     requests: Arc<Sender<Request>>,
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
-    /// Locked from the last check of partition ownership until the coordinator has the offsets.
+    /// Held by the commit thread from its last check of partition ownership until the coordinator has the offsets.
     sending_offsets: Arc<Mutex<()>>,
     pub(crate) memory: PendingMemory,
 }
@@ -127,7 +127,6 @@ impl Transactions {
         drop(self.sending_offsets.lock());
     }
 
-    /// Sets the consumer whose offsets are committed.
     pub(crate) fn of(&self, group: impl GroupOffsets + 'static) {
         self.group.set(Box::new(group)).ok();
     }
@@ -143,7 +142,7 @@ impl Transactions {
         self.send(ends, origins, Some(Arc::clone(rollback)), acks);
     }
 
-    /// Checks every record for a topic from now on, while its input record can still fail.
+    /// Checks all later output to `topic` before it is buffered, so that a refusal can still fail the input record.
     pub(crate) fn watch(&self, topic: &str) {
         let number = self.producer.shared.topics.iter().position(|schemas| schemas.topic == topic);
         number.into_iter().for_each(|number| self.producer.shared.client.limits().watch(number));

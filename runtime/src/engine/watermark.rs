@@ -1,8 +1,8 @@
-//! Stamps and markers as record headers in an internal topic.
+//! Encodes watermarks as record headers in internal topics: stamps on data records, and markers as control records.
 //!
 //! A data record has the header `topology-origin`. A marker has a null key, a null value and the header
-//! `topology-watermark`. If its position is a sum of offsets, it can also have `topology-complete`, which earlier releases ignore.
-//! Each value is a version byte followed by Avro `long`s.
+//! `topology-watermark`. If the marker's `position` is a sum of offsets, it can also have the header
+//! `topology-complete`, which earlier releases ignore. Each header value is a version byte followed by Avro `long`s.
 
 use topology_codec::{Cursor, Decode as _, Encode as _};
 
@@ -35,9 +35,9 @@ impl TaskId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stamp {
     pub(crate) task: TaskId,
-    /// The latest event time that it had processed. Downstream tasks merge by this.
+    /// The latest event time that the task had processed. Downstream tasks merge their inputs by this time.
     pub(crate) time: i64,
-    /// Its watermark, which is earlier than `time` while an input holds it back.
+    /// The task's watermark, which is earlier than `time` while one of its inputs lags.
     pub(crate) watermark: i64,
 }
 
@@ -45,11 +45,11 @@ pub(crate) struct Stamp {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) stamp: Stamp,
-    /// The latest watermark that is safe while the task is idle. It emits its delayed records after this time.
+    /// The limit for downstream watermarks while the task is idle. The records that it holds back have later times.
     pub(crate) hold: i64,
-    /// The sum of the source offsets that it has processed, directly or through other tasks.
+    /// The sum of the source offsets that the task has processed, directly or through upstream tasks.
     pub(crate) position: i64,
-    /// Whether it repeats the previous marker, except for offsets without a record that has an event time.
+    /// Whether only `position` has changed since the previous marker, and no record with an event time has arrived.
     pub(crate) is_repeat: bool,
 }
 
@@ -101,7 +101,7 @@ impl Marker {
         [self.hold, self.position, self.is_repeat.into()].iter().for_each(|number: &i64| number.encode(out));
     }
 
-    /// The headers of its record, with a complete position unless that is unknown.
+    /// The headers of the marker's record. `topology-complete` is omitted if `complete` is `UNKNOWN`.
     pub(crate) fn headers(&self, complete: i64) -> Vec<(&'static str, Vec<u8>)> {
         let mut headers = vec![(MARKER, Vec::new())];
         self.write(&mut headers[0].1);

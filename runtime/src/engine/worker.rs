@@ -53,8 +53,8 @@ use idle::IdleTimer;
 
 /// The maximum number of records that are taken from the queue at once.
 const MAX_POLL_RECORDS: usize = 256;
-/// A batch of this many records indicates a backlog, and lingers for the next fetch, so that a key that changes in both
-/// is written once.
+/// A batch of `BACKLOG` records indicates a backlog. It stays open for the next fetch, up to `LINGER` after its start,
+/// so that a key that changes in both fetches is written once.
 const BACKLOG: usize = 1000;
 const LINGER: Duration = Duration::from_millis(80);
 
@@ -67,7 +67,7 @@ struct Halted;
 pub(crate) struct Worker<H: EngineTask> {
     task: Arc<H>,
     task_state: H::State,
-    /// One per input. They are halted and lost together.
+    /// One state per input. All inputs are halted and lost together.
     partition_states: Vec<Arc<PartitionState>>,
     in_flight: VecDeque<PendingBatch>,
     /// The batch that is still accumulating state changes.
@@ -77,7 +77,7 @@ pub(crate) struct Worker<H: EngineTask> {
     record_queue: RecordQueue,
     /// For each input, the last offset that was submitted for committing.
     sent: Vec<Option<i64>>,
-    /// The context that all inputs share. Only their metrics differ.
+    /// The context of the first input, and the contexts of all inputs. They differ only in their metrics.
     task_context: Arc<TaskContext>,
     topics: Vec<Arc<TaskContext>>,
     context: Context,
@@ -86,7 +86,7 @@ pub(crate) struct Worker<H: EngineTask> {
     latency: LatencySampler,
     /// `None` if stream time advances only with records.
     idle_timer: Option<IdleTimer>,
-    /// Whether a record was processed that is not in flight and will not be committed.
+    /// Whether a batch could not be submitted or written, so that some processed records will not be committed.
     has_failed: bool,
     /// Set while the circuit breaker holds this task back.
     outage: Option<Stall>,
@@ -206,8 +206,8 @@ impl<H: EngineTask> Worker<H> {
         if let Some(batch) = self.open.take_if(|_| lingers.is_none()) {
             return self.close(batch).await;
         }
-        // The first commit of a task checkpoints offsets that were moved, recovered, or committed by an earlier
-        // release.
+        // A stateful processor's task commits once even without records, to checkpoint offsets that were reset,
+        // recovered, or committed by an earlier release.
         let needs_checkpoint = self.partition_state().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
         if has_room
             && lingers.is_none()

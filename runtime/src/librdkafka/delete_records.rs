@@ -13,7 +13,7 @@ use super::offsets::Offsets;
 /// Sends `DeleteRecords` requests asynchronously. The next request covers any records that were not deleted.
 pub(crate) struct DeleteRecords<'a, C: ClientContext> {
     client: &'a Client<C>,
-    /// The response queue. It is destroyed with this value, which the client outlives.
+    /// The response queue. It is destroyed on drop, while the client is still alive.
     responses: *mut bindings::rd_kafka_queue_t,
 }
 

@@ -50,8 +50,8 @@ unsafe impl Send for PartitionQueue {}
 unsafe impl Sync for PartitionQueue {}
 
 impl PartitionQueue {
-    /// Detaches a partition's records from the queue that `client` polls. Call this before the partition is assigned;
-    /// the client remembers it for later assignments.
+    /// Gives a partition its own queue, separate from the queue that `client` polls. Call this before the partition is
+    /// assigned. The separation persists across later assignments.
     pub(crate) fn open<C: ConsumerContext + 'static>(
         client: &Arc<Authenticated<BaseConsumer<C>>>,
         topic: &str,
@@ -83,7 +83,6 @@ impl PartitionQueue {
         Batch { messages, headers: OnceLock::new(), _client: Arc::clone(&self.client) }
     }
 
-    /// A batch without records.
     pub(crate) fn none(&self) -> Batch {
         Batch { messages: Vec::new(), headers: OnceLock::new(), _client: Arc::clone(&self.client) }
     }
@@ -154,15 +153,15 @@ unsafe extern "C" fn notify_filled(_: *mut rd_kafka_t, filled: *mut c_void) {
 /// Records that were taken together, in the order of their offsets.
 pub(crate) struct Batch {
     messages: Vec<*mut rd_kafka_message_t>,
-    /// The headers of each message. The client unpacks them into the message at the first call, without a lock, so this
-    /// cell lets only one thread make that call. They live as long as the messages, not for `'static`.
+    /// The headers of each message. librdkafka parses them on first access without a lock, so the `OnceLock` lets only
+    /// one thread do that. Despite `'static`, they live only as long as the messages.
     headers: OnceLock<Vec<Headers<'static>>>,
     /// Records must not outlive their client.
     _client: Client,
 }
 
-// SAFETY: the messages are owned by the batch and only written to while `headers` is initialised, in a field that
-// nothing else reads; the client counts references to them atomically.
+// SAFETY: the batch owns the messages. The only write to them initialises `headers`, and changes a field that nothing
+// else reads. The client's reference counts are atomic.
 unsafe impl Send for Batch {}
 // SAFETY: as above.
 unsafe impl Sync for Batch {}
@@ -184,7 +183,7 @@ impl Batch {
         self.messages.retain(|&message| {
             let is_retained = wanted.next() == Some(true);
             if !is_retained {
-                // SAFETY: it was handed out to us once, and leaves the batch here.
+                // SAFETY: the batch owns the message, and removes it here, so it is destroyed once.
                 unsafe { bindings::rd_kafka_message_destroy(message) };
             }
             is_retained
@@ -193,8 +192,8 @@ impl Batch {
 
     fn headers(&self) -> &[Headers<'_>] {
         let unpack = |fetched: Fetched<'_>| match fetched.error() {
-            // SAFETY: the message lives until `retain` or `drop`, which no borrow of the result outlasts, and the cell
-            // runs this on one thread.
+            // SAFETY: the message lives until `retain` or `drop`, both of which end every borrow of the headers. The
+            // `OnceLock` runs this on one thread.
             None => unsafe { Headers::of(fetched.message) },
             Some(_) => Headers::NONE,
         };
@@ -229,7 +228,7 @@ pub(crate) struct Fetched<'a> {
     index: usize,
 }
 
-// SAFETY: it only reads what its batch owns, and the batch is `Sync`.
+// SAFETY: a `Fetched` only reads what its batch owns, and the batch is `Sync`.
 unsafe impl Send for Fetched<'_> {}
 // SAFETY: as above.
 unsafe impl Sync for Fetched<'_> {}

@@ -10,7 +10,7 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 
 use super::write::milliseconds;
 
-/// Each member as `billing-0 on 127.0.0.1`, sorted. A group that does not exist has none. Blocks.
+/// Lists the members, sorted and formatted as `billing-0 on 127.0.0.1`. A group that does not exist has none. Blocks.
 pub(crate) fn group_members<C: ClientContext>(
     client: &Client<C>,
     group: &str,

@@ -9,7 +9,6 @@ use std::slice;
 use rdkafka::bindings;
 use rdkafka::types::RDKafkaRespErr;
 
-/// A header's name and value.
 pub(crate) type Header<'a> = (&'a [u8], Option<&'a [u8]>);
 
 /// The headers of one record, in order.
@@ -77,9 +76,9 @@ impl<'a> Headers<'a> {
 /// Whether a record certainly has no headers. Asking the client costs several allocations per record, which is a
 /// seventh of a consumer's work, though negligible for values of many kilobytes.
 ///
-/// The client returns records in place within the fetched batch. In the current batch format, the only one with a
-/// leader epoch, a value lies between its length and the header count. librdkafka does not guarantee this, so
-/// `Cargo.toml` pins the version for which it was checked.
+/// This reads the header count directly. A message's value points into the fetched batch, and in record format v2 (the
+/// only one with a leader epoch) the value follows its length and precedes the header count. librdkafka does not
+/// guarantee such pointers, so `Cargo.toml` pins the version that was checked.
 ///
 /// # Safety
 ///
@@ -93,8 +92,8 @@ unsafe fn has_none(message: *const bindings::rd_kafka_message_t) -> bool {
     }
     // Lengths are zigzag varints: doubled, seven bits per byte, least significant first.
     let twice = length << 1;
-    // SAFETY: a value in a batch is preceded by its length. If that length is found, the value lies in the batch, which
-    // does not end before the header count.
+    // SAFETY: a value in a batch is preceded by its length. If those bytes match the length, the value is inside the
+    // batch, so the header count after it can be read.
     unsafe {
         let is_in_place = match length {
             1..64 => usize::from(*value.sub(1)) == twice,

@@ -2,7 +2,6 @@
 
 use std::ffi::CStr;
 
-/// The host name of this machine or container.
 pub(crate) fn host_name() -> Option<String> {
     // POSIX limits a host name to 255 bytes.
     let mut buffer = [0_u8; 256];

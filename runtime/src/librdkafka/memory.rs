@@ -9,7 +9,7 @@ use rdkafka::bindings;
 /// The number of arenas that all threads share. A service has a dozen threads, and freed memory stays in its arena.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const ARENAS: i32 = 4;
-/// The size from which the allocator maps each block separately, if a service has a memory budget. It is glibc's initial value.
+/// With a memory budget, blocks of at least this size are allocated with `mmap`. This is glibc's initial threshold.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const LARGE_BLOCK: i32 = 128 << 10;
 
@@ -27,8 +27,8 @@ pub(crate) fn share_arenas() {
     }
 }
 
-/// Returns large blocks to the system when they are freed. Otherwise glibc raises its threshold to the largest one so far, and the
-/// buffers of batches fragment its arenas. It has no effect in an application that embeds the service.
+/// Makes glibc return large blocks to the system when they are freed. By default it raises its `mmap` threshold to the
+/// largest freed block, and batch buffers then fragment its arenas. Has no effect in an embedded service.
 pub(crate) fn return_large_blocks() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     if OWNS_ALLOCATOR.load(Ordering::Relaxed) && std::env::var_os("MALLOC_MMAP_THRESHOLD_").is_none() {

@@ -53,7 +53,7 @@ impl Offsets {
         }
     }
 
-    /// The offset of the first element, unless it is a logical one.
+    /// The offset of the first element, unless it is a logical offset such as `Beginning`.
     pub(super) fn first(&self) -> Option<i64> {
         // SAFETY: the list is alive and has `cnt` elements.
         let offset = unsafe { (self.0.as_ref().cnt > 0).then(|| (*self.0.as_ref().elems).offset) };

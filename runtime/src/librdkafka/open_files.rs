@@ -5,7 +5,7 @@
 
 use std::io;
 
-/// macOS reports no hard limit, but refuses a soft limit above a system setting. It always accepts the last of these.
+/// Soft limits to try if the hard limit is refused. macOS reports no hard limit but enforces one; it accepts 10,240.
 const FALLBACKS: [libc::rlim_t; 3] = [1 << 20, 61_440, 10_240];
 
 pub(crate) fn raise_open_files_limit() {
@@ -18,7 +18,7 @@ pub(crate) fn raise_open_files_limit() {
     }
 }
 
-/// Returns advice that names the limit, if a message reports `EMFILE`. Libraries pass on only that error's message.
+/// Returns advice that names the limit, if `message` reports `EMFILE`. Libraries pass on no error code.
 pub(crate) fn open_files_advice(message: &str) -> Option<String> {
     let emfile = io::Error::from_raw_os_error(libc::EMFILE).to_string();
     let limit = limits().filter(|_| emfile.split(" (").next().is_some_and(|text| message.contains(text)))?.rlim_cur;

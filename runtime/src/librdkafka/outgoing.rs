@@ -76,7 +76,7 @@ impl Values {
             values.push(Type::RD_KAFKA_VTYPE_PARTITION, Value { i32_: partition });
         }
         if let Some(timestamp) = record.timestamp {
-            // The client treats 0 as the current time, which would move a record from 1970 into today's windows.
+            // The client would replace timestamp 0 with the current time, which moves the record into today's windows.
             values.push(Type::RD_KAFKA_VTYPE_TIMESTAMP, Value { i64_: if timestamp == 0 { 1 } else { timestamp } });
         }
         if let Some(headers) = headers {
@@ -96,7 +96,6 @@ fn memory(bytes: Option<&[u8]>) -> bindings::rd_kafka_vu_s__bindgen_ty_1__bindge
     bindings::rd_kafka_vu_s__bindgen_ty_1__bindgen_ty_1 { ptr, size }
 }
 
-/// Headers in librdkafka's format.
 pub(super) struct HeaderList(NonNull<bindings::rd_kafka_headers_t>);
 
 impl HeaderList {

@@ -18,7 +18,7 @@ use super::outgoing::{Compaction, Outgoing};
 pub(crate) enum Receipt<T> {
     /// The record is not awaited individually.
     None,
-    /// A number, whose highest bit is lost.
+    /// A number. Its highest bit is lost, because the encoding needs a tag bit.
     Number(usize),
     /// The channel of a waiting sender.
     Ticket(Box<T>),

@@ -18,7 +18,7 @@ pub(crate) type TopicId = (i64, i64);
 /// Requests topic ids asynchronously.
 pub(crate) struct TopicIds<'a, C: ClientContext> {
     client: &'a Client<C>,
-    /// The response queue. It is destroyed with this value, which the client outlives.
+    /// The response queue. It is destroyed on drop, while the client is still alive.
     responses: *mut bindings::rd_kafka_queue_t,
 }
 

@@ -15,7 +15,7 @@ use super::write::{Writer, WriterContext, milliseconds};
 pub(crate) struct GroupMetadata(NonNull<rd_kafka_consumer_group_metadata_t>);
 
 impl GroupMetadata {
-    /// Returns `None` while the consumer is not a member. Brokers accept transactional offsets without a member id
+    /// Returns `None` while the consumer is not a member, because brokers would accept offsets without a member id
     /// regardless of who owns the partitions.
     pub(crate) fn of<C: ConsumerContext>(consumer: &BaseConsumer<C>) -> Option<Self> {
         // SAFETY: the consumer is alive; we own the returned object.
@@ -46,7 +46,6 @@ impl GroupMetadata {
         Self(NonNull::new(metadata).expect("librdkafka aborts when it is out of memory"))
     }
 
-    /// The member id and the generation.
     #[cfg(test)]
     pub(crate) fn member(&self) -> (String, i32) {
         let metadata = self.0.as_ptr();
@@ -58,7 +57,7 @@ impl GroupMetadata {
         }
     }
 
-    /// Whether the coordinator has admitted the member. A member of the consumer protocol has an id before that.
+    /// Whether the coordinator has admitted the member. Under the consumer protocol, a member has an id even earlier.
     pub(crate) fn has_joined(&self) -> bool {
         // SAFETY: the metadata is alive.
         unsafe { bindings::rd_kafka_consumer_group_metadata_generation_id(self.0.as_ptr()) > 0 }

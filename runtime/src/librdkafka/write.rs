@@ -65,7 +65,6 @@ impl<C: WriterContext> Writer<C> {
         NonNull::new(opened).ok_or_else(refused)
     }
 
-    /// The underlying client, for metadata requests.
     pub(crate) fn client(&self) -> &Client<C> {
         self.raw.client()
     }

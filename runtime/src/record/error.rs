@@ -18,7 +18,7 @@ use std::fmt;
 /// ```
 pub struct HandlerError {
     retryable: bool,
-    /// Whether the host has failed, rather than the record.
+    /// Whether the machine has failed, rather than the record. Such an error stops the service.
     pub(crate) is_fatal: bool,
     cause: Box<dyn Error + Send + Sync>,
 }
@@ -34,7 +34,7 @@ impl HandlerError {
         Self { retryable: false, is_fatal: false, cause: cause.into() }
     }
 
-    /// A failure of the host, which stops the service regardless of `on_error`.
+    /// A failure of the machine, rather than the record. It stops the service regardless of `on_error`.
     #[doc(hidden)]
     pub fn fatal(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
         Self { is_fatal: true, ..Self::reject(cause) }

@@ -10,7 +10,7 @@ pub(crate) const COMMAND: &str = "topology-command";
 pub(crate) const VERSION: &str = "topology-version";
 /// The header of a record in an internal topic that identifies the upstream task and its progress.
 pub(crate) const STAMP: &str = "topology-origin";
-/// The header of a marker.
+/// The header of a watermark marker.
 pub(crate) const MARKER: &str = "topology-watermark";
 /// The header with the source position up to which a marker's task has processed all its source partitions.
 pub(crate) const COMPLETE: &str = "topology-complete";

@@ -35,7 +35,7 @@ impl<T> Nullable<T> {
         }
     }
 
-    /// Whether its type cannot be null.
+    /// Whether the value's type cannot be null.
     #[inline]
     pub fn is_required(&self) -> bool {
         matches!(self, Self::Required(_))

@@ -17,7 +17,7 @@ impl Secret {
     }
 }
 
-/// For tests: a service gets its secrets from its environment.
+/// Creates a secret in tests. A service reads its secrets from its environment.
 impl From<&str> for Secret {
     fn from(text: &str) -> Self {
         Self::new(text.to_owned())

@@ -6,7 +6,7 @@ use topology_codec::{TimestampMicros, TimestampMillis, TimestampNanos};
 
 use super::error::HandlerError;
 
-/// How far a record's event time may be ahead of the wall clock before the record fails. Clock skew and time zone differences are
+/// A record fails if its event time is further than this ahead of the wall clock. Clock skew and time zone errors are
 /// smaller.
 const MAX_LEAD: Duration = Duration::from_hours(24);
 
@@ -56,7 +56,7 @@ impl<T: Moment> Moment for &T {
     }
 }
 
-/// The event time of a record whose value has `moment`, and whose Kafka timestamp is `timestamp`.
+/// The event time of a record: `moment`, as extracted from its value, or its Kafka `timestamp` if `moment` is null.
 pub fn event_time(moment: impl Moment, timestamp: i64) -> i64 {
     moment.milliseconds().unwrap_or(timestamp)
 }

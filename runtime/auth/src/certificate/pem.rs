@@ -41,7 +41,7 @@ impl CertificateFiles {
     }
 
     fn decrypt(&self, pem: &[u8]) -> Result<PKey<Private>, String> {
-        // Without a password, even an empty one, OpenSSL would prompt on the terminal.
+        // Always pass a password, even an empty one, or OpenSSL would prompt on the terminal.
         let password = self.password.as_deref().unwrap_or_default().replace('\0', "");
         PKey::private_key_from_pem_passphrase(pem, password.as_bytes()).map_err(|_| {
             let problem = match (String::from_utf8_lossy(pem).contains("ENCRYPTED"), &self.password) {
@@ -60,7 +60,8 @@ pub(crate) fn authorities(pem: &[u8]) -> Vec<Authority> {
     X509::stack_from_pem(pem).unwrap_or_default().iter().filter_map(authority).collect()
 }
 
-/// The admin client and the HTTP client use rustls, which accepts less than OpenSSL. The HTTP client would panic.
+/// Rejects certificates that OpenSSL accepts but rustls does not. The admin client and the HTTP client use rustls, and
+/// the HTTP client would panic on them.
 fn check_supported(leaf: &X509, key: &PKey<Private>) -> Result<(), String> {
     if leaf.version() < 2 {
         return Err("it is not an X.509 version 3 certificate; issue it with an extension such as `extendedKeyUsage=clientAuth`".to_owned());

@@ -1,12 +1,12 @@
-//! Finds out whether a request of a producer's epoch may still reach a broker.
+//! Detects whether a request of the producer's current epoch may still reach a broker.
 //!
-//! In Kafka's first transaction protocol, a request names its producer and its epoch, but not its transaction (KIP-890). After
-//! a timeout or a disconnect, librdkafka sends a request again without telling the caller. If the first copy then arrives
-//! late, it acts on whichever transaction is open: an `EndTxn` commits or aborts a part of it, and a `TxnOffsetCommit` or a
-//! `Produce` adds to it. Brokers refuse that copy once the producer has a newer epoch.
+//! In version 1 of Kafka's transaction protocol, a request names its producer and epoch, but not its transaction
+//! (KIP-890). After a timeout or a disconnect, librdkafka resends a request without telling the caller. If the first
+//! copy then arrives late, it acts on whichever transaction is open: an `EndTxn` commits or aborts a part of it, and a
+//! `TxnOffsetCommit` or a `Produce` adds to it. Brokers refuse that copy once the producer has a newer epoch.
 //!
-//! librdkafka calls the two interceptors of this module on the thread of the connection, before it retries or completes a
-//! request. So their verdict is final when a commit or an abort returns, and it costs no request.
+//! librdkafka calls this module's two interceptors on the connection's thread, before it retries or completes a
+//! request. So `is_retired` is up to date when a commit or an abort returns, and needs no extra request.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
 use std::ffi::{CStr, c_char, c_int, c_void};
@@ -43,13 +43,13 @@ impl EpochWatch {
     /// The watch must outlive that client.
     pub(super) unsafe fn install(self: &Arc<Self>, config: &NativeClientConfig) {
         let watch = Arc::as_ptr(self).cast_mut().cast();
-        // SAFETY: the configuration is alive, and copies the name. The call fails only for a name that it has already.
+        // SAFETY: the configuration is alive, and copies the name. The call fails only for a duplicate name.
         unsafe {
             bindings::rd_kafka_conf_interceptor_add_on_new(config.ptr(), INTERCEPTOR.as_ptr(), Some(on_new), watch)
         };
     }
 
-    /// Whether a request got no response, or a transaction was ended more than once.
+    /// Whether the epoch must not be used again, because a request got no response or an `EndTxn` was sent twice.
     pub(super) fn is_retired(&self) -> bool {
         self.is_retired.load(Ordering::SeqCst)
     }
@@ -74,7 +74,7 @@ unsafe extern "C" fn on_new(
     }
 }
 
-/// An error response does not prove that an `EndTxn` has no effect: it may come from a proxy that has forwarded the request.
+/// Retires the epoch if an `EndTxn` is resent. Even after an error response, a proxy may have forwarded the first copy.
 unsafe extern "C" fn on_request(
     _: *mut rd_kafka_t,
     _: c_int,
@@ -86,7 +86,7 @@ unsafe extern "C" fn on_request(
     _: usize,
     watch: *mut c_void,
 ) -> RDKafkaRespErr {
-    // SAFETY: this is the pointer of `install`, and the watch outlives the client.
+    // SAFETY: `install` has registered this pointer, and the watch outlives the client.
     let watch = unsafe { &*watch.cast::<EpochWatch>() };
     if api == END_TXN && watch.has_sent_end.swap(true, Ordering::SeqCst) {
         watch.is_retired.store(true, Ordering::SeqCst);
@@ -94,7 +94,7 @@ unsafe extern "C" fn on_request(
     NO_ERROR
 }
 
-/// Also called for a request that ends without a response. `error` is then the client's own, and never that of a broker.
+/// Retires the epoch if a transactional request gets no response. `error` is a client-side error, never a broker's.
 unsafe extern "C" fn on_response(
     _: *mut rd_kafka_t,
     _: c_int,
@@ -108,7 +108,7 @@ unsafe extern "C" fn on_response(
     error: RDKafkaRespErr,
     watch: *mut c_void,
 ) -> RDKafkaRespErr {
-    // An abort purges the requests that were not sent yet.
+    // `PURGE_QUEUE` means that an abort has discarded the request before it was sent.
     let is_unanswered = !matches!(error, NO_ERROR | RDKafkaRespErr::RD_KAFKA_RESP_ERR__PURGE_QUEUE);
     if is_unanswered
         && matches!(api, PRODUCE | ADD_PARTITIONS_TO_TXN | ADD_OFFSETS_TO_TXN | END_TXN | TXN_OFFSET_COMMIT)

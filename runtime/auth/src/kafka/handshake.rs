@@ -1,9 +1,9 @@
-//! Gives each TLS handshake of a librdkafka client the certificate that is current then.
+//! Makes a librdkafka client present the latest client certificate in each TLS handshake.
 //!
-//! librdkafka neither reloads a certificate nor exposes its `SSL_CTX`, and replacing a client would end its group membership
-//! and its transaction. But OpenSSL calls the constructor of every registered `ex_data` slot for each new `SSL_CTX`, and
-//! librdkafka creates its context on the thread that creates the client. During that call, and on that thread only, the
-//! constructor installs a client certificate callback. Other contexts of the process are not changed.
+//! librdkafka neither reloads a certificate nor exposes its `SSL_CTX`, and replacing a client would end its group
+//! membership and its transaction. But OpenSSL calls the constructor of every registered `ex_data` slot for each new
+//! `SSL_CTX`, and librdkafka creates its context on the thread that creates the client. Our constructor installs a
+//! client certificate callback only while `presenting` runs on that thread, so other contexts are not changed.
 #![expect(unsafe_code, reason = "OpenSSL is a C library")]
 
 use std::cell::Cell;
@@ -83,8 +83,9 @@ unsafe extern "C" fn release(
     }
 }
 
-/// Returns 1 with a certificate and a key for OpenSSL to own, or -1, which fails the handshake. With 0, it would continue
-/// without a certificate, and a broker that only requests one would take the client as `User:ANONYMOUS`.
+/// The client certificate callback. Returns 1 and gives OpenSSL a certificate and a key, or -1 to fail the handshake.
+/// It never returns 0 (no certificate), because a broker with optional client authentication would admit
+/// `User:ANONYMOUS`.
 unsafe extern "C" fn select(ssl: *mut SSL, leaf: *mut *mut openssl_sys::X509, key: *mut *mut EVP_PKEY) -> c_int {
     // SAFETY: OpenSSL passes a live connection, which keeps its context alive, and two writable pointers.
     unsafe {
@@ -99,7 +100,7 @@ unsafe extern "C" fn select(ssl: *mut SSL, leaf: *mut *mut openssl_sys::X509, ke
     1
 }
 
-/// The callback cannot return intermediate certificates, so they are set on the connection.
+/// Sets the certificate chain on the connection, because the callback can return only the leaf and the key.
 fn install(ssl: &mut SslRef, files: &CertificateFiles) -> Option<(X509, PKey<Private>)> {
     let certificate = files.current().ok()?;
     let mut chain = X509::stack_from_pem(&certificate.chain).ok()?.into_iter();

@@ -24,7 +24,8 @@ pub(super) fn subscribe(client: &NativeClient, credentials: &Credentials) -> Opt
     })
 }
 
-/// A live client: the subscription that owns this ends before [`Authenticated`](super::Authenticated) drops the client.
+/// A pointer to a live client. The subscription that owns the handle is dropped before
+/// [`Authenticated`](super::Authenticated) drops the client.
 struct Handle {
     client: *mut rd_kafka_t,
     /// Alternating names and values.
@@ -38,7 +39,7 @@ impl Handle {
     fn set(&self, outcome: Result<&Token, &Error>) {
         match outcome {
             Ok(token) => self.set_token(token),
-            // SAFETY: the client is alive, and copies the message. It reports it as an error event.
+            // SAFETY: the client is alive, and copies the message, which it reports as an error event.
             Err(error) => unsafe {
                 rd_kafka_oauthbearer_set_token_failure(self.client, c_string(&error.to_string()).as_ptr());
             },

@@ -1,6 +1,6 @@
-//! A librdkafka producer whose transactions a delayed request cannot tear. Every transactional writer is built on it.
+//! A librdkafka producer for all transactional writers. A delayed request cannot affect its later transactions.
 //!
-//! The producers of the Rust client cannot have the interceptors that [`epoch`](super::epoch) needs.
+//! It replaces the Rust client's producers, which do not support the interceptors that [`epoch`](super::epoch) needs.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
 use std::ffi::CStr;
@@ -47,7 +47,7 @@ pub struct TransactionError {
 }
 
 impl TransactionError {
-    /// Converts the result of a call of librdkafka, and destroys it.
+    /// Converts the error that a librdkafka call has returned, and frees it.
     ///
     /// # Safety
     ///
@@ -77,7 +77,7 @@ impl<C: ClientContext> RawProducer<C> {
         let client = config.create_with(|config| {
             let native = config.create_native_config()?;
             let events = bindings::RD_KAFKA_EVENT_DR | bindings::RD_KAFKA_EVENT_STATS | bindings::RD_KAFKA_EVENT_ERROR;
-            // SAFETY: the configuration is alive, and the client that takes it over is dropped before the watch.
+            // SAFETY: the configuration is alive, and the client that takes ownership of it is dropped before `epoch`.
             unsafe {
                 bindings::rd_kafka_conf_set_events(native.ptr(), events);
                 epoch.install(&native);
@@ -189,8 +189,8 @@ impl<C: ClientContext> RawProducer<C> {
         });
     }
 
-    /// Waits for the next event. An event with delivery reports goes to `reported`, and is alive during that call. Any other goes
-    /// to the context.
+    /// Waits for the next event. Passes delivery reports to `reported`, and other events to the context. The event
+    /// pointer is valid only while `reported` runs.
     pub fn poll(&self, timeout: Duration, reported: impl FnOnce(*mut rd_kafka_event_t)) {
         let context = self.client.context();
         // SAFETY: the queue is alive. We own the event, and destroy it last. Each event type has the fields that are read from it.

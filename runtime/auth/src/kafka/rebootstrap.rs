@@ -1,6 +1,6 @@
-//! Gives the bootstrap servers back to a client that has lost all of its brokers.
+//! Adds the bootstrap servers again to a client that has lost all of its brokers.
 //!
-//! librdkafka forgets every broker that a metadata response does not list. A broker lists none while all brokers are fenced,
+//! librdkafka forgets every broker that a metadata response omits. The response is empty while all brokers are fenced,
 //! as after a long pause or an outage of the controllers. The client then has no broker to ask for metadata, and may
 //! never reconnect (librdkafka #5301). One thread therefore watches all clients of the process.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
@@ -19,8 +19,9 @@ use crate::locked;
 
 /// How often the thread checks the clients.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a client can be without brokers before it gets the bootstrap servers again. A client that is merely bootstrapping
-/// looks the same, and librdkafka retains every list that is added, so this time grows during an outage.
+/// How long a client may have no brokers before its bootstrap servers are added again. The delay grows during an
+/// outage, because a client that is still bootstrapping has no brokers either, and librdkafka never frees an added
+/// list.
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
@@ -32,11 +33,10 @@ pub(super) struct Watch {
     address: usize,
 }
 
-/// A live client.
 struct WatchedClient {
     client: *mut rd_kafka_t,
     bootstrap_servers: CString,
-    /// When it was last seen with a broker, or was given its bootstrap servers.
+    /// When the client last had a broker, or was last given its bootstrap servers.
     since: Instant,
     backoff: Duration,
 }

@@ -1,7 +1,8 @@
-//! Gives each TLS handshake of a librdkafka client the CA certificates that are current then.
+//! Makes a librdkafka client trust the latest CA certificates in each TLS handshake.
 //!
-//! librdkafka reads `ssl.ca.location` once. This module reaches the client's `SSL_CTX` as `handshake` does, and installs a
-//! callback that replaces the trust store of a connection when its handshake starts. OpenSSL verifies the broker as before.
+//! librdkafka reads `ssl.ca.location` once. This module reaches the client's `SSL_CTX` as `handshake` does, and
+//! installs a callback that replaces a connection's trust store when its handshake starts. OpenSSL still verifies the
+//! broker.
 #![expect(unsafe_code, reason = "OpenSSL is a C library")]
 
 use std::cell::Cell;

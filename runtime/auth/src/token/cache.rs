@@ -15,7 +15,6 @@ use crate::{Error, locked};
 const TICK: Duration = Duration::from_millis(500);
 /// How often a token of unknown lifetime is replaced.
 const UNKNOWN_LIFETIME_REFRESH: Duration = Duration::from_secs(60);
-/// The longest pause between failed attempts.
 const MAX_BACKOFF: Duration = Duration::from_secs(8);
 /// How long a caller waits for a token. It exceeds the timeouts of the sources, whose errors are more specific.
 const WAIT: Duration = Duration::from_secs(12);
@@ -119,7 +118,7 @@ impl TokenCache {
     }
 }
 
-/// Uses the wall clock, because tokens also expire while a machine is suspended.
+/// The loop of the refresh thread. It uses the wall clock, because tokens also expire while a machine is suspended.
 fn refresh(cache: &Weak<TokenCache>) {
     let (mut attempted, mut pause, mut backoff) = (SystemTime::now(), Duration::ZERO, TICK);
     while let Some(cache) = cache.upgrade() {
@@ -138,7 +137,7 @@ fn refresh(cache: &Weak<TokenCache>) {
 }
 
 impl State {
-    /// `None` while a token is being fetched and there is neither a valid one nor a failure.
+    /// The valid token, or else the last error. `None` if there is neither, while a token is being fetched.
     fn outcome(&self) -> Option<Result<&Token, &Error>> {
         self.token.as_ref().filter(|token| token.is_valid()).map(Ok).or(self.failure.as_ref().map(Err))
     }

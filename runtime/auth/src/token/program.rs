@@ -50,7 +50,7 @@ impl Program {
 
     fn command(&self) -> Command {
         let directory = Path::new(self.directory.as_deref().unwrap_or("."));
-        // Platforms differ in the directory against which they resolve a relative program.
+        // Resolve a relative program path here, because platforms disagree on which directory it is relative to.
         let mut command =
             if self.name.contains('/') { Command::new(directory.join(&self.name)) } else { Command::new(&self.name) };
         command.args(&self.arguments).current_dir(directory);

@@ -20,7 +20,7 @@ const INDEX_BITS: u32 = 10;
 /// The maximum number of input records that a tracker can distinguish.
 pub(crate) const MAX_RECORDS: usize = 1 << INDEX_BITS;
 
-/// Called once everything that a tracker has counted is committed.
+/// A callback that runs after all of a tracker's records are committed.
 pub(crate) type CommitCallback = Box<dyn FnOnce() + Send + Sync>;
 
 /// The trackers that have sent at least one record.
@@ -102,7 +102,7 @@ impl Drop for AckBatch<'_> {
     }
 }
 
-/// Tracks the output of one batch of input records. It is open once the first record is sent.
+/// Tracks the output of one batch of input records. The tracker is registered (open) once it has sent a record.
 pub(crate) struct AckTracker {
     settled: Arc<Notify>,
     index: usize,
@@ -149,7 +149,6 @@ impl AckTracker {
         (open.id << INDEX_BITS) | self.index
     }
 
-    /// Buffers a record for a transaction.
     pub(crate) fn buffer_record(&mut self, record: &Outgoing<'_>) {
         self.buffer.push(self.index, record);
     }
@@ -159,12 +158,10 @@ impl AckTracker {
         self.buffer.may_combine()
     }
 
-    /// The number of records that are buffered for a transaction.
     pub(crate) fn buffered(&self) -> usize {
         self.buffer.len()
     }
 
-    /// The memory used by the buffered records, in bytes.
     pub(crate) fn buffered_bytes(&self) -> usize {
         self.buffer.size()
     }
@@ -183,7 +180,6 @@ impl AckTracker {
         std::mem::take(&mut self.buffer)
     }
 
-    /// Registers a callback that runs after the commit.
     pub(crate) fn on_commit(&mut self, callback: CommitCallback) {
         self.on_commit.push(callback);
     }

@@ -32,12 +32,11 @@ impl TransactionWriter {
         Ok(new)
     }
 
-    /// Whether the next transaction needs a writer with a new producer, because a request of this one may still reach a broker.
+    /// Whether a request of this producer may still reach a broker, so that the next transaction needs a new producer.
     pub(crate) fn needs_new_epoch(&self) -> bool {
         self.writer().needs_new_epoch()
     }
 
-    /// Begins the next transaction.
     pub(crate) fn open(&self) -> Result<(), TransactionError> {
         self.writer().begin()
     }
@@ -65,7 +64,8 @@ impl TransactionWriter {
         Ok(())
     }
 
-    /// Replaces the outcome of a call if the transaction is torn. That is also logged, because the caller may have an earlier error.
+    /// Returns an error instead of `outcome` if the transaction is torn. Logs it too, as the caller may report an
+    /// earlier one.
     fn unless_torn(&self, outcome: Result<(), TransactionError>) -> Result<(), TransactionError> {
         if !self.writer().is_torn() {
             return outcome;

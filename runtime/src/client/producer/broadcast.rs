@@ -11,7 +11,7 @@ use crate::record::error::SendError;
 pub(crate) struct Broadcast {
     pub(crate) topic: &'static str,
     pub(crate) partitions: Range<i32>,
-    /// Identifies the sender. A transaction has only the last broadcast of each sender to a topic.
+    /// Identifies the sending task. A transaction writes only the last broadcast of each sender to each topic.
     pub(crate) sender: (u32, i32),
     pub(crate) content: BroadcastContent,
 }

@@ -43,8 +43,8 @@ struct BufferedRecord {
     content: Content,
     /// Whether the buffer has a later update of its key.
     is_superseded: bool,
-    /// The index of the update that it supersedes: `None` if it is not an update, `Some(None)` if it is the key's
-    /// first.
+    /// `None` if the record is not an update. Otherwise the index of the key's previous update, or `Some(None)` if
+    /// there is none.
     update_of: Option<Option<usize>>,
 }
 

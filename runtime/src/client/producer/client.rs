@@ -47,7 +47,7 @@ pub(crate) struct ProducerClient {
     writer: PolledWriter,
     state: Arc<ClientState>,
     config: ClientConfig,
-    /// Aborted with the client, which an application can outlive.
+    /// Background tasks. They are aborted when the client is dropped, because an embedding application may outlive it.
     _tasks: JoinSet<()>,
 }
 
@@ -119,7 +119,6 @@ impl ProducerClient {
         &self.state
     }
 
-    /// The underlying client, for metadata requests.
     pub(crate) fn inner(&self) -> &rdkafka::client::Client<Callbacks> {
         self.writer.writer.client()
     }
@@ -138,13 +137,13 @@ impl ProducerClient {
 
     /// Waits until all sent records are acknowledged or have failed. Blocks.
     pub(crate) fn flush(&self, limit: Duration) -> Result<(), ServiceError> {
-        // The commit thread waits for transactional records, and a fenced client may never report them.
+        // Skip a transactional client: the commit thread awaits its records, which a fenced client may never report.
         if self.config.get("transactional.id").is_some() {
             return Ok(());
         }
         let deadline = Instant::now() + limit;
         let flush = |client: &Writer<Callbacks>| client.flush(deadline.saturating_duration_since(Instant::now()));
-        // The second client gets its records from the first, and may be created during this flush.
+        // Flush the resending client last: it gets its records from the main client, and may be created meanwhile.
         let records = flush(&self.writer.writer) + self.writer.writer.context().resender().map_or(0, flush);
         if records == 0 { Ok(()) } else { Err(ServiceError::Unflushed { records, waited: limit }) }
     }

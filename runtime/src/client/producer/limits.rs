@@ -18,10 +18,10 @@ use crate::librdkafka::Outgoing;
 use crate::record::error::SendError;
 use crate::record::time;
 
-/// How long a refusal also applies to records that exceed the refused one. After that the topic may have been
-/// reconfigured.
+/// For this long after a refusal, records at least as extreme as the refused one fail without a probe. Afterwards they
+/// are probed, because the topic may have been reconfigured.
 const REFUSAL_TTL: Duration = Duration::from_secs(1);
-/// How long a size stays suspect although a larger record was accepted, which may have compressed better.
+/// How long a refused size is remembered even if larger records are accepted, since those may have compressed better.
 const SIZE_TTL: Duration = Duration::from_mins(10);
 /// The maximum number of consecutive probes after a refusal with an unknown cause.
 const MAX_UNEXPLAINED: usize = 100_000;
@@ -38,7 +38,7 @@ pub(crate) struct Limits {
 
 #[derive(Default)]
 struct TopicLimits {
-    /// Whether each record is checked against the rules.
+    /// Whether each record is checked against the learned limits.
     is_watched: AtomicBool,
     rules: Mutex<LearnedLimits>,
 }
@@ -67,10 +67,10 @@ struct Measures([i64; 3]);
 struct LearnedLimits {
     /// Indexed by [`Dimension`].
     bounds: [Bound; 3],
-    /// The remaining probes after a refusal that no dimension explains, such as a missing key or failed schema
-    /// validation.
+    /// How many more records to probe after a refusal that no dimension explains, such as a missing key or failed
+    /// schema validation.
     unexplained: usize,
-    /// The value of `unexplained` right after that refusal.
+    /// The initial value of `unexplained` after the last such refusal.
     last_unexplained: usize,
 }
 
@@ -157,7 +157,7 @@ impl Producer {
         Ok(())
     }
 
-    /// Starts watching a record's topic if the next record of its key may be too large.
+    /// Watches the topic if the record exceeds half of its size limit, since the key's next record may be too large.
     #[inline]
     pub(crate) fn note_size(&self, record: &Outgoing<'_>) {
         if record.bytes() > self.declared_size(record.topic) / 2 {
@@ -200,7 +200,7 @@ impl Limits {
         self.watch(record.topic);
     }
 
-    /// Records a refusal from a delivery report. The other records of the batch, and later ones, fail with other codes.
+    /// Stores the first refusal from the delivery reports. The rest of its batch, and later records, get other codes.
     pub(crate) fn note_refusal(&self, refusal: Refusal) {
         self.refusal.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(refusal);
     }
@@ -275,7 +275,7 @@ impl LearnedLimits {
         }
     }
 
-    /// Returns the bound that explains the refusal.
+    /// Records a refusal, and returns the bound of the dimension that explains it, if any.
     fn refused(&mut self, measures: Measures, code: RDKafkaErrorCode) -> Option<&mut Bound> {
         let dimension = measures.cause(code)?;
         let (bound, latest) = (&mut self.bounds[dimension as usize], measures.get(dimension));
@@ -288,7 +288,7 @@ impl LearnedLimits {
         if let Some(bound) = self.refused(measures, code) {
             bound.accepted = 0;
         } else {
-            // Other tasks use up probes too, so the number grows until the refused record is among them.
+            // Other tasks consume probes too, so double the number on each miss until the refused record gets probed.
             self.last_unexplained = records.max(self.last_unexplained.saturating_mul(2)).min(MAX_UNEXPLAINED);
             self.unexplained = self.last_unexplained;
         }

@@ -17,7 +17,6 @@ use crate::record::owned::OwnedRecord;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 
-/// Where a producer writes.
 pub(crate) enum Target {
     Cluster(ProducerClient),
     Memory(MemorySink),
@@ -37,7 +36,6 @@ pub(crate) struct MemorySink {
     connect: Option<Connect>,
 }
 
-/// Creates a simulated transactional client.
 pub(crate) type Connect = Box<dyn Fn(WriterSlot) -> Box<dyn Transactor> + Send + Sync>;
 
 impl Target {
@@ -192,7 +190,6 @@ impl MemorySink {
         }
     }
 
-    /// Takes the records that were written since the last call, each with its topic index.
     pub(crate) fn take(&self) -> Vec<(usize, OwnedRecord)> {
         std::mem::take(&mut *self.written.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -17,7 +17,7 @@ pub(crate) trait Transactor: Send + Sync {
     /// Fences any earlier process with the same transactional id, and ends its open transaction.
     fn init(&self, limit: Duration) -> Result<(), TransactionError>;
 
-    /// Whether a request of an earlier transaction may still reach a broker. Only a new client can begin the next one then.
+    /// Whether a request of an earlier transaction may still reach a broker, so that a new client is needed.
     fn needs_new_epoch(&self) -> bool;
 
     fn begin(&self) -> Result<(), TransactionError>;
@@ -41,10 +41,10 @@ pub(crate) trait Transactor: Send + Sync {
 
     fn abort(&self, limit: Duration) -> Result<(), TransactionError>;
 
-    /// Whether the client is fenced, because the brokers have aborted one of its transactions or know a newer client.
+    /// Whether the client is fenced, because a transaction has timed out or a newer client has taken its id.
     fn is_fenced(&self) -> bool;
 
-    /// Whether the brokers ended the last transaction when it had records, but its commit was not requested yet.
+    /// Whether the brokers ended the last transaction after accepting records, but before its commit was requested.
     fn is_torn(&self) -> bool;
 
     /// Whether the client has failed with an error that a new client with the same configuration would get too.
@@ -65,7 +65,7 @@ pub(crate) trait Transactor: Send + Sync {
 /// The state of a client's last transaction, as derived from its delivery reports.
 #[derive(Debug, Default)]
 pub(super) struct TransactionReports {
-    /// Whether it has acknowledged records, and its commit was not requested.
+    /// Whether the transaction has acknowledged records, and its commit was not requested yet.
     has_uncommitted: AtomicBool,
     /// Whether a broker refused a record because the transaction had ended.
     has_ended: AtomicBool,

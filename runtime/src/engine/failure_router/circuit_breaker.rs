@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 /// The number of consecutive failed records that opens the circuit breaker.
 const FAILURE_THRESHOLD: u32 = 20;
-/// The maximum pause between two trial records, unless the service configures a longer backoff.
+/// The maximum pause between two trial records (those let through an open breaker), unless the backoff is longer.
 const MAX_PAUSE: Duration = Duration::from_mins(1);
 
 /// Counts the records of a service that have failed since the last success.
@@ -18,7 +18,7 @@ pub(crate) struct CircuitBreaker {
     failed: AtomicU32,
     /// The number of trial records since the breaker opened.
     trials: AtomicU32,
-    /// Held by the next trial record; the service's other records queue for it.
+    /// Locked by the record that is next to be tried. The service's other failed records wait for the lock.
     next: Mutex<()>,
     /// Signalled whenever the breaker closes.
     closed: watch::Sender<()>,

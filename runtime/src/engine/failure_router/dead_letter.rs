@@ -7,9 +7,9 @@ use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::Header;
 use crate::record::error::SendError;
 
-/// How many headers are added.
+/// The number of failure headers.
 pub(super) const OWN_HEADERS: usize = 9;
-/// Their names, in order.
+/// The names of the failure headers, in order.
 const NAMES: [&str; OWN_HEADERS] = [
     "topology-topic",
     "topology-partition",

@@ -14,7 +14,6 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;
 
-/// The route of each source topic.
 type Routes = HashMap<&'static str, Arc<dyn Route>>;
 
 /// Processes the records of one retry topic.

@@ -13,7 +13,6 @@ use tokio::time::timeout;
 use crate::engine::partition_state::{PartitionProgress, PartitionState};
 use crate::service::readiness::Stuck;
 
-/// An assigned partition, with its state and its task.
 #[derive(Debug)]
 pub(crate) struct AssignedPartition {
     pub(crate) partition_state: Arc<PartitionState>,
@@ -23,7 +22,7 @@ pub(crate) struct AssignedPartition {
     /// The offset that was last stored in the client for committing.
     pub(crate) stored: Option<i64>,
     /// The committed offset and the log start offset, as the client knows them. The client does not see transactional
-    /// commits, so with transactions this is the committed offset at the time of assignment.
+    /// commits, so with transactions `committed` stays at its value from the time of assignment.
     pub(crate) committed: Option<i64>,
     pub(crate) first: i64,
     /// The high watermark in the last fetch, and whether fetching is suspended because the prefetch queue is full.
@@ -31,7 +30,7 @@ pub(crate) struct AssignedPartition {
     pub(crate) is_full: bool,
     /// Whether the committed offset's metadata names this instance as the owner.
     pub(crate) is_announced: bool,
-    /// Whether the group is known to have had no offset at the time of assignment, and still lacks its first.
+    /// Whether the group had no committed offset at the time of assignment, and `commit_log_starts` has not set one.
     pub(crate) lacks_offset: bool,
     progress_sample: Option<PartitionProgress>,
 }
@@ -68,7 +67,7 @@ impl AssignedPartition {
     }
 }
 
-/// All owned partitions. Only the polling thread changes it.
+/// All assigned partitions. Only the polling thread changes the assignment.
 #[derive(Debug, Default)]
 pub(crate) struct Assignment(HashMap<&'static str, HashMap<i32, AssignedPartition>>);
 
@@ -222,7 +221,7 @@ pub(crate) fn finish(
     });
 }
 
-/// Adds an offset to a list. This can fail only for logical offsets, and these are absolute.
+/// Adds an absolute offset to a list. An error, which only a logical offset can cause, is logged.
 pub(crate) fn add_offset(list: &mut TopicPartitionList, topic: &str, partition: i32, offset: i64) {
     if let Err(error) = list.add_partition_offset(topic, partition, Offset::Offset(offset)) {
         tracing::error!(topic, partition, offset, "cannot commit the offset: {error}");

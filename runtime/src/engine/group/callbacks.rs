@@ -53,7 +53,7 @@ fn has_read_all(reported: &statistics::Partition) -> bool {
 }
 
 impl ConsumerContext for Member {
-    /// Rebalances as the client does by default, but includes the co-partitioned topics that follow the assigned ones.
+    /// Rebalances as the client does by default, but also assigns and revokes the partitions of co-partitioned topics.
     fn rebalance(&self, client: &Client, code: RDKafkaRespErr, partitions: &mut TopicPartitionList) {
         self.co_partitioning.add_to(partitions);
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);

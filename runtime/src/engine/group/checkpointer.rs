@@ -16,14 +16,14 @@ pub(crate) trait Checkpointer: Debug + Send + Sync {
     /// processor has read before. The outer error is retryable. Blocks.
     fn verify(&self) -> KafkaResult<Result<Vec<&'static str>, ServiceError>>;
 
-    /// Checks that the state reflects the offsets of newly assigned partitions, which another flow may have committed.
-    /// The outer error is retryable. Blocks.
+    /// Checks that the state matches the committed offsets of newly assigned partitions, which another version of the
+    /// flow may have committed. The outer error is retryable. Blocks.
     fn check_assigned(&self, offsets: &[GroupOffset]) -> KafkaResult<Result<(), ServiceError>>;
 
     /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints. Blocks.
     fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()>;
 
-    /// Adds the offset of a stateless task to the transaction that commits it.
+    /// Adds a checkpoint of a stateless task's offset to the transaction that commits the offset.
     fn record(&self, end: &ProcessedOffset, acks: &mut AckTracker);
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct GroupOffset {
     pub(crate) topic: String,
     pub(crate) partition: i32,
     pub(crate) offset: Option<i64>,
-    /// Empty unless a processor that has, or has had, state has committed the offset.
+    /// Empty unless the offset was committed by a processor that is or was stateful.
     pub(crate) metadata: String,
 }
 
@@ -44,7 +44,7 @@ impl GroupOffset {
         Self { topic: element.topic().to_owned(), partition: element.partition(), offset, metadata }
     }
 
-    /// Whether a stateful processor has committed it together with its state.
+    /// Whether a stateful processor has committed this offset together with its state.
     pub(crate) fn has_checkpoint(&self) -> bool {
         self.offset.is_some() && !self.metadata.is_empty() && !RetiredChangelogs::is_only_part(&self.metadata)
     }

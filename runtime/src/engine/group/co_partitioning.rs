@@ -10,12 +10,12 @@ use rdkafka::topic_partition_list::TopicPartitionList;
 
 use crate::engine::Route;
 
-/// The following topics of each leading topic.
+/// Maps each leading topic to the other topics of its co-partitioned set, which follow its assignment.
 #[derive(Debug, Default)]
 pub(crate) struct CoPartitioning(BTreeMap<&'static str, Vec<&'static str>>);
 
 impl CoPartitioning {
-    /// The first topic of each set in name order leads, so that all members choose the same one.
+    /// In each set, the alphabetically first topic leads, so that all members choose the same one.
     pub(super) fn of(routes: &[Arc<dyn Route>]) -> Self {
         let sets: BTreeSet<Vec<&'static str>> = routes
             .iter()
@@ -41,7 +41,7 @@ impl CoPartitioning {
         self.0.values().flatten().any(|co_partitioning| *co_partitioning == topic)
     }
 
-    /// Adds the partitions that follow those in the list.
+    /// For each partition of a leading topic in the list, adds the same partition of the topics that follow it.
     pub(super) fn add_to(&self, partitions: &mut TopicPartitionList) {
         let others: Vec<(&'static str, i32)> = partitions
             .elements()

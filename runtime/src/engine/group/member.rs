@@ -2,7 +2,7 @@
 //!
 //! * `polling`: the thread that owns the consumer.
 //! * `commits`: the offsets that this thread commits.
-//! * `status`: what it reports in the readiness and the metrics.
+//! * `status`: the member's readiness and metrics.
 
 mod polling;
 mod commits;
@@ -46,7 +46,6 @@ pub(super) use polling::run;
 /// The timeout of a request that blocks the polling thread.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The configuration of a group member.
 #[derive(Clone, Debug)]
 pub(crate) struct Membership {
     pub(crate) group: &'static str,
@@ -60,7 +59,7 @@ pub(crate) struct Membership {
     pub(crate) failure_router: Option<FailureRouter>,
     /// The topics that no other service reads. Their records are deleted once they are committed.
     pub(crate) own_topics: Vec<&'static str>,
-    /// The pending results that the metadata of the committed offsets is checked against.
+    /// The results that the processor holds back, for comparison with the metadata of its committed offsets.
     pub(crate) pending: PendingResults,
     pub(crate) offset_metadata: Arc<OffsetMetadata>,
     pub(crate) hooks: GroupHooks,
@@ -114,7 +113,7 @@ pub(crate) struct Member {
     routes: HashMap<&'static str, (Arc<dyn Route>, Arc<TaskContext>)>,
     /// Keyed by the topics of the routes.
     identities: HashMap<&'static str, TopicIdentity>,
-    /// The runtime for handlers, and a runtime whose timers they cannot block.
+    /// The runtime for handlers, and a second runtime whose timers handlers cannot block.
     handlers: runtime::Handle,
     clock: runtime::Handle,
     stuck_after: Option<Duration>,
@@ -222,7 +221,7 @@ impl Member {
         let mut partition_state = PartitionState::new(partition);
         partition_state.checkpointer.clone_from(&self.checkpointer);
         self.identities[topic].id().into_iter().for_each(|id| partition_state.topic.observe(id));
-        // A service that is shutting down has not waited for the committed offsets, and would read from the wrong ones.
+        // During a shutdown the committed offsets may be unknown, so the task would start at the wrong offset.
         if self.shutdown.is_set() {
             partition_state.halt();
         }
@@ -232,8 +231,9 @@ impl Member {
     pub(super) fn revoke(&self, client: &Client, list: &TopicPartitionList) {
         let removed = self.assignment().remove(list);
         self.release(client, removed);
-        // A member's epoch stays the same while it has more partitions to revoke, so it may not fence offsets in flight.
-        // Once they have arrived, the next owner waits for their transaction.
+        // Under the consumer protocol, the member epoch is unchanged while more revocations are pending, so it may not
+        // fence offsets in flight. Wait until the coordinator has them: the next owner then waits for their
+        // transaction.
         if let (GroupProtocol::Consumer, Some(transactions)) = (self.protocol, &self.transactions) {
             transactions.await_offsets_in_flight();
         }
@@ -259,7 +259,7 @@ impl Member {
         assignment::finish(&mut partitions, ShutdownDeadline::WORK, &self.clock);
         let progress = self.last_offsets(client, &partitions);
         for (topic, partition, owned) in &partitions {
-            // No task waits for an offset renewal. If it were committed later, it would undo the next owner's progress.
+            // Cancel any pending offset renewal, because a late commit would undo the next owner's progress.
             owned.partition_state.lose();
             self.metrics.forget_lag(topic, *partition);
         }

@@ -1,14 +1,14 @@
 //! Fetches the offsets at which assigned partitions resume.
 //!
-//! The client could fetch them itself. But an offset that an open transaction may still move is reported as unstable,
-//! and if the group rebalances meanwhile, librdkafka (2.16, `rd_kafka_assignment_apply_offsets`) treats it as missing
-//! and reads the partition from the beginning. So the member fetches the offsets and passes them to the client. It
-//! takes part in no rebalance until it has them, which lasts as long as a dead process's transaction stays open or the
-//! group coordinator is unavailable.
+//! The client could fetch them itself, but has a bug. An offset that an open transaction may still change is reported
+//! as unstable. If the group rebalances meanwhile, librdkafka (2.16, `rd_kafka_assignment_apply_offsets`) treats the
+//! offset as missing and reads the partition from the beginning. So the member fetches the offsets and passes them to
+//! the client. Until it has them, the member takes part in no rebalance. That wait lasts as long as a dead process's
+//! transaction stays open or the group coordinator is unavailable.
 //!
-//! Every member needs the offsets to detect a gap before the first record. A stateful processor also recovers missing
-//! ones. Their metadata shows whether an earlier flow has held back results that this one would never emit, and which
-//! changelogs this one leaves behind.
+//! Every member also needs the offsets to detect a gap before the first record, and a stateful processor recovers
+//! missing offsets. The offset metadata shows whether an earlier flow has held back results that the current flow would
+//! never emit, and which changelogs are no longer used.
 
 use std::thread;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, shutdow
     }
 }
 
-/// If the offset of a single partition fails permanently, the client is left to fetch it again and report the error.
+/// If one partition's offset fails permanently, the client is left to fetch that offset again and report the error.
 fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaResult<()> {
     let mut offsets = Vec::new();
     for reported in client.committed_offsets(partitions.clone(), REQUEST_TIMEOUT)?.elements() {

@@ -10,10 +10,8 @@ use crate::librdkafka::DeleteRecords;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::Readiness;
 
-/// How often records are deleted.
 const INTERVAL: Duration = Duration::from_secs(30);
 
-/// The `DeleteRecords` requests of one consumer.
 pub(super) struct Purge<'a, C: ClientContext> {
     requests: DeleteRecords<'a, C>,
     requested: Instant,

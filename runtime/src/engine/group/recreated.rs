@@ -20,7 +20,7 @@ use crate::service::readiness::{Readiness, Stall};
 /// How often topic ids are requested.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long a reported id is trusted. It expires, for example, during a pause of the process or an outage.
+/// How long a reported topic id counts as current. Only a process pause or an outage delays the next report this long.
 pub(crate) const LEASE: Duration = Duration::from_millis(2_500);
 
 /// Polls the ids of the topics that a member reads.
@@ -30,7 +30,6 @@ pub(super) struct RecreationWatch<'a> {
     requested_at: Option<Instant>,
     /// The wall-clock send time of each request that has no response yet.
     unanswered: VecDeque<i64>,
-    /// The topics that do not exist at the moment.
     missing: HashMap<String, Stall>,
 }
 
@@ -47,7 +46,7 @@ pub(crate) struct TopicIdentity {
 #[derive(Debug, Default)]
 struct Ids {
     read: Option<TopicId>,
-    /// In the order in which they were first reported. A broker whose metadata lags reports an earlier one again.
+    /// The ids in the order in which they were first reported. A broker with stale metadata may report an old id again.
     reported: Vec<TopicId>,
 }
 
@@ -106,7 +105,7 @@ impl TopicIdentity {
         }
     }
 
-    /// Requests the topic id unless it was reported within `max_age`. An unanswered request is repeated after a lease.
+    /// Requests the topic id unless it was reported within `max_age`. If there is no response, waits `LEASE` to retry.
     pub(crate) fn confirm(&self, max_age: Duration, request: impl FnOnce() -> Option<TopicId>) {
         let now = time::now();
         if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
@@ -117,7 +116,7 @@ impl TopicIdentity {
         }
     }
 
-    /// Records the response to a request sent at `requested_at`. The process may have paused before reading it.
+    /// Records an id as current at `requested_at`, the time of its request, because the process may have paused since.
     pub(crate) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
         self.observe(id);
         self.checked.fetch_max(requested_at, Ordering::Relaxed);

@@ -29,12 +29,11 @@ impl Output {
         self.command.reply = Some(reply);
     }
 
-    /// The maximum size of an output record, in bytes.
     pub(crate) fn max_record_size(&self) -> usize {
         self.producer.as_ref().map_or(usize::MAX, Producer::max_record_size)
     }
 
-    /// Whether the current command found no earlier event of its aggregate.
+    /// Whether the aggregate had no events before the current command.
     pub(crate) fn was_for_new_aggregate(&self) -> bool {
         self.command.reply.as_ref().is_some_and(|reply| reply.version <= self.records.len() as u64)
     }

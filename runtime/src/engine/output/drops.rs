@@ -1,4 +1,4 @@
-//! Tracks the records that stages drop for the record in flight. The drops count only if that record succeeds.
+//! Tracks the drops that stages report while they process a record. The drops are counted only if the record succeeds.
 
 use super::Output;
 use crate::service::drops::{DropCounter, DropReason};

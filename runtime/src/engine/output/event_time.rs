@@ -10,7 +10,7 @@ impl Output {
     pub(crate) fn begin(&mut self, raw: &RawRecord<'_>) {
         self.clear();
         let timestamp = raw.timestamp.unwrap_or_else(time::now);
-        // A tombstone has no value to extract a time from, so it gets the event time by which it was merged.
+        // A tombstone has no value to extract a time from, so use the event time that the merge of the inputs gave it.
         let merged = raw.sequence.filter(|_| raw.value.is_none() && raw.is_in_order()).map(|it| it.item().time);
         self.time = Some(merged.filter(|time| *time > 0).map_or(timestamp, |time| time.min(timestamp)));
     }
@@ -56,7 +56,6 @@ impl Output {
         self.records.iter_mut().for_each(|record| record.timestamp = record.timestamp.or(raw.timestamp));
     }
 
-    /// The number of collected records.
     pub(crate) fn staged(&self) -> usize {
         self.records.len()
     }

@@ -1,8 +1,8 @@
 //! Checks the output and the state changes of a stateful task, so that a record can fail before its changes are final.
 //!
-//! A step of the task first emits the results that are due, such as closed windows, and then processes its record. If a
-//! topic refuses a due result, that record is not the cause, and the result would be due again before the next record.
-//! So `on_error` is applied to the result itself.
+//! Each step of the task first emits the due results, such as closed windows, and then processes one input record. If a
+//! topic refuses a due result, skipping the input record would not help, because the result would be due again before
+//! the next record. So `on_error` is applied to the result itself.
 
 use super::{Output, STAMP};
 use crate::client::producer::{AckTracker, Producer};
@@ -13,22 +13,21 @@ use crate::librdkafka::Outgoing;
 use crate::record::error::{DisplayKey, SendError};
 use crate::record::owned::OwnedRecord;
 
-/// Appended to a changelog entry that is checked. Some entries hold a time difference, which grows until they are
-/// written.
+/// Padding for the size check of a changelog entry. Some entries encode a time difference, so they can grow before they
+/// are written.
 const HEADROOM: &[u8] = b"0123456789abcdef";
 
-/// The checks for the current step.
 #[derive(Default)]
 pub(super) struct StepChecks {
     /// How many of the staged records are due results, and the stage that fired last.
     due: usize,
     stage: &'static str,
     entries: Vec<ChangelogEntry>,
-    /// The task's context, which has its `on_error`, and its partition. `None` in a replay.
+    /// The task's context, for its `on_error`, and its partition. `None` in a replay.
     task: Option<(TaskContext, i32)>,
 }
 
-/// A value that the step has changed.
+/// A state value that the step has changed.
 struct ChangelogEntry {
     topic: usize,
     key: Vec<u8>,
@@ -52,14 +51,14 @@ impl StepChecks {
         number < self.due
     }
 
-    /// The failure for a due result. Without a record, the task adds that context itself.
+    /// The failure for a refused due result. Without an input record, the task wraps it in `Failure::Due` itself.
     fn due_failure(&self, error: SendError, raw: Option<&RawRecord<'_>>) -> Failure {
         if raw.is_some() { Failure::Due { stage: self.stage, cause: Box::new(error.into()) } } else { error.into() }
     }
 }
 
 impl Output {
-    /// Applies the `on_error` of a task to the due results that a topic refuses.
+    /// Sets the task whose `on_error` applies to due results that a topic refuses.
     pub(crate) fn attach(&mut self, task_context: &TaskContext, partition: i32) {
         self.checks.task = Some((task_context.clone(), partition));
     }
@@ -94,7 +93,7 @@ impl Output {
         }
     }
 
-    /// Checks the collected values.
+    /// Checks that the changelogs accept the entries that `check_entry` has collected.
     pub(super) async fn admit_state(&self, producer: &Producer, raw: Option<&RawRecord<'_>>) -> Result<(), Failure> {
         for ChangelogEntry { topic, key, value, time, is_due } in &self.checks.entries {
             let record = Outgoing {

@@ -6,7 +6,7 @@ use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::{Compaction, Header, Outgoing};
 use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
 
-/// How far in the future a record's timestamp may be, in milliseconds, for it to join a partial aggregate.
+/// A record whose timestamp is more than this many milliseconds in the future is not combined into a partial aggregate.
 const MAX_COMBINED_SKEW_MS: i64 = 60_000;
 
 /// Headers that describe one specific record, and that its output does not inherit.
@@ -48,7 +48,7 @@ impl Output {
                 headers,
                 earlier: staged.earlier,
             };
-            // A partial aggregate has its records' latest timestamp, so adding this one would make a sink refuse all.
+            // A partial aggregate has its records' latest timestamp, so one future record could get them all refused.
             if let Compaction::Combine(_) = record.earlier
                 && record.timestamp
                     > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_COMBINED_SKEW_MS))
@@ -61,7 +61,7 @@ impl Output {
             let mut record = span.inject(&record, &mut headers);
             let mut written = Ok(());
             if producer.needs_probe(&record) {
-                // Combining the partial aggregate later would change the record that was admitted.
+                // Do not combine a probed record later, because the probe would no longer apply to the result.
                 if let Compaction::Combine(_) = record.earlier {
                     record.earlier = Compaction::Keep;
                 }
@@ -85,7 +85,7 @@ impl Output {
                 }
                 (Err(error), _) => error.into(),
             };
-            // The output of a record is written completely or not at all, where the producer allows that.
+            // Discard the record's earlier output, so that it is all or nothing. Only buffered output can be discarded.
             acks.roll_back_to(before);
             return Err(failure);
         }

@@ -1,11 +1,12 @@
-//! Delivers each fetched record once, although the client may not, and detects records that the client skips.
+//! Delivers each fetched record exactly once, even if the client refetches it, and detects records that the client
+//! skips.
 //!
 //! During a rebalance, librdkafka pauses the partitions that stay with a member, and resumes after the last record that
 //! was taken. It updates that position only once a whole batch is taken. A batch that another thread takes at that
 //! moment is therefore fetched again, and a processor would write its results twice, in two committed transactions.
 //!
-//! That position also never moves back, except by a seek. After the client has started over in a recreated topic, every
-//! rebalance would return to the offset of the old one. All seeks are made here, between two batches, so that none
+//! Only a seek moves that position backwards. So after an offset reset in a recreated topic, every rebalance would jump
+//! to the offset in the old topic, unless this module seeks. All seeks are made here, between two batches, so that none
 //! races with a batch.
 
 use std::ops::Range;
@@ -24,8 +25,8 @@ use crate::librdkafka::{Batch, Fetched, PartitionQueue, TopicId};
 /// How long the leader may take to confirm a gap.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Recreating and refilling a topic interrupts its records for longer than this. An exactly-once service confirms the
-/// topic id after such a silence, which adds one request to the several of a transaction.
+/// An exactly-once service checks the topic id after no record has arrived for this long, because recreating and
+/// refilling a topic takes longer. The check adds one request to the several that a transaction needs.
 const IDLE_THRESHOLD: Duration = Duration::from_millis(150);
 
 /// The client operations that a partition's queue needs besides fetching. The calls block.
@@ -50,7 +51,7 @@ pub(crate) struct Assigned {
 pub(crate) struct FetchedQueue {
     queue: PartitionQueue,
     assigned: Assigned,
-    /// The last batch that was handed out. Older records are never redelivered.
+    /// The offsets of the last batch that was returned. The client never refetches older records.
     latest: Option<OffsetRange>,
     /// The offset after everything that was taken from the client.
     next: Option<i64>,
@@ -58,7 +59,7 @@ pub(crate) struct FetchedQueue {
     handed_out: Option<i64>,
     /// The offset that the client must seek to before more records are taken.
     pending_seek: Option<Offset>,
-    /// Whether the client may have moved since the queue was last found empty.
+    /// Whether the client's position may have changed since the queue was last found empty.
     may_have_moved: bool,
     /// Whether a gap has stopped the service.
     is_stopped: bool,
@@ -66,7 +67,6 @@ pub(crate) struct FetchedQueue {
     duplicates: Option<Duplicates>,
 }
 
-/// The offsets of a batch that was handed out.
 #[derive(Clone, Copy, Debug)]
 struct OffsetRange {
     first: i64,
@@ -95,7 +95,7 @@ impl FetchedQueue {
         self.handed_out
     }
 
-    /// Hands out the records from `offset` on next, even if they were handed out before.
+    /// Continues at `offset`, even if the records from there on were already returned.
     pub(crate) fn seek(&mut self, offset: i64) -> KafkaResult<()> {
         self.restart_at(offset);
         self.assigned.client.seek(Offset::Offset(offset))
@@ -109,8 +109,8 @@ impl FetchedQueue {
         self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
     }
 
-    /// Ensures that no record before the `offset` of a checkpoint is handed out, unless the checkpoint belongs to an
-    /// earlier topic of this name. Returns whether it belongs to the current topic. Call this before the first batch.
+    /// Skips the records before a checkpoint's `offset`. Returns `false`, and skips nothing, if the topic was recreated
+    /// since the checkpoint. Call this before the first batch.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
         let Some((checkpointed, current)) = id.zip(self.assigned.partition_state.topic.id()) else { return true };
         if checkpointed != current {
@@ -141,7 +141,7 @@ impl FetchedQueue {
             let mut batch = self.queue.take(limit);
             let taken = batch.len();
             if taken > 0 {
-                // The client continues at its old offset in a recreated topic that is long enough.
+                // Check the topic id: the client continues at its old offset in a recreated topic that is long enough.
                 let Assigned { client, partition_state, gaps, .. } = &self.assigned;
                 let was_idle = self.recent.is_idle_for(IDLE_THRESHOLD) && gaps.task_context.transactions.is_some();
                 partition_state
@@ -183,8 +183,8 @@ impl FetchedQueue {
         self.may_have_moved = true;
     }
 
-    /// Performs a pending seek. Returns whether records may be taken. The polling thread wakes the task for the next
-    /// attempt.
+    /// Performs a pending seek, and returns whether records may be taken. If the seek fails, the polling thread wakes
+    /// the task to retry.
     fn is_positioned(&mut self) -> bool {
         if self.assigned.partition_state.topic.is_outdated() {
             self.read_new_topic();
@@ -213,7 +213,7 @@ impl FetchedQueue {
         self.recent = RecentRecords::new();
     }
 
-    /// Checks that a batch continues the last one, and cuts it off at a gap that stops the service.
+    /// Checks that a batch follows the previous one without a gap. Truncates the batch at a gap that stops the service.
     fn follow(&mut self, batch: &mut Batch) {
         let (mut has_gone_back, mut log_start, mut allowed) = (false, None, 0);
         for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
@@ -304,8 +304,8 @@ impl OffsetRange {
         Some(Self { first: first.offset(), time_of_first: first.timestamp(), last: last.offset() })
     }
 
-    /// Whether a record belongs to this range. A recreated topic starts before the range, or with a different
-    /// timestamp.
+    /// Whether a record belongs to this range. The first record of a recreated topic does not: it has a lower offset or
+    /// a different timestamp.
     fn has(self, offset: i64, time: Option<i64>) -> bool {
         if offset == self.first { time == self.time_of_first } else { (self.first..=self.last).contains(&offset) }
     }
@@ -349,7 +349,6 @@ mod tests {
         }
     }
 
-    /// Writes a record for each of `times` to `topic`.
     fn write(config: &ClientConfig, topic: &str, times: impl Iterator<Item = i64>) {
         let producer: BaseProducer = rdkafka::ClientConfig::new()
             .set("bootstrap.servers", config.get("bootstrap.servers").unwrap())
@@ -370,7 +369,7 @@ mod tests {
         offsets
     }
 
-    /// No broker can make a rebalance race with a batch on demand. A seek has the same effect on the queue.
+    /// The test seeks back to simulate a refetch, because it cannot make a rebalance race with a batch on demand.
     #[test]
     fn refetched_records_are_deduplicated_but_an_offset_reset_is_delivered() {
         let cluster = MockCluster::new(1).unwrap();

@@ -10,7 +10,6 @@ use crate::engine::worker::TaskContext;
 use crate::service::ServiceError;
 use crate::service::settings::OnGap;
 
-/// Reports the gaps of one partition.
 #[derive(Debug)]
 pub(crate) struct GapReporter {
     pub(crate) topic: &'static str,
@@ -21,7 +20,7 @@ pub(crate) struct GapReporter {
 
 /// The deleted offsets among those that the client has jumped over.
 pub(super) fn deleted(jump: &Range<i64>, log_start: i64) -> Option<Range<i64>> {
-    // A single offset between records that were deleted after they were fetched is a transaction marker.
+    // A jump of one offset below the log start is a transaction marker between records deleted after their fetch.
     let is_marker = jump.end < log_start && jump.end - jump.start == 1;
     Some(jump.start..jump.end.min(log_start)).filter(|deleted| !deleted.is_empty() && !is_marker)
 }

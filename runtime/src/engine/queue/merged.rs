@@ -12,13 +12,12 @@ use crate::engine::partition_state::PartitionState;
 use crate::engine::watermark::{Marker, Stamp, UNBOUNDED, UNKNOWN};
 use crate::record::owned::OwnedRecord;
 
-/// The inputs of a task, merged into one order that is not that of their offsets.
+/// The inputs of a task, merged by event time rather than by offset.
 pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
     /// Returns the inputs, and discards the records that were read from them.
     fn into_inputs(self: Box<Self>) -> Vec<RecordQueue>;
 
-    /// From now on, releases items as soon as they arrive. A replay ends with this, because it cannot leave records in
-    /// a shuffle.
+    /// Stops waiting for other inputs before releasing items. A replay calls this last, to drain repartition topics.
     fn force(&mut self);
 
     /// Takes up to `limit` items that are ready. Never waits.
@@ -36,8 +35,8 @@ pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
     /// The offset of each input that may be committed once all released items are processed.
     fn positions(&self) -> Vec<Option<i64>>;
 
-    /// Updates the read positions of the repartition topics, and passes their client errors to `report`. An error must
-    /// stop the service.
+    /// Updates the read positions of the repartition topics, and passes their client errors to `report`. The caller
+    /// must stop the service if this returns an error.
     fn check(
         &mut self,
         partition_states: &[Arc<PartitionState>],
@@ -55,7 +54,7 @@ pub(crate) struct MergedBatch {
     /// One bound per input for each item; empty if the task does not track event time.
     pub(crate) bounds: Vec<Bound>,
     pub(crate) partition: i32,
-    /// Whether it restarts the idle timeout.
+    /// Whether the batch shows new source records, which restarts the idle timeout.
     pub(crate) has_source_progress: bool,
 }
 
@@ -66,10 +65,10 @@ pub(crate) struct Item {
     pub(crate) payload: Payload,
     pub(crate) kind: Kind,
     pub(crate) offset: i64,
-    /// The event time by which it was merged.
+    /// The event time by which the item was merged.
     pub(crate) time: i64,
-    /// The offset that may be committed once it is processed. For a shuffle, that of the oldest record that is still
-    /// buffered.
+    /// The offset that may be committed once the item is processed. For a shuffle (a repartition topic with
+    /// watermarks), this is the offset of the oldest record that is still buffered.
     pub(crate) resume: i64,
 }
 
@@ -83,14 +82,14 @@ pub(crate) enum Payload {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A record of a direct input.
+    /// A record of an input that is not a shuffle.
     Direct,
     /// A record of a shuffle.
     Shuffled(Option<Stamp>),
     Marker(Marker),
     /// A control record of a shuffle that is skipped.
     Skipped,
-    /// The end of an input. It has an event time if the input follows its peers.
+    /// The end of an input. It has an event time if the input is idle and follows the event time of other partitions.
     End,
     /// A record whose schema must be fetched before its event time is known. It is delivered again afterwards.
     Probe,
@@ -99,9 +98,9 @@ pub(crate) enum Kind {
 /// How far one input lets watermarks advance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bound {
-    /// The minimum watermark of its partitions or channels that are not idle.
+    /// The minimum watermark of the input's partitions or channels that are not idle.
     pub(crate) active: i64,
-    /// The minimum hold of its idle channels.
+    /// The minimum `Marker::hold` of the input's idle channels.
     pub(crate) hold: i64,
 }
 
@@ -122,19 +121,19 @@ pub(crate) struct Sequenced<'a> {
 }
 
 impl Kind {
-    /// Whether the stages of the flow see it.
+    /// Whether the item is a data record, which the stages of the flow process.
     pub(crate) fn is_record(&self) -> bool {
         matches!(self, Self::Direct | Self::Shuffled(_))
     }
 
-    /// Whether it comes from a shuffle, whose offsets are not processed in order.
+    /// Whether the item comes from a shuffle, whose records are not processed in offset order.
     pub(crate) fn is_reordered(&self) -> bool {
         matches!(self, Self::Shuffled(_) | Self::Marker(_) | Self::Skipped)
     }
 }
 
 impl Item {
-    /// Whether the item shows a new source record with an event time. For records of a shuffle, their marker does.
+    /// Whether the item shows a new source record with an event time. For stamped records, the next marker shows it.
     #[inline]
     pub(crate) fn is_source_progress(&self) -> bool {
         match self.kind {

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use crate::librdkafka::Fetched;
 
-/// How long a fingerprint is retained at least: several times the interval at which topic ids are polled.
+/// The minimum time for which a fingerprint is retained: several times the interval at which topic ids are polled.
 const RETENTION: Duration = Duration::from_secs(4);
-/// Only a reader that pauses for this long can find records of both topics in one batch. For a faster reader, the first
-/// record represents its batch.
+/// After a pause this long, a batch can mix records of the old and the new topic, so each record gets a fingerprint.
+/// Otherwise only the first record of a batch gets one.
 const SLOW: Duration = Duration::from_millis(20);
 
 /// Two generations of fingerprints, in offset order.
@@ -60,7 +60,7 @@ impl RecentRecords {
         self.added.is_none_or(|added| added.elapsed() >= time)
     }
 
-    /// Builds the detector for these records, all of which lie before `end`.
+    /// Converts the fingerprints into a duplicate detector. `end` is the offset after the last returned record.
     pub(super) fn into_duplicates(self, end: i64) -> Duplicates {
         Duplicates { expected: self.older.into_iter().chain(self.newer).collect(), end, is_matching: false }
     }

@@ -22,14 +22,12 @@ use crate::service::{ServiceError, Shutdown};
 
 /// How often to check for a revoked partition that is waiting for its last commit.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// The timeout of one wait for a request.
+/// How long one receive call waits for a request before it is repeated.
 const IDLE_TIMEOUT: Duration = Duration::from_hours(1);
 /// The timeout of one transactional call, after which the thread checks whether to retry.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum backoff before an aborted transaction is written again.
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
-/// The state of the commit thread.
 pub(crate) struct CommitLoop {
     pub(super) producer: Producer,
     pub(super) group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
@@ -50,7 +48,7 @@ pub(crate) struct CommitLoop {
 enum TransactionExtent {
     /// All pending commits, batched by the client.
     All,
-    /// Only the first pending commit, in small batches. From this index on, each record has its own batch.
+    /// Only the first pending commit, in small batches. Each record from index `singly_from` on gets its own batch.
     First { singly_from: usize },
 }
 
@@ -62,7 +60,7 @@ impl TransactionExtent {
 pub(super) enum Aborted {
     /// A broker refused one of its records.
     Refused(Refusal),
-    /// A broker refused the batch of the first pending commit that starts at this record index.
+    /// A broker refused a batch of the first pending commit. The index is that of the batch's first record.
     Batch(usize, Refusal),
     /// A broker refused a specific record of the first pending commit.
     Record(RefusedOutput),
@@ -195,7 +193,7 @@ impl CommitLoop {
         Ok(())
     }
 
-    /// Begins a transaction. If a request of the client may still reach a broker, a new client fences that request first.
+    /// Begins a transaction. If an earlier request may still reach a broker, a new client first fences that request.
     pub(super) fn begin(&mut self) -> Result<(), Aborted> {
         self.attempted = 0;
         if self.writer().needs_new_epoch() {
@@ -234,8 +232,7 @@ impl CommitLoop {
         self.write_broadcasts(written)?;
         self.flush()?;
         let mut offsets: BTreeMap<(&str, i32), i64> = BTreeMap::new();
-        // A partition's pending commits are in order, and the last one wins: offsets decrease when a topic is
-        // recreated.
+        // Use each partition's last offset rather than its highest, because offsets decrease when a topic is recreated.
         let ends = written.iter().flat_map(|pending| &pending.ends);
         offsets.extend(ends.map(|processed| ((processed.topic, processed.partition_state.partition()), processed.end)));
         let offsets: Vec<(&str, i32, i64)> =
@@ -243,8 +240,8 @@ impl CommitLoop {
         let group = self.group.get().and_then(|group| group.metadata());
         let group = group.ok_or_else(|| Aborted::Retryable("the consumer is not a member of its group".to_owned()))?;
         let sending = self.sending_offsets.lock();
-        // Checked after reading the group metadata: a partition that is lost later gets a new owner only in a later
-        // generation.
+        // Check ownership after reading the group metadata. If a partition is lost after this check, its new owner has
+        // a later generation, so the coordinator refuses these offsets.
         if written.iter().any(PendingCommit::is_lost) {
             return Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()));
         }

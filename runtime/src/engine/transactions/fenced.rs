@@ -1,9 +1,9 @@
-//! Replaces transactional clients that are fenced or have failed, and finds out whether their last commit succeeded.
+//! Replaces transactional clients that are fenced or have failed, and determines whether their last commit succeeded.
 //!
-//! Brokers fence a producer when its transaction times out, as after a pause or an outage, and when another process
-//! starts with its transactional id. The error is the same. A timeout fences only the client whose transaction was
-//! open, whereas another process fences both clients. The first fencing is always recovered. Between two processes with
-//! one id, the earlier one is therefore the first to be fenced twice, and it exits.
+//! Brokers fence a producer, with the same error, in two cases. A transaction timeout, as after a pause or an outage,
+//! fences only the client whose transaction was open. Another process that starts with the same transactional id fences
+//! both clients. A process always recovers from its first fencing, which in turn fences the other process. So of two
+//! processes with one id, the older is the first to be fenced twice, and exits.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,14 +16,13 @@ use crate::engine::worker::RollbackCause;
 use crate::service::ServiceError;
 use crate::service::backoff::Backoff;
 
-/// A fencing within this time of the last recovery may be caused by another process.
+/// A second fencing within this time of a recovery triggers the check for another process with the same id.
 const DUPLICATE_ID_WINDOW: Duration = Duration::from_mins(10);
-/// How long another process is given to initialize its second client.
+/// How long that check waits for the other process to initialize its second client.
 const DUPLICATE_INIT_WAIT: Duration = Duration::from_secs(3);
 /// The shortest time between two recoveries.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A topic and the number of one of its partitions.
 type Partition = (&'static str, i32);
 
 impl CommitLoop {
@@ -61,7 +60,7 @@ impl CommitLoop {
         Ok(())
     }
 
-    /// Whether this is a repeated fencing that has also hit the client without an open transaction.
+    /// Whether another process uses this id: the fencing is repeated, and has also hit the idle one of the two clients.
     fn has_duplicate_id(&mut self) -> bool {
         let is_repeated = self.writers.since.is_some_and(|since| self.writer().now() - since < DUPLICATE_ID_WINDOW);
         let Some(end) = self.open.iter().flat_map(|pending| &pending.ends).next() else { return false };
@@ -77,7 +76,7 @@ impl CommitLoop {
                 None => self.pause(POLL_INTERVAL),
             }
         };
-        // The coordinator checks the epoch of a client that adds offsets. They are never committed.
+        // Test the idle client: adding offsets makes the coordinator check its epoch. They are never committed.
         self.writers.next();
         let writer = self.writer();
         writer
@@ -90,9 +89,9 @@ impl CommitLoop {
         writer.is_fenced()
     }
 
-    /// Determines whether the last commit succeeded and only its response was lost. No transaction is open any more, so
-    /// the group's offsets decide, provided that the transaction moved one. If they are inconclusive, its tasks restart
-    /// from the committed offsets.
+    /// Determines whether the last commit succeeded although its response was lost, by comparing its offsets with the
+    /// group's. No transaction is open, so they are final. If the comparison is inconclusive, as when the commit
+    /// changed no offset, its tasks restart from the committed offsets.
     fn resolve_attempted(&mut self) {
         let count = std::mem::take(&mut self.attempted).min(self.open.len());
         let attempted = &self.open[..count];
@@ -107,7 +106,7 @@ impl CommitLoop {
                 None => self.pause(POLL_INTERVAL),
             }
         };
-        // The offsets have to be equal, not merely as high: they go back when a topic is recreated.
+        // Compare for equality rather than with `>=`, because offsets decrease when a topic is recreated.
         let moved = ends(attempted, |processed| processed.has_moved);
         let matches = moved.iter().filter(|(partition, end)| committed[*partition] == Some(**end)).count();
         let has_output = attempted.iter().any(|pending| pending.written.len() > 0);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-/// The memory above which tasks wait for their commits: by default, and for a service with a memory budget.
+/// Tasks wait for their commits once pending output takes this many bytes. A memory budget selects the lower limit.
 const MAX_BYTES: usize = 32 << 20;
 const MAX_BYTES_WITH_BUDGET: usize = 12 << 20;
 /// How many batches of the maximum size fit into the memory limit.
@@ -39,7 +39,7 @@ impl PendingMemory {
         self.total.load(Ordering::Relaxed) >= self.limit()
     }
 
-    /// The memory of the buffered output at which a batch is closed.
+    /// A batch is closed once its buffered output takes this many bytes.
     pub(crate) fn batch_limit(&self) -> usize {
         self.limit() / BATCHES
     }

@@ -18,11 +18,11 @@ pub(crate) struct ProcessedOffset {
     pub(crate) topic: &'static str,
     /// The offset after the last record.
     pub(crate) end: i64,
-    /// Whether the offset is known to differ from the previous one. If the group then has it, the commit succeeded.
+    /// Whether `end` is known to differ from the previous offset. Only then does a committed `end` prove that the
+    /// commit succeeded.
     pub(crate) has_moved: bool,
 }
 
-/// A request to the commit thread.
 #[derive(Debug)]
 pub(super) enum Request {
     Commit(PendingCommit),
@@ -47,7 +47,7 @@ pub(super) struct PendingCommit {
     pub(super) broadcasts: Vec<Broadcast>,
     /// The input records, if one can be skipped or dead-lettered individually when a topic refuses its output.
     pub(super) origins: Option<Origins>,
-    /// Restarts its task from the last commit. A renewal has no task.
+    /// Restarts the submitting task from its last commit. `None` for an offset renewal, which has no task.
     pub(super) rollback: Option<Arc<Rollback>>,
     /// The receipt that the commit acknowledges.
     pub(super) receipt: usize,
@@ -57,13 +57,13 @@ pub(super) struct PendingCommit {
 }
 
 impl PendingCommit {
-    /// Whether it must not be committed, because its partition was lost or its task is rolled back.
+    /// Whether this commit must be dropped, because its partition was lost or its task is rolled back.
     pub(super) fn is_lost(&self) -> bool {
         self.ends.iter().any(|processed| processed.partition_state.is_lost())
             || self.rollback.as_ref().is_some_and(|rollback| rollback.cause().is_some())
     }
 
-    /// Whether it is a renewal that would undo a later commit.
+    /// Whether this is an offset renewal that would undo a later commit.
     pub(super) fn is_outdated(&self) -> bool {
         let is_behind = |processed: &ProcessedOffset| {
             let partition_state = &processed.partition_state;
@@ -72,7 +72,7 @@ impl PendingCommit {
         self.rollback.is_none() && self.ends.iter().any(is_behind)
     }
 
-    /// Releases its task from waiting for the commit, during a shutdown.
+    /// Abandons the commit during a shutdown, and wakes the task that waits for it.
     pub(super) fn abandon(self) {
         if let Some(rollback) = self.rollback {
             rollback.request(RollbackCause::InDoubt { committed: BTreeMap::new() });

@@ -9,7 +9,7 @@ use crate::engine::worker::RollbackCause;
 use crate::record::error::{DisplayKey, SendError};
 use crate::service::ServiceError;
 
-/// The size of the small batches.
+/// The limits of the small batches, in bytes and in records.
 const BATCH_BYTES: usize = 16 << 10;
 const BATCH_RECORDS: usize = 128;
 
@@ -25,7 +25,7 @@ impl CommitLoop {
     /// Writes the first pending commit in small batches, and each record from index `singly_from` on in its own batch.
     pub(super) fn write_first(&self, singly_from: usize) -> Result<(), Aborted> {
         let pending = &self.open[0];
-        // A pending commit with origins is small.
+        // A pending commit with `origins` is small, so write all of its records one by one.
         let singly_from = if pending.origins.is_some() { 0 } else { singly_from };
         let in_batch = |first| {
             move |aborted| {

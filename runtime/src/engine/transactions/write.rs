@@ -18,7 +18,7 @@ use crate::service::ServiceError;
 const COMMIT_INTERVAL: Duration = Duration::from_millis(100);
 /// The commit interval at low throughput, which lowers latency while the brokers have capacity for more transactions.
 const SHORT_COMMIT_INTERVAL: Duration = Duration::from_millis(50);
-/// Transactions with fewer records use the short interval.
+/// A transaction with fewer records than this uses `SHORT_COMMIT_INTERVAL`.
 const FEW_RECORDS: usize = 1000;
 /// How long a transaction may keep writing a backlog that built up during the previous commit.
 const MAX_WRITE_TIME: Duration = Duration::from_secs(1);
@@ -38,9 +38,9 @@ impl CommitLoop {
         }
         while records < MAX_TRANSACTION_RECORDS && self.writer().now() - started < MAX_WRITE_TIME {
             let next = self.requests.try_recv().or_else(|_| {
-                // A revocation waits for the partition's last commit, so stop waiting for more requests. This is
-                // checked only when the channel is empty: scanning all pending commits for each request would take
-                // longer than writing it.
+                // Stop waiting for requests if a partition is halted, because its revocation waits for this commit.
+                // Check that only when the channel is empty: a scan of all pending commits costs more than writing a
+                // request.
                 let soon = if records < FEW_RECORDS { end.min(started + SHORT_COMMIT_INTERVAL) } else { end };
                 if self.writer().now() >= soon || self.open.iter().any(PendingCommit::is_halted) {
                     return Err(RecvTimeoutError::Disconnected);
@@ -111,7 +111,7 @@ impl CommitLoop {
                     self.writer().flush(POLL_INTERVAL);
                 }
                 Err(code) => {
-                    // The client takes no more records once an earlier one has failed, and that failure is the cause.
+                    // The client refuses all records after one has failed, so flush to report that first failure.
                     if code == RDKafkaErrorCode::State {
                         self.flush()?;
                     }

@@ -1,7 +1,7 @@
 //! Two transactional clients that alternate.
 //!
-//! A commit is acknowledged before every partition has its marker. Until then the brokers refuse the same client's next
-//! transaction, and the client retries 20 ms later. The other client can begin at once.
+//! Brokers acknowledge a commit before they have written its transaction markers. Until then they refuse the same
+//! client's next transaction, which the client retries 20 ms later. The other client can begin at once.
 
 use std::time::Instant;
 
@@ -10,7 +10,7 @@ use crate::client::producer::transactor::{Transactor, WriterSlot};
 use crate::service::ServiceError;
 
 pub(super) struct Writers {
-    /// `None` while the producer's own client is the first.
+    /// The replacement of the producer's own client. `None` while that client is still in use.
     first: Option<Box<dyn Transactor>>,
     second: Box<dyn Transactor>,
     slot: WriterSlot,

@@ -11,9 +11,9 @@ use crate::engine::raw::RawRecord;
 
 /// The maximum number of records per partition that wait for acknowledgements.
 const MAX_IN_FLIGHT: usize = 2000;
-/// The same limit with transactions, because a commit takes longer than an acknowledgement.
+/// Replaces `MAX_IN_FLIGHT` with transactions. It is higher because a commit takes longer than an acknowledgement.
 const MAX_UNCOMMITTED: usize = 20_000;
-/// This many records count as one towards that limit if they only change state, because they buffer no output.
+/// Records that only change state buffer no output, so this many of them count as one towards `MAX_UNCOMMITTED`.
 const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
 /// How long output may be unacknowledged before the service is unready. A leader election takes less.
 const ACK_OVERDUE: Duration = Duration::from_secs(15);
@@ -25,7 +25,7 @@ impl<H: EngineTask> Worker<H> {
         self.in_flight.iter().map(|batch| batch.weight).sum::<usize>() < limit && self.has_memory()
     }
 
-    /// Whether there is memory for another batch. A task may always have one in flight, so it waits only for its own commits.
+    /// Whether there is memory for another batch. One is always allowed, so a task waits only for its own commits.
     fn has_memory(&self) -> bool {
         let is_full = self.task_context.transactions.as_ref().is_some_and(|transactions| transactions.memory.is_full());
         self.in_flight.is_empty() || !(is_full || self.task.is_congested(&self.task_state))
@@ -68,7 +68,8 @@ impl<H: EngineTask> Worker<H> {
         Ok(())
     }
 
-    /// Commits the due results that precede a record in parts, each with that record's offset, then processes it.
+    /// Continues after an interruption: commits the remaining due results in parts, without advancing past the record,
+    /// and then processes the record.
     pub(super) async fn resume(
         &mut self,
         raw: &RawRecord<'_>,
@@ -91,7 +92,7 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns when it will be.
+    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns that batch's deadline.
     pub(super) fn report_overdue(&mut self) -> Option<Instant> {
         let overdue = self.in_flight.front().filter(|_| self.unacknowledged.is_none())?.sent + ACK_OVERDUE;
         if overdue > Instant::now() {

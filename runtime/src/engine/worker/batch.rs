@@ -12,9 +12,8 @@ use crate::engine::raw::RawRecord;
 pub(super) struct PendingBatch {
     pub(super) records: Arc<Records>,
     pub(super) acks: AckTracker,
-    /// The number of records.
     pub(super) count: usize,
-    /// How many records it counts as towards the in-flight limit.
+    /// How many records the batch counts as towards the in-flight limit.
     pub(super) weight: usize,
     /// The number of records of each input.
     pub(super) counts: Vec<u64>,
@@ -22,11 +21,11 @@ pub(super) struct PendingBatch {
     pub(super) ends: Vec<Option<i64>>,
     /// For each input, whether a record has moved that offset.
     pub(super) has_moved: Vec<bool>,
-    /// The indexes of its records, if a batch handler processed them in one call. Their output cannot be attributed to
-    /// one record.
+    /// The indexes of the batch's records, if a batch handler processed them in one call. Their output cannot be
+    /// attributed to one record.
     pub(super) batch_indexes: Vec<usize>,
     pub(super) started: Instant,
-    /// When it began to wait for its acknowledgements.
+    /// When the batch was submitted.
     pub(super) sent: Instant,
 }
 
@@ -60,7 +59,7 @@ impl PendingBatch {
         self.ends.iter().enumerate().filter_map(|(input, end)| Some((input, (*end)?)))
     }
 
-    /// Marks its records as complete.
+    /// Marks the batch's records as complete.
     pub(super) fn advance(&self, partition_states: &[Arc<PartitionState>]) {
         self.ends().for_each(|(input, end)| partition_states[input].complete_batch(end));
     }

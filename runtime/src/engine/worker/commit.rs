@@ -21,7 +21,6 @@ impl<H: EngineTask> Worker<H> {
         PendingBatch::new(Arc::clone(records), AckTracker::new(&self.settled), self.partition_states.len())
     }
 
-    /// Closes a batch and starts another.
     pub(super) async fn rotate_batch(
         &mut self,
         records: &Arc<Records>,
@@ -143,7 +142,7 @@ impl<H: EngineTask> Worker<H> {
     /// Waits for the outstanding acknowledgements, up to the first record whose output has failed.
     pub(super) async fn drain(&mut self) {
         while let Some(batch) = self.in_flight.front() {
-            // Read this first: the batches before a rollback are settled before it is requested.
+            // Read this first, because the commit thread settles all committed batches before it requests a rollback.
             let is_rolled_back = self.rollback.cause().is_some();
             if !batch.acks.is_settled() {
                 if is_rolled_back || self.partition_state().is_lost() {

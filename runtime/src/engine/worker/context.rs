@@ -32,7 +32,7 @@ pub(crate) struct TaskContext {
     pub(crate) idle_time: Option<Duration>,
     /// Receives the reason for each skipped record. Only tests set it.
     pub(crate) skip_reasons: Option<std::sync::mpsc::Sender<String>>,
-    /// Whether the task yields after each fetch, so that a backlog does not starve the tasks of an application.
+    /// Whether the task yields after each fetch, so that a backlog does not starve an embedding application.
     pub(crate) yields: bool,
     pub(crate) context: Context,
     pub(crate) shutdown: Shutdown,

@@ -1,7 +1,7 @@
-//! Advances time while the input is idle.
+//! Advances stream time while the input is idle.
 //!
-//! An idle task checks its flow for due results every second. They are committed like the output of a record, together
-//! with the unchanged offsets, by which the group verifies that this member still owns the partition.
+//! An idle task checks its flow for due results every second. It commits them like the output of a record, together
+//! with the unchanged offsets, so that the coordinator verifies that this member still owns the partition.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -15,7 +15,6 @@ use crate::engine::failure::Failure;
 use crate::engine::queue::Records;
 use crate::service::ServiceError;
 
-/// How often an idle task checks for due results.
 const TICK: Duration = Duration::from_secs(1);
 
 /// Tracks how long a task's input is known to have been idle.
@@ -58,7 +57,7 @@ impl<H: EngineTask> Worker<H> {
     pub(super) async fn tick(&mut self) -> Result<(), Halted> {
         let Some(idle_timer) = &mut self.idle_timer else { return Ok(()) };
         let is_drained = self.record_queue.is_drained() && self.task_context.readiness.report().reasons.is_empty();
-        // A process that was paused has not seen the records that arrived meanwhile.
+        // A late tick means that the process was paused, and may not have seen the records that arrived meanwhile.
         if !is_drained || idle_timer.last_tick.elapsed() > 3 * TICK {
             idle_timer.reset();
         }
@@ -110,7 +109,7 @@ impl<H: EngineTask> Worker<H> {
         if is_due { self.submit(batch).await } else { Ok(()) }
     }
 
-    /// Handles a failure without an input record to skip: it is retried at each tick, and then stops the service.
+    /// Retries a failed punctuation at each tick, then stops the service, because there is no record to skip.
     fn fail_punctuation(&mut self, failure: &Failure) -> Result<(), Halted> {
         let Some(idle_timer) = &mut self.idle_timer else { return Ok(()) };
         idle_timer.failures += 1;

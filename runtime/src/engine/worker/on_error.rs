@@ -22,7 +22,7 @@ use crate::record::error::{DisplayKey, SendError};
 use crate::service::ServiceError;
 
 impl TaskContext {
-    /// Applies `on_error` to a record, which is complete once `acks` is settled. An error must stop the service.
+    /// Applies `on_error` to a record, which is complete once `acks` is settled. The service must stop if this fails.
     pub(super) async fn apply_on_error(
         &self,
         topic: &str,
@@ -56,7 +56,7 @@ impl TaskContext {
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
         if let Err(error) = failure_router.put(destination, raw, (topic, tries, failure), acks).await {
-            // A source topic accepts any value that compresses well, so it may be too large for the dead-letter topic.
+            // A value may fit its source topic only because it compresses well, and still be too large to dead-letter.
             let may_omit_value = matches!(error, SendError::Refused { .. }) && self.on_error.then == Then::DeadLetter;
             if !may_omit_value || failure_router.put_oversized(raw, (topic, tries, failure), acks).await.is_err() {
                 return Err(self.stop_error(topic, raw, &error.into()));
@@ -194,7 +194,7 @@ impl Origins {
     ) -> Result<(), ServiceError> {
         let Some(Ok(raw)) = self.records.get(index) else { return Err(ServiceError::Lost(refused)) };
         let (failure, mut acks) = (Failure::from(refused), AckTracker::new(&Arc::new(Notify::new())));
-        // This is the commit thread, which answers probes, so it cannot wait for one.
+        // Disable probes: this code runs on the commit thread, which answers probes and would wait for itself.
         let task_context = TaskContext {
             failure_router: self.task_context.failure_router.clone().map(FailureRouter::without_probes),
             ..TaskContext::clone(&self.task_context)

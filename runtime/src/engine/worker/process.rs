@@ -21,7 +21,6 @@ use crate::service::telemetry::traced;
 const MAX_BATCH_TIME: Duration = Duration::from_millis(100);
 
 impl<H: EngineTask> Worker<H> {
-    /// Processes records sequentially.
     pub(super) async fn process_records(&mut self, records: Arc<Records>) -> Result<(), Halted> {
         self.latency.restart();
         if let Some(Ok(raw)) = records.get(0)
@@ -115,10 +114,10 @@ impl<H: EngineTask> Worker<H> {
     /// Whether the batch should be closed before the next record.
     fn should_close(&mut self, batch: &PendingBatch) -> bool {
         let now = self.latency.record_attempt(&self.task_context.metrics);
-        // Transactional output is invisible until it is committed, and the next handler call may take arbitrarily long.
+        // Output is invisible until its commit, so it must not wait for the next handler call, which may be slow.
         (self.task_context.transactions.is_some() && self.task.may_wait())
             || self.is_full(batch)
-            // After a rollback, the skipped record is committed at once, so that the next refusal does not undo it.
+            // After a rollback, commit a skipped record at once, so that another refusal does not undo the skip.
             || (self.rollbacks > 0 && self.has_skipped_record)
             || now.is_some_and(|now| now - batch.started > MAX_BATCH_TIME)
     }

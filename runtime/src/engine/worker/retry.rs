@@ -16,11 +16,10 @@ use crate::schema::registry::RegistryError;
 use crate::schema::topic_schemas::{SchemaMapping, SideSchemas};
 use crate::service::backoff::Backoff;
 
-/// How long after a record's arrival an unknown schema id is still requested. A schema reaches a registry's followers
-/// after its leader, so a follower may not have it yet. The time runs concurrently for records that arrived together,
-/// so the waits for invalid ids do not add up.
+/// How long after a record's arrival the registry is still asked for an unknown schema id, because a follower may lag
+/// behind its leader. Records that arrived together share this time, so the waits for invalid ids do not add up.
 const UNKNOWN_SCHEMA_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause between those requests.
+/// The pause between two requests for an unknown schema id.
 const SCHEMA_RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
 impl<H: EngineTask> Worker<H> {
@@ -35,7 +34,7 @@ impl<H: EngineTask> Worker<H> {
         let OnError { retries, backoff_min, backoff_max, .. } = self.task_context.on_error;
         let mut backoff = Backoff::new(backoff_min, backoff_max);
         let mut tries = 1;
-        // Whether this attempt was the last one that the open circuit breaker allows.
+        // Whether this attempt was the record's trial under an open circuit breaker, after which `on_error` applies.
         let mut was_last = false;
         loop {
             if let Failure::UnknownSchema { schemas, id } = &failure {

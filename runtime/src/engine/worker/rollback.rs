@@ -1,8 +1,8 @@
 //! Restarts a task from its last commit, within the process.
 //!
-//! State is committed for many records at once, so a refusal by the broker arrives when the record that caused it can
-//! no longer be undone. The task then discards its uncommitted state, restores the committed state and reads its inputs
-//! again. The producer has learned from the refusal, so this time the record fails while it is processed.
+//! State is committed for many records at once, so when a broker refuses a write, the record that caused it can no
+//! longer be undone individually. The task then discards its uncommitted state, restores the committed state and reads
+//! its inputs again. The producer remembers the refusal, so this time the record fails while it is processed.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -26,14 +26,13 @@ pub(crate) struct Rollback {
     wake: Arc<Notify>,
 }
 
-/// Why a task is rolled back.
 #[derive(Clone, Debug)]
 pub(crate) enum RollbackCause {
     /// An output or a changelog entry cannot be written. The key is that of the refused record, for display.
     Refused { error: SendError, key: Option<String> },
-    /// A state store on disk is corrupt or stalled, for this reason. It is deleted with the state of the task.
+    /// A state store on disk is corrupt or stalled, for this reason. The rollback deletes and rebuilds the store.
     CorruptStore(String),
-    /// It is unknown whether a transaction was committed. These are the group's offsets, by topic and partition.
+    /// It is unknown whether a transaction was committed. `committed` has the group's offsets, by topic and partition.
     InDoubt { committed: BTreeMap<(&'static str, i32), Option<i64>> },
 }
 

@@ -69,7 +69,7 @@ impl SpanError for Failure {
     }
 }
 
-/// A record that stops the service has already marked its span, and a rebalance is not an error.
+/// `Halted` marks no span: a record that stops the service has marked its own, and a rebalance is not an error.
 impl SpanError for Halted {
     fn describe(&self) -> Option<(&'static str, String)> {
         None

@@ -39,7 +39,6 @@ struct Script {
     attempts: Mutex<Vec<(i64, u32)>>,
     ack_registry: Arc<AckRegistry>,
     receipts: Mutex<Vec<usize>>,
-    /// The maximum number of records in one call.
     batch_size: usize,
 }
 
@@ -108,7 +107,7 @@ impl Fixture {
         Self::with_context(1, results, |task_context| task_context.delay = delay)
     }
 
-    /// A worker with batches of up to four records, and two retries of a millisecond.
+    /// A worker with batches of up to four records, and two retries with a backoff of one millisecond.
     fn batched(results: Vec<Attempt>) -> Self {
         let backoff = Duration::from_millis(1);
         Self::with_context(4, results, |task_context| {

@@ -27,7 +27,7 @@ impl Member {
         for (topic, partition, owned) in partitions {
             match ids.get(*topic) {
                 Some(Some(id)) => owned.partition_state.topic.observe(*id),
-                // The topic is deleted, and can exist again by the time a commit arrives.
+                // The topic is deleted. Commit nothing, because it may be recreated before the commit arrives.
                 Some(None) => {
                     discard_stored_offset(client, topic, *partition);
                     continue;
@@ -58,7 +58,7 @@ impl Member {
             self.assignment().forget_stored(&progress);
             tracing::debug!(group = self.group, "cannot store offsets: {error}");
         }
-        // If it fails, the client's next statistics show the higher offset again.
+        // If this commit fails, the next statistics report the higher offset again, which triggers a retry.
         self.commit_in_background(client, &moved_backwards);
     }
 
@@ -69,14 +69,14 @@ impl Member {
         own.filter_map(|(topic, partition, owned)| Some((topic, partition, owned.partition_state.next()?))).collect()
     }
 
-    /// Commits the committed offsets again, so that they do not expire.
+    /// Commits the current offsets again, so that they do not expire.
     pub(super) fn renew(&self, client: &Client) {
         let Some(transactions) = &self.transactions else {
             let positions = self.assignment().positions();
             return self.commit_in_background(client, &positions);
         };
         for (topic, _, owned) in self.assignment().iter() {
-            // A partition with records in flight commits soon anyway, and in order.
+            // Skip a partition with records in flight: its task commits soon anyway, and in offset order.
             if let Some(end) =
                 owned.partition_state.next().or(owned.committed).filter(|_| owned.partition_state.is_idle())
             {
@@ -90,7 +90,7 @@ impl Member {
         }
     }
 
-    /// Commits this instance's offset metadata for assigned partitions that have had no record to commit it with.
+    /// Commits this instance's offset metadata for assigned partitions in which no record has been committed yet.
     pub(super) fn announce(&self, client: &Client) {
         let Some(transactions) = self.transactions.as_ref().filter(|_| self.offset_metadata.has_own_part()) else {
             return;
@@ -112,8 +112,8 @@ impl Member {
             let found = committed.find_partition(topic, partition).filter(|found| found.error().is_ok());
             let Some(found) = found else { continue };
             owned.is_announced = true;
-            // A partition without a committed offset has no state. But the first command for an aggregate can arrive at
-            // any instance.
+            // A partition without a committed offset has no state to query, so it is announced only if it accepts
+            // commands, whose senders must find its owner even for the first command.
             let first = (self.has_callers && owned.partition_state.is_idle()).then_some(owned.first);
             let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
             // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
@@ -128,8 +128,8 @@ impl Member {
         }
     }
 
-    /// Commits the log start offset of partitions that have no offset, and whose records have all expired. Without a committed
-    /// offset, tools such as KEDA count every record that was ever written as lag.
+    /// Commits the log start offset of partitions that have no committed offset and whose records have all expired.
+    /// Otherwise tools such as KEDA count every record that was ever written as lag.
     pub(super) fn commit_log_starts(&self, client: &Client) {
         // The offsets of a stateful processor must match its checkpoints.
         if self.checkpointer.is_some() {

@@ -31,7 +31,6 @@ const STORE_INTERVAL: Duration = Duration::from_millis(100);
 const RENEW_INTERVAL: Duration = Duration::from_hours(1);
 /// How often end offsets are requested for partitions whose fetching is suspended.
 const END_OFFSETS_INTERVAL: Duration = Duration::from_secs(2);
-/// How long a client may take to close.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Joins the group and processes records until the service shuts down.
@@ -72,7 +71,7 @@ pub(crate) async fn run(
     let probing = Arc::clone(&client);
     let state = move |topic: &str| {
         let state = config::topic_state(probing.client(), topic);
-        // Nothing else polls the client yet, and the reason for a failed login is among its events.
+        // Poll here, because no other thread does yet, and a failed login is reported only as an event.
         let deadline = Instant::now() + POLL_TIMEOUT;
         while state != config::TopicState::Exists && Instant::now() < deadline {
             probing.poll(POLL_TIMEOUT);
@@ -87,7 +86,7 @@ pub(crate) async fn run(
     let (ended, end) = oneshot::channel();
     let polling = move || {
         let outcome = poll_until_shutdown(&client, &leading_topics, &topics, &shutdown);
-        // This thread leaves the group before it reports to the service.
+        // Leave the group, or just close a static member, before reporting the outcome to the service.
         if is_static {
             close(client)
         } else {
@@ -99,8 +98,8 @@ pub(crate) async fn run(
     end.await.unwrap_or_else(|_| Err(ServiceError::Fatal { reason: "the polling thread panicked".to_owned() }))
 }
 
-/// Leaves the group immediately. A stuck handler holds a reference to the client, which would otherwise leave only when
-/// it is dropped.
+/// Leaves the group immediately. A client leaves by itself when it is dropped, but a stuck handler may still hold a
+/// reference to it.
 fn leave(client: Arc<Authenticated<Client>>) {
     let Err(held) = Arc::try_unwrap(client) else { return };
     held.unsubscribe();
@@ -144,7 +143,7 @@ fn poll_until_shutdown(
         if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
             member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;
         }
-        // A rebalance may have refused the committed offsets, and their metadata must not be overwritten then.
+        // A rebalance may have stopped the service because of the offset metadata, which must not be overwritten.
         if shutdown.is_set() {
             break;
         }
