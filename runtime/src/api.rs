@@ -16,10 +16,10 @@ pub mod format {
     pub use crate::streams::format::{Changes, Plain, Responses, Subtotals, TableChanges};
 }
 
-/// Sending records: the handle that handlers and services use, and the service that only produces.
+/// Sending records: the producer that handlers and services use, and the service that only produces.
 ///
-/// The client is idempotent: within one process a record is written once and in order for each partition, whatever connections
-/// break. Keys are partitioned by murmur2, as by the Java client, so topics that both write are co-partitioned.
+/// The producer is idempotent: within one process, records are written once and in order for each partition, even if
+/// connections break. It partitions keys by murmur2, like the Java client, so their topics are co-partitioned.
 pub mod producer {
     pub use crate::client::producer::{Delivery, Payload, Producer, Queueing};
     #[cfg(feature = "streams")]

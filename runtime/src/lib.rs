@@ -1,4 +1,4 @@
-//! What generated services link: producers, consumers and stream processors on librdkafka.
+//! The runtime of generated services: producers, consumers and stream processors on librdkafka.
 //!
 //! A service is one call of `run`: [`Consumer::run`], [`Processor::run`] or [`ProducerService::run`]. It reads its settings from the
 //! environment, looks up its schema ids, joins its group, serves `/health`, `/ready` and `/metrics`, and shuts down cleanly on SIGTERM.
@@ -25,7 +25,7 @@
 //! 8. `streams`: state stores, operators, watermarks and interactive queries.
 //! 9. `eventsourcing`: deciders and commands.
 //! 10. [`processor`]: declares and starts a processor of any kind.
-//! 11. `admin`, [`testing`]: processors outside their group.
+//! 11. `admin`, [`testing`]: run a processor without its consumer group.
 //! 12. `run`, `api`: the entry point of a processor, and the public paths.
 //!
 //! # Features

@@ -50,7 +50,7 @@ struct Shared {
     /// The outbox name. Several services can share the tables.
     name: &'static str,
     encoder: Encoder,
-    /// Notified on every insert, whose transaction may commit soon.
+    /// Notified on every insert, so that the relay polls sooner: the insert's transaction may commit soon.
     inserted: Notify,
 }
 
@@ -74,8 +74,8 @@ impl<D: Storage> Outbox<D> {
     /// Inserts a record in the transaction of `connection`. `.await` completes once the row is inserted.
     ///
     /// The record is produced to Kafka if and only if the transaction commits. Records of consecutive transactions are
-    /// produced in order. Concurrent transactions are ordered only if the later one inserts after it has waited for the
-    /// earlier one, as it does to update the same row.
+    /// produced in order. Concurrent transactions are ordered only if the second waits for the first before it inserts,
+    /// for example because both update the same row.
     pub fn insert<'a, K: Format, V: Format>(
         &'a self,
         connection: &'a mut D::Connection,

@@ -10,7 +10,7 @@ pub(crate) mod stateful;
 #[cfg(feature = "streams")]
 use stateful as variant;
 
-/// Without the feature `streams`, a processor is a plain application of the engine.
+/// Without the feature `streams`, a processor has only stateless tasks.
 #[cfg(not(feature = "streams"))]
 mod variant {
     use std::sync::Arc;
@@ -44,10 +44,10 @@ use crate::service::context::ServiceInfo;
 
 pub use crate::engine::output::Output;
 
-/// The function of one source: reads a message, writes any number of records.
+/// A source's flow function, which reads a message and writes any number of records.
 type Flow<K, V> = fn(&Message<<K as Format>::Value, <V as Format>::Value>, &mut Output) -> Result<(), HandlerError>;
 
-/// The function of one source that only borrows keys and values.
+/// A flow function that borrows the key and value instead.
 type BorrowingFlow<K, V> =
     fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, &mut Output) -> Result<(), HandlerError>;
 
@@ -70,7 +70,8 @@ impl Processor {
 
     common_settings!();
 
-    /// Declares the earlier names of renamed sinks, so that the results which an earlier version has held back for them are not lost.
+    /// Declares the earlier names of renamed sinks, so that results which an earlier version held back for those sinks
+    /// are not lost.
     #[must_use]
     pub fn former_sinks(mut self, names: &'static [&'static str]) -> Self {
         self.application.pending.get_or_insert_default().former_sinks = prefix::topics(names);

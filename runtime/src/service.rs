@@ -103,7 +103,6 @@ pub(crate) struct Service {
     metrics: Arc<Metrics>,
     registry: Registry,
     watch: Handle,
-    /// Where the HTTP port is bound.
     http: SocketAddr,
     /// Whether the tasks share their runtime with an application.
     pub(crate) is_embedded: bool,
@@ -184,7 +183,6 @@ impl Service {
         self.readiness.set_waiting(need, reason);
     }
 
-    /// Sleeps until the pause elapses or shutdown starts.
     pub(crate) async fn pause(&self, pause: Duration) {
         tokio::select! { () = self.sleep(pause) => {}, _ = self.shutdown.wait() => {} }
     }
@@ -208,7 +206,6 @@ pub(crate) struct HttpPort {
 /// Builds the routes that a service has besides `/health`, `/ready` and `/metrics`.
 pub(crate) type Routes = Box<dyn FnOnce(HttpPort) -> Router + Send>;
 
-/// The routes of a service without state.
 pub(crate) fn no_routes() -> Routes {
     Box::new(|_| Router::new())
 }

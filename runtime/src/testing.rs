@@ -17,9 +17,9 @@
 //! assert!(matches!(harness.send(&ORDERS, "o2", ""), Outcome::Stopped(_)));
 //! ```
 //!
-//! A generated service has a function next to `run` that returns the value to build a [`Harness`] from. Backoffs
+//! Next to `run`, generated code has a function that returns the service, which converts into a [`Harness`]. Backoffs
 //! between attempts take no time; everything else behaves as on a cluster, including serialization. State is restored
-//! from the changelogs before each record, so every test also exercises crash recovery.
+//! from the changelogs before each send, so every test also exercises crash recovery.
 
 mod handling;
 mod idle;
@@ -134,7 +134,7 @@ trait TestState: Any + Send + Sync {
     /// The topics that are read outside the group: global tables, and the events of an aggregate.
     fn side_inputs(&self) -> Vec<&TopicSchemas>;
 
-    /// Applies records of a side input, and adds the reason for each that it skips.
+    /// Applies records of a side input. Adds the reason for each skipped record to `skip_reasons`.
     fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>, skip_reasons: &mut Vec<String>) -> Outcome;
 
     /// Publishes the end offsets of `inputs` before a task runs.
@@ -158,7 +158,7 @@ impl From<Consumer> for Harness {
 }
 
 impl From<Processor> for Harness {
-    /// Panics if the flow uses settings, one has no default, and [`Processor::with_settings`] was not called.
+    /// Panics if a setting of the flow has no default and [`Processor::with_settings`] was not called.
     #[track_caller]
     fn from(mut processor: Processor) -> Self {
         if let Err(error) = processor.load_settings(&Config::new("")) {
@@ -174,7 +174,7 @@ impl Harness {
         Self::new(processor.application.into_offline(Producer::in_memory, identity), None, ids)
     }
 
-    /// Sets the partition count of a topic, which the `partition` of a sink depends on. Default: 1.
+    /// Sets the partition count of a topic, which affects a sink that selects its `partition`. Default: 1.
     pub fn set_partition_count(&mut self, topic: &str, count: i32) {
         let topic = &format!("{}{topic}", crate::schema::prefix::of_topic(topic));
         self.producer.set_partition_count(topic, count);

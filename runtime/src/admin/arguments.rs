@@ -24,12 +24,11 @@ Exit codes: 0 success · 1 a state differs · 2 usage error · 3 the operation f
 const DEFAULT_LIMIT: usize = 1000;
 const MAX_LIMIT: usize = 1_000_000;
 
-/// The command that the operator has requested.
 pub(super) enum AdminCommand {
     Help,
     Replay(ReplayMode),
     Repartition(RepartitionRequest),
-    /// The key of the request is the id as it was typed.
+    /// The request's `key` is the aggregate id as the operator typed it, not yet encoded.
     History(TimelineRequest),
     Verify,
     Rebuild,
@@ -43,7 +42,7 @@ pub(super) enum ReplayMode {
     DespiteWarnings,
 }
 
-/// The words before `--` that have not been parsed yet.
+/// The arguments before `--` that have not been parsed yet.
 struct Words<'a>(Vec<&'a str>);
 
 /// Parses the arguments after `admin`. The error is a usage error.
@@ -112,7 +111,7 @@ impl<'a> Words<'a> {
         self.0.extract_if(.., |word| *word == name).count() > 0
     }
 
-    /// Takes `--name VALUE` or `--name=VALUE`.
+    /// Removes `--name VALUE` or `--name=VALUE` from the arguments, and returns the value.
     fn value(&mut self, name: &str) -> Result<Option<&'a str>, String> {
         let Some(index) = self.0.iter().position(|word| word.split('=').next() == Some(name)) else { return Ok(None) };
         match self.0.remove(index).split_once('=') {

@@ -1,6 +1,6 @@
 //! The first request of an admin operation, which finds out whether the cluster is reachable and accepts the login.
 //!
-//! Whatever the cause, librdkafka fails such a request with a transport error. It reports the cause as an event.
+//! librdkafka reports every failure of this request as a transport error, and the real cause as a separate event.
 
 use std::iter;
 use std::sync::{Mutex, PoisonError};
@@ -21,7 +21,7 @@ use super::reader::REQUEST_TIMEOUT;
 use crate::client::config;
 use crate::service::ServiceError;
 
-/// Queued events are read until none arrives for this long, or [`MAX_EVENTS`] have been read.
+/// Reading the queued events stops when no event arrives for this long, or after [`MAX_EVENTS`] events.
 const EVENT_TIMEOUT: Duration = Duration::from_millis(50);
 const MAX_EVENTS: usize = 1000;
 
@@ -29,14 +29,14 @@ const MAX_EVENTS: usize = 1000;
 #[derive(Default)]
 struct FailureContext(Mutex<Failures>);
 
-/// The latest failure of each kind, in librdkafka's words.
+/// librdkafka's message for the latest failure of each kind.
 #[derive(Default)]
 struct Failures {
     login: Option<String>,
     connection: Option<String>,
 }
 
-/// Fetches the metadata of all topics. The error has the reason of the broker or of the identity provider.
+/// Fetches the metadata of all topics. The error includes the reason that the broker or identity provider gave.
 pub(super) fn fetch_metadata(config: &ClientConfig) -> Result<Metadata, ServiceError> {
     let client: Authenticated<BaseConsumer<FailureContext>> =
         blocking(|| config.create_with_context(FailureContext::default()))?;

@@ -1,7 +1,7 @@
 //! The offline driver: runs an admin operation against a cluster, without joining the service's group.
 //!
 //! It parses the request, connects, passes records to the operation up to an end offset, fetches the schemas that they
-//! need, and sends progress, results and errors to the CLI. What a record does to the state is up to the operation.
+//! need, and sends progress, results and errors to the CLI. The operation decides how a record changes the state.
 
 use std::collections::HashMap;
 use std::fmt::Display;
@@ -39,17 +39,17 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Driver<O> {
     pub(super) service: Service,
     pub(super) group: &'static str,
-    /// The configuration of consumers.
+    /// The consumer configuration.
     pub(super) config: ClientConfig,
     pub(super) partition_counts: HashMap<String, i32>,
     /// Whether the CLI accepts progress reports.
     pub(super) reports_progress: bool,
-    /// Replaces the CLI if an operator has started the process.
+    /// Receives the results in place of the CLI, if an operator started the process directly.
     pub(super) terminal: Option<Arc<Terminal>>,
     operation: PhantomData<O>,
 }
 
-/// What a scan is for.
+/// The purpose of a scan, which selects its progress message.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Phase {
     /// Processing source records or events.
@@ -74,7 +74,7 @@ pub(super) enum ProcessError {
 }
 
 impl ProcessError {
-    /// Classifies a failure. `fatal` describes it, unless it is only an unknown schema.
+    /// Classifies a failure: an unknown schema is recoverable, and `fatal` converts any other failure to an error.
     pub(super) fn of(failure: Failure, fatal: impl FnOnce(&Failure) -> ServiceError) -> Self {
         match failure {
             Failure::UnknownSchema { schemas, id } => Self::UnknownSchema { schemas, id },
@@ -159,7 +159,6 @@ impl<O: Operation> Driver<O> {
         }
     }
 
-    /// Fails if shutdown was requested.
     pub(super) fn check_interrupt(&self) -> Result<(), ServiceError> {
         if self.service.shutdown().is_set() { Err(interrupted()) } else { Ok(()) }
     }
@@ -172,7 +171,7 @@ impl<O: Operation> Driver<O> {
         self.send_serialised(output, serde_json::to_string(output))
     }
 
-    /// The same for a message of another type, with its JSON.
+    /// Like `send`, for a message of any type. `json` is the serialised message.
     pub(super) fn send_serialised(
         &self,
         output: &impl Printable,

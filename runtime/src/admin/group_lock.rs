@@ -14,7 +14,7 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The only member of a group. Brokers reject commits made with `metadata` once its partitions are reassigned.
+/// A group's only member. Once its partitions are reassigned, brokers reject commits made with `metadata`.
 pub(super) struct GroupLock {
     pub(super) metadata: GroupMetadata,
     /// Leaves the group when dropped.
@@ -30,7 +30,7 @@ impl GroupLock {
         shutdown: &Shutdown,
     ) -> Result<Self, ServiceError> {
         let mut config = config.clone();
-        // This consumer ignores the records that it fetches, and does not poll during the swap.
+        // This consumer discards the records that it fetches, and does not poll while the state is written.
         config.set("queued.min.messages", "1").set("queued.max.messages.kbytes", "1");
         config.set("max.poll.interval.ms", "3600000");
         let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;

@@ -35,7 +35,6 @@ use crate::streams::state::evolution::StoreSchema;
 struct History {
     driver: Driver<HistoryRequest>,
     event_log: EventLog,
-    /// The topic that holds the state of the aggregates.
     changelog: &'static str,
     layout: Layout,
     schemas: Vec<StoreSchema>,
@@ -58,7 +57,6 @@ struct FailedEvent {
     reason: String,
 }
 
-/// Executes a request.
 pub(super) async fn run(
     processor: Processor,
     request: HistoryRequest,
@@ -88,10 +86,10 @@ impl History {
             let message = "cannot rebuild the state: the aggregate's key has a schema";
             return Err(error(message, "use a string, number or bytes key for the aggregate"));
         }
-        // The writer would wait for a missing changelog.
+        // Fail now if the changelog is missing, because the writer would wait for the topic.
         self.driver.partition_count(self.changelog)?;
         self.driver.require_inactive_group()?;
-        // Committed events can follow an open transaction. The state would lose them if the read ended there.
+        // Wait for open transactions: stopping at the last stable offset would miss committed events after it.
         let partitions = self.event_partitions()?;
         let mut reader = blocking(|| MergingReader::open(&self.driver.config, &partitions))?;
         blocking(|| reader.extend_to_ends())?;
@@ -124,7 +122,7 @@ impl History {
         self.driver.send(&HistoryOutput::Totals { events, aggregates: states.len() as u64, differ: None })
     }
 
-    /// Visits the records of the changelog, except its schemas, which are returned.
+    /// Passes each changelog record to `visit`, except schema records. Returns the recorded schemas.
     async fn read_changelog(&self, mut visit: impl FnMut(&RawRecord<'_>)) -> Result<RecordedSchemas, ServiceError> {
         let mut reader = self.open(&self.driver.partitions(&[self.changelog])?)?;
         let mut schemas = RecordedSchemas::new(&self.schemas, &self.driver)?;
@@ -138,7 +136,6 @@ impl History {
         Ok(schemas)
     }
 
-    /// The checkpoints of the rebuilt state.
     fn checkpoints(&self) -> Result<Vec<CheckpointRecord>, ServiceError> {
         let records = block_in_place(|| {
             let recovery = Recovery::new(self.layout.clone(), &self.driver.config, self.driver.service.shutdown())?;
@@ -150,7 +147,7 @@ impl History {
         })
     }
 
-    /// Replays all events. The events of an aggregate are ignored after one of them has failed.
+    /// Replays all events. After an event fails, the later events of its aggregate are ignored.
     async fn replay_all(&self, mut reader: MergingReader) -> Result<ReplayedAggregates, ServiceError> {
         let mut replays: HashMap<i32, Box<dyn EventReplay>> = HashMap::new();
         let (mut events, mut failed) = (0, HashMap::new());
@@ -179,7 +176,6 @@ impl History {
         self.driver.partitions(&[self.event_log.schemas.topic])
     }
 
-    /// A reader of the records up to the last stable offsets.
     fn open(&self, partitions: &[(&'static str, i32)]) -> Result<MergingReader, ServiceError> {
         blocking(|| MergingReader::open_to_stable_offsets(&self.driver.config, partitions))
     }

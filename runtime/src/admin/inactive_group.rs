@@ -1,4 +1,4 @@
-//! Ensures that no instance runs while an operator replaces its state. The CLI checks this itself before a request.
+//! Ensures that no instance runs during a standalone admin command. The CLI does this check itself.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ const MANUAL_STOP_TIMEOUT: Duration = Duration::from_mins(15);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<O: Operation> Driver<O> {
-    /// Fails if an operator has started this process and the group has members.
+    /// Fails if the group has members. Does nothing if the CLI started this process.
     pub(super) fn require_inactive_group(&self) -> Result<(), ServiceError> {
         let members = if self.terminal.is_some() { self.members()? } else { return Ok(()) };
         if members.is_empty() {

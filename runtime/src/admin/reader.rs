@@ -1,4 +1,4 @@
-//! Reads many partitions in step, up to end offsets that can be advanced. The partition furthest behind goes first.
+//! Merges many partitions by timestamp, up to end offsets that can be advanced.
 //!
 //! Tasks wait for their slowest input. If partitions were read one after another, all but the last would accumulate in
 //! memory.
@@ -19,7 +19,6 @@ use crate::librdkafka::{Batch, PartitionQueue};
 use crate::service::Shutdown;
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
-/// The number of records taken from a partition at once.
 const BATCH_SIZE: usize = 1000;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for records of a partition before polling again.
@@ -32,28 +31,27 @@ pub(super) struct MergingReader {
     cursors: Vec<PartitionCursor>,
 }
 
-/// The read position in one partition.
 struct PartitionCursor {
     topic: &'static str,
     partition: i32,
     queue: PartitionQueue,
     records: Batch,
-    /// The index of the next record, and its timestamp once it has been inspected.
+    /// The index of the next record in `records`, and that record's timestamp once it has been inspected.
     index: usize,
     time: Option<i64>,
     /// The timestamp of the last record that was read.
     reached: i64,
-    /// The log start offset, the next offset to read, and the current end offset.
+    /// The offset at which the read started, the next offset to read, and the offset at which the read ends.
     first: i64,
     next: i64,
     end: i64,
-    /// Whether the brokers have refused a fetch for lack of an ACL.
+    /// Whether a fetch has failed with a topic authorization error.
     is_denied: bool,
 }
 
 impl MergingReader {
-    /// Starts at the log start offsets of these partitions, with nothing to read until the read is extended. Its end
-    /// offsets include open transactions, so a read waits for them to finish.
+    /// Opens these partitions at their log start offsets. Nothing is read until an `extend_*` method sets the end
+    /// offsets. These include open transactions, so a read waits for those transactions to finish.
     ///
     /// Blocks, like every method that contacts the cluster except `next`.
     pub(super) fn open(config: &ClientConfig, partitions: &[(&'static str, i32)]) -> Result<Self, KafkaError> {
@@ -71,7 +69,7 @@ impl MergingReader {
         Ok(reader)
     }
 
-    /// Reads from the log start offsets to the last stable offsets, which needs no open transaction to finish.
+    /// Reads from the log start offsets to the last stable offsets, so it never waits for an open transaction.
     pub(super) fn open_to_stable_offsets(
         config: &ClientConfig,
         partitions: &[(&'static str, i32)],
@@ -116,13 +114,12 @@ impl MergingReader {
         Ok(Self { client, offset_client, cursors })
     }
 
-    /// Extends the read to the current end offsets.
     pub(super) fn extend_to_ends(&mut self) -> Result<(), KafkaError> {
         self.cursors.iter_mut().try_for_each(|cursor| cursor.extend_to_end(&self.offset_client))
     }
 
     /// Extends the read to the group's committed offsets, or to later offsets `recovered` from a checkpoint. A topic
-    /// with neither is new to the flow, and is read to its end.
+    /// that has no such offset is new to the flow, and is read to its end.
     pub(super) fn extend_to_committed(&mut self, recovered: &[GroupOffset]) -> Result<(), KafkaError> {
         let mut partitions = TopicPartitionList::new();
         for cursor in &self.cursors {
@@ -160,7 +157,7 @@ impl MergingReader {
         self.cursors.iter().map(|cursor| (cursor.topic, cursor.partition, cursor.end))
     }
 
-    /// The current end offset of any partition on the cluster.
+    /// Fetches the current end offset of a partition, which need not belong to this reader.
     pub(super) fn end_of(&self, topic: &str, partition: i32) -> Result<i64, KafkaError> {
         self.offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map(|(_, end)| end)
     }
@@ -180,8 +177,8 @@ impl MergingReader {
             .map(|cursor| (cursor.topic, cursor.partition, (cursor.next >= cursor.end).then_some(cursor.end)))
     }
 
-    /// Waits until every unfinished partition has a record, and returns the index of the one furthest behind. Returns
-    /// `None` at the end, and on shutdown.
+    /// Waits until every unfinished partition has a record, and returns the index of the partition that is furthest
+    /// behind in time. Returns `None` at the end, and on shutdown.
     pub(super) async fn next(&mut self, shutdown: &Shutdown) -> Option<usize> {
         loop {
             let (mut oldest, mut waiting): (Option<(i64, usize)>, _) = (None, None);
@@ -239,7 +236,7 @@ impl PartitionCursor {
                 continue;
             };
             match record.error() {
-                // The offsets in between were deleted or are transaction markers.
+                // The remaining offsets before the end were deleted or are transaction markers.
                 None if record.offset() >= self.end => {
                     self.next = self.end;
                     return None;

@@ -1,8 +1,8 @@
 //! Moves state into added partitions, for `topology processors repartition`.
 //!
-//! The new count is a multiple of the old, so every old partition splits by itself, and a new one has one source of its keys and its
-//! watermarks. Each split is one transaction, which also records the new [`Placement`]. An interrupted run therefore leaves every
-//! partition either old or new, and the next run continues with the old ones.
+//! The new partition count is a multiple of the old count, so each added partition takes its keys and watermarks from
+//! exactly one old partition. Each old partition is split in one transaction, which also records the new [`Placement`].
+//! An interrupted run therefore leaves no partition half split, and the next run splits the remaining partitions.
 //!
 //! * [`split`]: copies the changelog records of one old partition.
 
@@ -29,13 +29,13 @@ use crate::streams::checkpoint::Recovery;
 use crate::streams::checkpoint::placement::{Placement, StateTopics};
 use split::Split;
 
-/// The time for one split, in milliseconds. By default brokers allow 15 minutes (`transaction.max.timeout.ms`).
+/// The timeout of one split in milliseconds. By default brokers allow 15 minutes (`transaction.max.timeout.ms`).
 const TRANSACTION_TIMEOUT: &str = "600000";
 
-/// A sub-topology whose inputs have another partition count than its state.
+/// A sub-topology whose inputs have a different partition count from its state.
 struct Growth {
     topics: StateTopics,
-    /// The schemas of its inputs, as their writers have them.
+    /// The schemas of the inputs. For a topic that the processor writes itself, these are the writer schemas.
     inputs: Vec<TopicSchemas>,
     count: i32,
     /// The partitions that still have an old placement.
@@ -49,7 +49,6 @@ struct Transactions {
     lock: GroupLock,
 }
 
-/// Executes a request.
 pub(super) async fn run(
     processor: Processor,
     request: RepartitionRequest,
@@ -104,7 +103,7 @@ impl Growth {
             return Err(error(message, "declare the new count, and run `topology apply` first; nothing was changed"));
         }
         let mut pending = blocking(|| recovery.placements(topics))?;
-        // A partition that has not committed since placements were introduced has none, but may have state.
+        // A partition whose last commit predates placement records has no placement, but may have state.
         if let Some(oldest) = pending.values().min().copied() {
             (0..oldest.count).for_each(|partition| _ = pending.entry(partition).or_insert(oldest));
         }
@@ -115,7 +114,7 @@ impl Growth {
         Ok((!pending.is_empty()).then(|| Self { topics: topics.clone(), inputs, count, pending }))
     }
 
-    /// Checks that the state can move, and that no unread record needs state in its old partition.
+    /// Checks that the state can move, and that no unread record would be separated from its state.
     async fn check(
         &self,
         processor: &Processor,
@@ -133,14 +132,14 @@ impl Growth {
             return Err(error(message, &help));
         }
         for input in self.inputs.iter().filter(|input| !input.key.registered().is_empty()) {
-            // Only the keys of an internal topic can be hashed with a pinned schema id.
+            // Only internal topics can pin a schema id for partitioning, and only `look_up` fetches the pin.
             if processor.application.own_topics.contains(&input.topic) {
                 driver.service.look_up(std::slice::from_ref(input)).await?;
             } else {
                 driver.service.look_up_optional(std::slice::from_ref(input)).await?;
             }
         }
-        // If the topics have grown twice, an added partition also has records that were placed by an earlier count.
+        // Check the added partitions too: after two increases, they can have records placed by an earlier count.
         let all = self.topics.inputs.iter().flat_map(|input| (0..count).map(|partition| (*input, partition)));
         let mut unread = blocking(|| MergingReader::open_unread(&driver.config, &all.collect::<Vec<_>>(), offsets))?;
         let check = |topic: &str, raw: &RawRecord<'_>| {
@@ -191,7 +190,7 @@ impl Transactions {
         Ok((writer, transaction))
     }
 
-    /// Commits what `write` writes. A dry run has no transactions.
+    /// Runs `write` in a transaction and commits it. In a dry run, `transactions` is `None` and `write` just runs.
     async fn run(
         transactions: Option<&Self>,
         offsets: &[GroupOffset],
@@ -200,7 +199,7 @@ impl Transactions {
         let Some(Self { transaction, lock, .. }) = transactions else { return write().await };
         transaction.open().map_err(not_moved)?;
         let committed = write().await.and_then(|()| {
-            // Committing one offset again, unchanged, makes the brokers refuse the transaction if an instance has joined the group.
+            // Recommit one offset unchanged, so that brokers reject the transaction if an instance joined the group.
             let fence = offsets
                 .iter()
                 .find_map(|one| Some(([(one.topic.as_str(), one.partition, one.offset?)], &one.metadata)));

@@ -49,12 +49,11 @@ use placement::Placements;
 const MAX_ROUNDS: usize = 10;
 /// No further round starts after this time, because comparing many rows is slow.
 const COMPARE_TIMEOUT: Duration = Duration::from_mins(1);
-/// The pause between rounds, in which the service commits what it had read before the previous round.
+/// The pause between rounds, which lets the service commit the records that it has in flight.
 const ROUND_INTERVAL: Duration = Duration::from_millis(500);
-/// The number of records between flushes of state changes, which must fit in memory until then.
+/// The number of records between flushes. Unflushed state changes must fit in memory.
 const RECORDS_PER_FLUSH: usize = 100 * RECORDS_PER_BATCH;
 
-/// Executes a request.
 pub(super) async fn run(
     processor: Processor,
     request: ReplayRequest,
@@ -91,7 +90,7 @@ struct Replay<'d> {
     recovery: Recovery,
     /// The offsets at which the service would resume if it started now.
     recovered: Vec<GroupOffset>,
-    /// The reason why the service would refuse to resume at these offsets.
+    /// Why the service would refuse to resume at the `recovered` offsets, if it would.
     stranded: Option<String>,
 }
 

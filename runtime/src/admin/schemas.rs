@@ -13,7 +13,7 @@ use crate::record::error::SendError;
 use crate::service::ServiceError;
 use crate::streams::state::evolution::{SchemaCatalog, StoreSchema, is_schema_key};
 
-/// By changelog and partition: the schemas of this build, and the recorded ones.
+/// The schema of this build and the recorded schemas, by changelog and partition.
 pub(super) struct RecordedSchemas(BTreeMap<(&'static str, i32), (StoreSchema, SchemaCatalog)>);
 
 impl RecordedSchemas {
@@ -26,7 +26,7 @@ impl RecordedSchemas {
         Ok(Self(all))
     }
 
-    /// Returns whether a changelog record is a schema record, and applies it if so.
+    /// Applies a changelog record if it is a schema record, and returns whether it was.
     pub(super) fn observe(&mut self, changelog: &'static str, raw: &RawRecord<'_>) -> bool {
         let Some(key) = raw.key.filter(|key| is_schema_key(key)) else { return false };
         if let Some((_, catalog)) = self.0.get_mut(&(changelog, raw.partition)) {
@@ -36,7 +36,7 @@ impl RecordedSchemas {
         true
     }
 
-    /// A value in the schema of this build, or unchanged if it cannot be converted.
+    /// Converts a value to the schema of this build. Returns it unchanged if that fails.
     pub(super) fn convert(&mut self, partition: (&'static str, i32), key: &[u8], value: Vec<u8>) -> Vec<u8> {
         match self.0.get_mut(&partition).map(|(_, catalog)| catalog.convert(key, &value)) {
             Some(Ok(Cow::Owned(converted))) => converted,
@@ -62,7 +62,7 @@ impl RecordedSchemas {
         others.try_for_each(|key| write(writer, partition, key, None))
     }
 
-    /// Removes the unused schemas that the fingerprints of the values cannot identify as unused.
+    /// Removes the obsolete schemas that share this build's fingerprint, and records the writer's schema id.
     pub(super) fn end_rewrite(&self, writer: &StateWriter) -> Result<(), SendError> {
         self.0.iter().try_for_each(|(partition, (own, catalog))| {
             catalog.siblings().try_for_each(|key| write(writer, *partition, key, None))?;

@@ -25,11 +25,10 @@ use crate::service::settings::{Settings, SettingsError};
 use crate::service::{self, ServiceError};
 use crate::streams::state::restore::QuietContext;
 
-/// The exit codes of the CLI.
+/// The same exit codes as the CLI's.
 const USAGE_ERROR: u8 = 2;
 const ENVIRONMENT_ERROR: u8 = 3;
 
-/// Runs the command in the arguments after `admin`.
 pub(super) fn run(processor: Processor, arguments: &[String]) -> ExitCode {
     arguments::parse(arguments).and_then(|(command, format)| dispatch(processor, command, format)).unwrap_or_else(
         |message| {
@@ -39,7 +38,7 @@ pub(super) fn run(processor: Processor, arguments: &[String]) -> ExitCode {
     )
 }
 
-/// The error is a usage error.
+/// Runs a parsed command. Returns a usage error if the service does not support the command.
 fn dispatch(processor: Processor, command: AdminCommand, format: OutputFormat) -> Result<ExitCode, String> {
     let name = processor.application.info.name;
     Ok(match command {
@@ -93,7 +92,7 @@ fn execute<O: Operation>(
     if code == ExitCode::SUCCESS && terminal.has_findings() { ExitCode::FAILURE } else { code }
 }
 
-/// The service's settings, without the port and the transactional id of an instance that may run in the same container.
+/// The service's settings, with a separate port and transactional id: an instance may run in the same container.
 fn settings() -> Result<Settings, SettingsError> {
     let mut variables: BTreeMap<OsString, OsString> = std::env::vars_os().collect();
     let own =
@@ -115,7 +114,7 @@ async fn timeline(
 ) -> Result<(), ServiceError> {
     let event_log = processor.streams.past.as_ref().expect("the caller has checked that it is an aggregate");
     if !event_log.begin().keys_determine_partition() {
-        // The key contains a schema id.
+        // The record key starts with a schema id, which must be looked up first.
         driver.service.look_up(std::slice::from_ref(&event_log.schemas)).await?;
     }
     let key = event_log.record_key(&request.key).map_err(|reason| {

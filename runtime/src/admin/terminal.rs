@@ -19,7 +19,6 @@ pub(super) enum OutputFormat {
     Json,
 }
 
-/// The output of one command.
 pub(super) struct Terminal {
     format: OutputFormat,
     has_findings: AtomicBool,
@@ -27,10 +26,10 @@ pub(super) struct Terminal {
 
 /// A message that can be shown to an operator.
 pub(super) trait Printable {
-    /// Its lines; empty if there is nothing to show.
+    /// The human-readable text; empty if there is nothing to show.
     fn text(&self) -> String;
 
-    /// Whether the command exits with code 1 because of it.
+    /// Whether this message makes the command exit with code 1.
     fn is_finding(&self) -> bool {
         false
     }
@@ -62,7 +61,7 @@ impl Terminal {
     }
 }
 
-/// Prints a message that is not a result.
+/// Prints a message to stderr.
 pub(super) fn note(text: &str) {
     // A failed write to stderr cannot be reported anywhere.
     writeln!(io::stderr(), "{}", sanitize(text)).ok();

@@ -1,7 +1,7 @@
 //! Writes rebuilt rows and their checkpoints to changelogs and output tables.
 //!
 //! The caller chooses the guarantee. A replay wraps the writes in a transaction, because readers of its tables keep
-//! running. A rebuild of aggregates does not, because their state may be too large for one.
+//! running. A rebuild of aggregates does not, because their state may be too large for one transaction.
 
 use auth::kafka::ClientConfig;
 
@@ -12,7 +12,6 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::{Service, ServiceError};
 use crate::streams::checkpoint::CheckpointRecord;
 
-/// A record of a changelog or a table.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StateRecord<'r> {
     pub(super) topic: &'static str,

@@ -1,4 +1,4 @@
-//! Every earlier name of a public item of `stream`. They keep working without a warning, and are not documented.
+//! Aliases for the earlier names of items in `stream`. They are hidden from the docs, and cause no warning.
 
 #[doc(hidden)]
 pub use super::stream::{

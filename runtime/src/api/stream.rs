@@ -1,7 +1,7 @@
-//! Stateful stream processing: what generated flows and aggregates are made of.
+//! Stateful stream processing: the building blocks of generated flows and aggregates.
 //!
-//! Application code meets [`ProcessContext`] in a `process` stage, and [`Decider`] in an event-sourced aggregate. Generated code
-//! uses the rest:
+//! Application code uses [`ProcessContext`] in a `process` stage, and [`Decider`] in an event-sourced aggregate.
+//! Generated code uses the rest:
 //!
 //! * [`SubTopology`] declares the stages that share state, and [`watermark`] their event time.
 //! * [`Table`], [`VersionedTable`], [`Windows`], [`Sessions`] and [`Sliding`] are state stores, and [`aggregate`] has the functions that

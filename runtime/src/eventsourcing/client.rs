@@ -30,9 +30,9 @@ use crate::service::{Service, ServiceError};
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
-/// How long a command is retried while it is unsent or its outcome is unknown.
+/// How long a command is retried if it was not sent or its outcome is unknown.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause before a retry, which looks up the owner again.
+/// The pause before a retry.
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the partition count of a topic is cached.
@@ -167,14 +167,12 @@ pub(crate) struct CommandClient {
     known: Mutex<RoutingCache>,
 }
 
-/// The result of sending a command to an instance.
 struct HttpReply {
     outcome: Result<u64, CommandError>,
-    /// Whether the instance has refused the token, which a retry would send again.
+    /// Whether the instance rejected the token, in which case a retry cannot succeed.
     is_denied: bool,
 }
 
-/// Cached partition count and owner addresses.
 #[derive(Debug, Default)]
 struct RoutingCache {
     /// The partition count of the topic, and when it was fetched.
@@ -212,7 +210,6 @@ impl CommandClient {
         Ok(HttpReply { outcome: result, is_denied })
     }
 
-    /// The partition count of the topic.
     fn partitions(&self) -> Result<i32, String> {
         let known = self.known().partitions;
         if let Some((count, _)) = known.filter(|(_, since)| since.elapsed() < METADATA_MAX_AGE) {
@@ -232,7 +229,7 @@ impl CommandClient {
         }
     }
 
-    /// The address of the instance that owns a partition. The error is a phrase that gives the reason.
+    /// Looks up the address of the instance that owns a partition.
     fn address(&self, partition: i32) -> Result<String, String> {
         let metadata = offset_metadata(&self.client, &[(self.topic, partition)], REQUEST_TIMEOUT)
             .map_err(|error| lookup_error(&error))?;
@@ -292,8 +289,8 @@ impl Producer {
 }
 
 impl ProducerService {
-    /// Declares the consumer group of the aggregate whose command topic is `topic`, so that [`Producer::ask`] can find
-    /// it.
+    /// Declares the consumer group of the aggregate whose command topic is `topic`. [`Producer::ask`] needs the group
+    /// to find the aggregate's instances.
     #[must_use]
     pub fn asks<K: Format, V: Format>(mut self, topic: Topic<K, V>, group: &'static str) -> Self {
         let (topic, group) = (topic.cluster_name(), prefix::name(group));

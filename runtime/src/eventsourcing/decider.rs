@@ -1,6 +1,6 @@
 //! Decides the commands of event-sourced aggregates, such as accounts or orders, and applies their events.
 //!
-//! The commands of one aggregate are decided sequentially. The outcome, events or a rejection, is known before anything
+//! The commands of one aggregate are decided sequentially. The outcome (events or rejection) is known before anything
 //! is written. The events, the new state and the command's offset are committed in one transaction. The state includes
 //! the ids of the latest commands, which makes retries idempotent.
 //!
@@ -34,9 +34,9 @@ pub trait Decider: 'static {
     type Id: ?Sized;
     /// The state of an aggregate.
     type State: Encode + Decode + Clone + Send + Sync + 'static;
-    /// The commands that it accepts.
+    /// The commands that the aggregate accepts.
     type Command: ?Sized;
-    /// The events that it emits.
+    /// The events that the aggregate emits.
     type Event;
 
     /// Returns the events that result from a command. `state` is `None` before the first event.
@@ -81,7 +81,7 @@ impl fmt::Display for Rejection {
 /// An aggregate as it is held in the state store.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AggregateState<S> {
-    /// The number of its events.
+    /// The number of applied events.
     pub(crate) version: u64,
     /// `None` before the first event.
     pub(crate) state: Option<S>,
@@ -118,12 +118,12 @@ impl<S> AggregateState<S> {
         self.recent.iter().find(|(known, _)| *known == command).map(|(_, version)| *version)
     }
 
-    /// The oldest command id, which the next command evicts, with the version after it.
+    /// The oldest command id and the version after that command, if the next command will evict it.
     fn next_to_evict(&self) -> Option<(u64, u64)> {
         self.recent.first().copied().filter(|_| self.recent.len() >= MAX_RECENT_COMMANDS)
     }
 
-    /// Records the command that caused the last event. It may have caused the previous event too.
+    /// Records the command that caused the last event. A command with several events gets one entry.
     fn record_command(&mut self, command: u64) {
         if let Some((last, version)) = self.recent.last_mut().filter(|(last, _)| *last == command) {
             (*last, *version) = (command, self.version);
@@ -186,7 +186,7 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
     let known = aggregates.get(id);
     let version = known.map_or(0, |known| known.version);
     let headers = output.command_headers();
-    // Older ids exist only once the aggregate's own list is full.
+    // Ids move to `older` only once the aggregate's own list of ids is full.
     let oldest = known.zip(headers.id).and_then(|(known, _)| known.next_to_evict());
     let older = older.zip(oldest).map(|(older, oldest)| (older, key_fingerprint::<K>(id), oldest));
     let repeated = known.zip(headers.id).and_then(|(known, command)| {
@@ -238,8 +238,10 @@ fn key_fingerprint<K: Key>(id: &K::Borrowed) -> u64 {
     fingerprint(&bytes)
 }
 
-/// Applies an event during a replay. An event without a version was written by another producer. It is applied if it
-/// precedes the aggregate's own events and was adopted by a rebuild; otherwise it is ignored.
+/// Applies an event during a replay.
+///
+/// An event without a version comes from another producer. It is applied only before the aggregate's own events. If
+/// those start at version 1, no rebuild has adopted the earlier events, and their effect is discarded.
 ///
 /// # Errors
 ///

@@ -35,10 +35,8 @@ pub(crate) struct EventLog {
     printer: JsonPrinter,
 }
 
-/// Converts the bytes of a record to their state-store encoding.
 type Read = Box<dyn Fn(&[u8], &SideSchemas) -> Result<Vec<u8>, Undecodable> + Send + Sync>;
 
-/// Receives a changelog topic, a key, its value and its timestamp.
 pub(crate) type Visitor<'a> = &'a mut dyn FnMut(&'static str, &[u8], &[u8], i64);
 
 /// The aggregates of one partition during a replay. They start empty.
@@ -52,13 +50,12 @@ pub(crate) trait EventReplay: Send {
     /// The state of an aggregate as JSON.
     fn state_json(&self, key: &[u8]) -> String;
 
-    /// A key as JSON.
     fn key_json(&self, key: &[u8]) -> String;
 
     /// Whether stored keys equal the record keys, so that the partition can be computed from them.
     fn keys_determine_partition(&self) -> bool;
 
-    /// Starts from the in-memory changelogs of a test.
+    /// Restores the state from in-memory changelogs.
     fn resume(&mut self, memory: &MemoryChangelogs, partition: i32);
 }
 
@@ -105,8 +102,7 @@ impl EventLog {
         (self.begin)(self.settings.clone())
     }
 
-    /// The id of the aggregate that an event belongs to. Empty if the key cannot be decoded: the aggregate writes no
-    /// such keys.
+    /// The id of an event's aggregate. Empty if the key cannot be decoded; the aggregate never writes such a key.
     pub(crate) fn id(&self, raw: &RawRecord<'_>) -> Vec<u8> {
         (self.id)(raw.key.unwrap_or_default(), &self.schemas.key).unwrap_or_default()
     }
@@ -234,7 +230,7 @@ impl EventReplay for Replayed {
 }
 
 impl<S: State> SubTopology<S> {
-    /// Applies `step` to the events of an aggregate when they are replayed. A running service does not read them.
+    /// Registers `step`, which applies an aggregate's events during a replay. A running service does not read `topic`.
     #[must_use]
     pub fn past<K: Key, V: Key>(self, topic: Topic<K, V>, step: Step<K, V, S>) -> Self {
         self.past_as(topic, step, |event| event)

@@ -10,14 +10,13 @@ use super::gateway::Command;
 use crate::service::token::HttpTokens;
 use crate::streams::query::routes::parameters::sender_prefix;
 
-/// The timeout of the request. The owner's own timeout for the reply is slightly shorter.
+/// The request timeout. It is slightly longer than the owner's `REPLY_TIMEOUT`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// The content type of a forwarded command.
 pub(crate) const RECORD_CONTENT_TYPE: &str = "application/octet-stream";
 
-/// Forwards a command, and returns the status and body of the response. The error is a phrase that gives the reason.
-/// Blocks.
+/// Forwards a command, and returns the status and body of the response. Blocks.
 pub(crate) fn post(address: &str, command: &Command, tokens: &HttpTokens) -> Result<(u16, String), String> {
     let unreachable = |error: ureq::Error| format!("the owning instance at {address} does not respond ({error})");
     let config = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);

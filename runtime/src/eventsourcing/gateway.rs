@@ -59,13 +59,12 @@ pub(crate) struct Command {
     pub(crate) id: String,
     /// The expected version of the aggregate.
     pub(crate) version: Option<u64>,
-    /// The trace of its sender.
+    /// The sender's trace context.
     #[cfg(feature = "opentelemetry")]
     pub(crate) trace: opentelemetry::Context,
 }
 
 impl Command {
-    /// Creates a command with a random id.
     pub(crate) fn new(key: Vec<u8>, value: Vec<u8>) -> Self {
         let random = || RandomState::new().hash_one(Instant::now());
         Self {
@@ -92,7 +91,6 @@ pub(crate) enum CallError {
 #[derive(Debug)]
 pub(crate) struct CommandGateway {
     pub(crate) commands: CommandTopic,
-    /// Converts commands from JSON.
     json: JsonPrinter,
     producer: Producer,
     calls: Arc<PendingReplies>,
@@ -127,7 +125,7 @@ impl CommandGateway {
         Ok(value)
     }
 
-    /// The partition of an aggregate, given the partition count, and whether its task runs in this instance.
+    /// Returns the aggregate's partition among `count` partitions, and whether this instance runs its task.
     pub(crate) fn partition(&self, queries: &Queries, key: &[u8], count: i32) -> (i32, bool) {
         let partition = partition_of(key, count);
         // An aggregate has one sub-topology.
@@ -171,13 +169,12 @@ impl CommandGateway {
 }
 
 impl CommandTopic {
-    /// Parses a key. The error describes the expected format.
     pub(crate) fn key(&self, text: &str) -> Result<Vec<u8>, String> {
         self.key.parse(text).map_err(|expected| format!("the key must be {expected}"))
     }
 }
 
-/// Selects the command type in a topic with several: `{"Deposit": {...}}`.
+/// Selects the command type: returns its index and body. With several types, the JSON is `{"Deposit": {...}}`.
 pub(super) fn select_contract<'j>(contracts: &[Contract], json: &'j Value) -> Result<(usize, &'j Value), String> {
     if contracts.len() == 1 {
         return Ok((0, json));

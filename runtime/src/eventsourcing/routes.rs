@@ -26,13 +26,13 @@ use crate::streams::query::routes::{HERE, HttpError, QueryServer, RETRY_HELP};
 const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Browsers do not send this content type across origins without a CORS preflight.
+/// Requiring JSON blocks cross-site requests: browsers do not send it across origins without a CORS preflight.
 const JSON: &str = "application/json";
 
 /// Serves `/commands`. It finds the owner of a partition as interactive queries do.
 pub(crate) struct CommandServer {
     pub(crate) server: Arc<QueryServer>,
-    /// Set before the service has started, if it is an aggregate.
+    /// Set during startup if the service is an aggregate.
     pub(crate) gateway: Arc<OnceLock<CommandGateway>>,
 }
 
@@ -116,7 +116,7 @@ impl CommandServer {
         forwarded.unwrap_or_else(|error| Err(HttpError::unavailable(error.to_string())))
     }
 
-    /// The gateway. In an aggregate, it is set before the service has started.
+    /// Returns the gateway. Fails if the service has not started or is not an aggregate.
     fn gateway(&self) -> Result<&CommandGateway, HttpError> {
         self.server.started()?;
         self.gateway.get().ok_or_else(|| {
@@ -125,14 +125,13 @@ impl CommandServer {
         })
     }
 
-    /// The partition count of the command topic.
+    /// Fetches the partition count of the command topic.
     async fn count(self: &Arc<Self>, gateway: &CommandGateway) -> Result<i32, HttpError> {
         let (this, topic) = (Arc::clone(self), gateway.commands.schemas.topic);
         let count = tokio::task::spawn_blocking(move || this.server.partitions_of(topic)).await;
         count.unwrap_or_else(|error| Err(HttpError::unavailable(error.to_string())))
     }
 
-    /// Forwards a command to the instance that owns the partition.
     fn forward_to_owner(&self, partition: i32, request: &Command) -> Result<(StatusCode, String), HttpError> {
         let (catalogs, own) = self.server.started()?;
         let rebalancing =
@@ -196,7 +195,6 @@ fn request(gateway: &CommandGateway, parameters: &Parameters, kind: &str, body: 
     Ok(Command { id, version: version.transpose()?, ..request })
 }
 
-/// The error for a request body that could not be read completely.
 fn body_error(rejection: &BytesRejection) -> HttpError {
     let help = "a command must fit into a Kafka record: about 1 MB, unless the topic sets another limit";
     HttpError::new(rejection.status(), format!("cannot read the request body: {}", rejection.body_text()), help)

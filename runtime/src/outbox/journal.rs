@@ -3,8 +3,8 @@
 //! The mark is stored as offset metadata of a dedicated consumer group that never has members. All relays of an outbox
 //! share one transactional id, so a new relay ends the open transaction of its predecessor and fences it.
 //!
-//! A committed offset belongs to a topic, so a mark names the topic that it is committed for: the next version of the
-//! service may reorder its topics or drop that one.
+//! An offset must be committed for some topic. The mark includes that topic's name, because the next version of the
+//! service may reorder or remove topics, and must still find the offset.
 
 use std::time::Duration;
 
@@ -25,10 +25,9 @@ use crate::service::{Service, ServiceError};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Separates a mark from the name of its topic.
 const MARK_SEPARATOR: char = '@';
 
-/// Writes rows and marks.
+/// Produces rows and commits their mark, in Kafka transactions.
 pub(super) struct Journal {
     atomic: TransactionWriter,
     group: &'static str,
@@ -50,7 +49,7 @@ pub(super) enum Batches {
 pub(super) enum Unwritten {
     /// The row at this index was rejected.
     Refused(usize, SendError),
-    /// An unknown row was rejected. Retry with single-record batches to find it.
+    /// A row was rejected, but it is not known which. Retry with single-record batches to find it.
     Some,
     /// The journal is unusable and must be reopened.
     Over(String),
@@ -76,7 +75,7 @@ impl Journal {
         Ok(Self { atomic, group: name, topic })
     }
 
-    /// Whether the journal must be opened again before its next transaction, to fence a request that may still reach a broker.
+    /// Whether the journal must be reopened before its next transaction, to fence a request that is still in flight.
     pub(super) fn needs_new_epoch(&self) -> bool {
         self.atomic.needs_new_epoch()
     }
@@ -90,7 +89,7 @@ impl Journal {
     pub(super) fn has_committed(&self, mark: &str, service: &Service, encoder: &Encoder) -> Result<bool, String> {
         let topics: Vec<&str> = match mark.split_once(MARK_SEPARATOR) {
             Some((_, topic)) => vec![topic],
-            // A mark of format 1 was committed for whichever topic was first at the time.
+            // A mark of format 1 names no topic. It was committed for the service's first topic at that time.
             None => encoder.topics().iter().map(|schemas| schemas.topic).collect(),
         };
         let marks = block_in_place(|| {

@@ -5,7 +5,7 @@
 //! reads both marks: if they match, the recorded batch was produced.
 //!
 //! One instance is the active relay, and the others watch its heartbeats. A brief overlap is harmless: a new relay
-//! fences its predecessor first in the database and then in Kafka, so what it reads afterwards is final.
+//! fences its predecessor first in the database and then in Kafka, so the marks that it then reads cannot change.
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::sync::Arc;
@@ -29,18 +29,17 @@ use crate::service::signal::StopSignal;
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before the relay restarts, and between attempts to take over.
 const RESTART_DELAY: Duration = Duration::from_millis(500);
-/// The range of the poll interval for an empty outbox: short after an insert, longer later.
+/// The minimum and maximum poll interval for an empty outbox. An insert resets the interval to the minimum.
 const POLL_BACKOFF: [Duration; 2] = [Duration::from_millis(5), Duration::from_millis(100)];
-/// The heartbeat interval, and the silence after which another instance takes over.
+/// The heartbeat interval, and how long without a heartbeat until another instance takes over.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(15);
-/// The range of the backoff before a rejected row is retried.
+/// The minimum and maximum backoff before a rejected row is retried.
 const RETRY_BACKOFF: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(30)];
 
 /// The maximum number of rows in a transaction of single-record batches, which keeps the transaction short.
 const MAX_UNBATCHED_ROWS: i64 = 100;
 
-/// The reason reported by a relay that has been replaced.
 const TAKEN_OVER: &str = "another instance has taken over the outbox relay";
 
 type RelayOptions<D> = <<D as Database>::Connection as Connection>::Options;
@@ -97,7 +96,7 @@ impl<D: Storage> Relay<D> {
         let mut written = if is_written { noted.ids } else { NO_IDS.to_owned() };
         let mut tries = Attempts::new();
         loop {
-            // Opening the journal fences other relays, so it precedes the database check that this one is still active.
+            // Opening the journal fences other relays, so `D::next` must then check that this relay is still active.
             if journal.needs_new_epoch() {
                 journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
             }
@@ -166,8 +165,8 @@ impl<D: Storage> Relay<D> {
             if last != seen {
                 (seen, since) = (last.clone(), Instant::now());
             }
-            // A restarted instance need not wait for its earlier process. After the first takeover, compare the unique
-            // name, because another process may have the same instance name.
+            // A restarted instance need not wait for its earlier process. But once this relay has taken over, it
+            // compares its unique name, because another process may have the same instance name.
             let is_mine =
                 if self.me.name.is_empty() { last.instance == self.me.instance } else { last.name == self.me.name };
             if is_mine || last.instance.is_empty() || since.elapsed() >= HEARTBEAT_TIMEOUT {
@@ -237,7 +236,6 @@ impl Attempts {
     }
 }
 
-/// Runs a database operation with a timeout.
 pub(super) async fn with_timeout<T>(step: impl Future<Output = sqlx::Result<T>>) -> Result<T, Reason> {
     match timeout(DATABASE_TIMEOUT, step).await {
         Ok(Ok(with_timeout)) => Ok(with_timeout),
@@ -247,7 +245,6 @@ pub(super) async fn with_timeout<T>(step: impl Future<Output = sqlx::Result<T>>)
     }
 }
 
-/// A random unique id.
 fn unique() -> String {
     let part = || RandomState::new().build_hasher().finish();
     format!("{:016x}{:016x}", part(), part())

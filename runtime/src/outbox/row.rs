@@ -22,7 +22,6 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{Registered, SideSchemas, TopicSchemas};
 use crate::service::Service;
 
-/// The position of the schema id in the wire format.
 const ID: std::ops::Range<usize> = 1..5;
 /// An upper bound on the overhead of a single-record batch, beyond its key, value and headers.
 const BATCH_OVERHEAD: usize = 100;
@@ -43,10 +42,8 @@ pub struct Row {
     pub(super) time: i64,
 }
 
-/// The headers of an inserted record.
 pub(super) type Headers = Vec<(String, Vec<u8>)>;
 
-/// Encodes records as rows.
 pub(super) struct Encoder {
     topics: Vec<TopicSchemas>,
     /// The same topics, with schema indexes in place of schema ids.
@@ -118,7 +115,7 @@ impl Encoder {
 }
 
 impl Row {
-    /// The headers that it was inserted with.
+    /// Decodes the row's headers.
     pub(super) fn headers(&self) -> Result<Headers, String> {
         let texts: Vec<(String, String)> = serde_json::from_str(&self.headers).map_err(|error| error.to_string())?;
         let decode = |(name, value): (String, String)| Ok((name, BASE64_STANDARD.decode(value)?));
@@ -145,7 +142,7 @@ pub(super) fn ids(rows: &[Row]) -> String {
     json!(rows.iter().map(|row| row.id).collect::<Vec<_>>()).to_string()
 }
 
-/// A cache of the registry ids of schemas that rows store as text.
+/// Caches the registry ids of the schemas that rows store as text.
 #[derive(Default)]
 pub(super) struct Ids(HashMap<String, u32>);
 
@@ -188,7 +185,7 @@ fn described(side: &SideSchemas, payload: Option<&[u8]>) -> Option<Value> {
     }))
 }
 
-/// Parses a schema description. The result is leaked, which is bounded: there is one per schema version in the outbox.
+/// Parses the output of `described`. The result is leaked, but only once per schema version in the outbox.
 fn contract(schema: &Value) -> &'static Contract {
     let text = |value: &Value| -> &'static str { value.as_str().unwrap_or_default().to_owned().leak() };
     let list = |value: &Value| -> &'static [&'static str] {

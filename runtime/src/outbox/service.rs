@@ -43,7 +43,8 @@ pub struct OutboxService<D> {
 }
 
 impl<D: Storage> OutboxService<D> {
-    /// Creates a service. `name` identifies its outbox in the tables, and is its consumer group and transactional id.
+    /// Creates a service. `name` identifies its outbox in the tables, and also serves as its consumer group and
+    /// transactional id.
     pub fn new(info: ServiceInfo, name: &'static str) -> Self {
         Self { info, name: prefix::name(name), topics: Vec::new(), numbered: Vec::new(), database: PhantomData }
     }
@@ -113,7 +114,7 @@ impl<D: Storage> OutboxService<D> {
         service.readiness().started();
         let outcome = work(Outbox { shared, database }).await;
         finishing.set();
-        // The application's runtime may be shutting down, and then has no timers.
+        // Use a timer of the watch thread, because the application's runtime may be shutting down.
         let overdue = service.watch().spawn(async { sleep(ShutdownDeadline::FLUSH).await });
         tokio::select! {
             _ = &mut relay => {}

@@ -1,4 +1,4 @@
-//! Stores the trace context with an inserted row, so that the trace continues whichever relay sends the record.
+//! Stores the trace context with an inserted row, so that any relay can continue the trace.
 
 use super::row::{Headers, Row};
 use crate::librdkafka::Header;

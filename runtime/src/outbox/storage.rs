@@ -13,11 +13,10 @@ use sqlx::{Connection, Database, Row as _};
 
 use super::row::{Row, ids};
 
-/// The maximum number of rows in a batch, and its approximate maximum size.
+/// The maximum number of rows in a batch, and the batch's approximate maximum size in bytes.
 pub(super) const MAX_ROWS: i64 = 1000;
 const MAX_BYTES: i64 = 8 << 20;
 
-/// An empty list of row ids.
 pub(super) const NO_IDS: &str = "[]";
 
 type Options<D> = <<D as Database>::Connection as Connection>::Options;
@@ -131,7 +130,7 @@ fn last_of(sizes: &[(i64, i64)]) -> Option<i64> {
     fits.last().map(|(id, _)| *id)
 }
 
-/// Masks the secrets among the parameters of a URL that `sqlx` ignores, such as `sslpassword`, because it logs their values.
+/// Masks secrets in the URL parameters that `sqlx` ignores, such as `sslpassword`, because `sqlx` logs those values.
 #[cfg(any(test, feature = "outbox-postgres", feature = "outbox-sqlite"))]
 fn without_ignored_secrets(url: &str) -> String {
     let Some((address, query)) = url.split_once('?') else { return url.to_owned() };
@@ -257,7 +256,7 @@ storage!(sqlx::Postgres {
     // PgBouncer refuses this startup parameter by default, and PostgreSQL needs it only before version 12.
     options: |options| options.extra_float_digits(None),
     // If a relay dies in this transaction, its locks block the next relay until the server notices, which can take
-    // hours. A live relay has timed out by this time anyway.
+    // hours. The timeout does not affect a live relay, which gives up after `DATABASE_TIMEOUT` anyway.
     begin: "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'",
     delete: "DELETE FROM topology_outbox WHERE service = $1 \
              AND id = ANY (ARRAY(SELECT json_array_elements_text($2::json)::bigint))"

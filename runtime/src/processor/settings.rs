@@ -7,7 +7,7 @@ use super::Processor;
 use crate::service::embed::{Config, Error};
 use crate::service::own_settings::{self, OwnSettings};
 
-/// The origin of the settings that a flow uses.
+/// Provides the settings of a flow.
 pub(super) struct SettingsSource {
     type_id: TypeId,
     read: ReadSettings,
@@ -58,7 +58,7 @@ impl Processor {
         own_settings::from_config(config, read).map(|value| self.application.enrich_config.settings.set(value))
     }
 
-    /// Applies settings that were given in code. Returns the parser if they have to be read instead.
+    /// Applies the settings that were given in code. If there are none, returns the parser that reads them.
     fn unread_settings(&mut self) -> Option<ReadSettings> {
         let SettingsSource { read, given, .. } = self.settings.take()?;
         let Some(value) = given else { return Some(read) };

@@ -38,24 +38,22 @@ pub(super) type Resources = StreamResources;
 #[derive(Default)]
 pub(crate) struct Definition {
     changelogs: Vec<&'static str>,
-    /// The changelogs whose values include their age.
+    /// The changelogs whose values include the entry's age at write time.
     dated: Vec<&'static str>,
     /// The schemas of the stores that hold whole rows.
     pub(crate) schemas: Vec<StoreSchema>,
     /// The identity of each store: the definitions that its content depends on.
     pub(crate) identities: Vec<StoreIdentity>,
-    /// The topics of each sub-topology.
     pub(crate) topics: Vec<StateTopics>,
     /// The state stores of each sub-topology.
     catalogs: Vec<StoreCatalog>,
     event_time: Declared,
-    /// Whether it maintains standby replicas.
     pub(crate) has_standby: bool,
     has_globals_on_disk: bool,
     globals: Vec<GlobalTable>,
-    /// The topic of its commands, if it is an aggregate.
+    /// The command topic, if the processor is an aggregate.
     commands: Option<CommandTopic>,
-    /// The events of that aggregate, if they can be replayed.
+    /// The aggregate's event log, if it can be replayed.
     pub(crate) past: Option<EventLog>,
     pub(crate) replay_scope: Option<ReplayScope>,
 }
@@ -67,7 +65,6 @@ pub(crate) struct ReplayScope {
     pub(crate) warnings: &'static [&'static str],
 }
 
-/// The route of a stateless task.
 pub(super) fn route(schemas: TopicSchemas, pass: Box<dyn RecordFn>, resources: Resources) -> Arc<dyn Route> {
     Forwarding::route(StatelessTask { schemas, pass, resources: resources.engine.clone() }, resources)
 }
@@ -122,9 +119,9 @@ impl Processor {
         self
     }
 
-    /// Declares pairs of a sink or changelog and the description of a stage that holds back results for that topic, or
-    /// whose rows the topic contains. Committed offsets record these pairs. A later version that still writes such a
-    /// topic without that stage refuses to start.
+    /// Declares `(topic, stage description)` pairs: the stage holds back results for that sink or changelog, or writes
+    /// its rows there. Committed offsets record the pairs, so that a later version refuses to start if it still writes
+    /// the topic but no longer has the stage.
     #[must_use]
     pub fn holds_back(mut self, holders: &'static [(&'static str, &'static str)]) -> Self {
         let holders = prefix::each(holders, |(topic, holder)| (prefix::topic(topic), holder));
@@ -169,8 +166,8 @@ impl Processor {
         self
     }
 
-    /// Sets how long after its peers in other partitions a record may reach Kafka without being late. A partition without new records
-    /// holds back the others for this long. `TOPOLOGY_MAX_PRODUCER_DELAY` replaces it. Default: 10 s.
+    /// Sets how much later than the records of other partitions a record may reach Kafka without being late. An idle
+    /// partition holds back the others for this long. `TOPOLOGY_MAX_PRODUCER_DELAY` overrides it. Default: 10 s.
     #[must_use]
     pub fn max_producer_delay(mut self, delay: Duration) -> Self {
         self.streams.event_time.limits.producer_delay = milliseconds(delay);
@@ -184,23 +181,23 @@ impl Processor {
         self
     }
 
-    /// Names an input that updates a table: among records of the same event time, its records precede those of inputs
-    /// that are named later, or not at all.
+    /// Declares an input that updates a table. Among records with the same event time, those of table inputs are
+    /// processed first, in the order in which the inputs are declared.
     #[must_use]
     pub fn table_input(mut self, topic: &'static str) -> Self {
         self.streams.event_time.tables.push(prefix::topic(topic));
         self
     }
 
-    /// Names the inputs that must have reached the event time of a record of `topic` before it is processed. Default:
-    /// all inputs of its sub-topology, which would deadlock if one of them is computed from `topic`.
+    /// Declares the inputs that must reach the event time of a record of `topic` before that record is processed.
+    /// Default: all inputs of the sub-topology, which deadlocks if one of them is computed from `topic`.
     #[must_use]
     pub fn waits_for(mut self, topic: &'static str, inputs: &'static [&'static str]) -> Self {
         self.streams.event_time.waits.push((prefix::topic(topic), prefix::topics(inputs)));
         self
     }
 
-    /// The topics that its checkpoints cover; `None` if it is stateless.
+    /// The topics that the processor's checkpoints cover; `None` if the processor is stateless.
     pub(crate) fn layout(&self) -> Option<Layout> {
         let Self { application, streams, .. } = self;
         let is_aggregate = streams.commands.is_some() || streams.past.is_some();

@@ -31,7 +31,7 @@ pub trait Format: private::Sealed + 'static {
     #[doc(hidden)]
     fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Self::Value, Undecodable>;
 
-    /// Decodes a value that lives only for the call to `take`.
+    /// Decodes a value and lends it to `take`, which lets a format avoid a copy.
     #[doc(hidden)]
     #[inline]
     fn lend<R>(
@@ -87,13 +87,13 @@ pub struct Nullable<F>(PhantomData<fn() -> F>);
 #[derive(Clone, Copy, Debug)]
 pub struct Unused<F>(PhantomData<fn() -> F>);
 
-/// Whether anything was written: a null and an empty value are different things in Kafka.
+/// Whether the payload is null. Kafka distinguishes null from an empty value.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
     /// The payload is null.
     Null,
-    /// The payload is the bytes written, which may be empty.
+    /// The payload consists of the written bytes, and may be empty.
     Bytes,
 }
 

@@ -1,24 +1,24 @@
 //! Turns the names in generated code into names on the cluster, by adding the prefix of the environment.
 //!
-//! A name is translated once, where a public function receives it. The rest of the runtime has only names on the cluster, so transactional
-//! ids, state files, outbox rows and metrics follow. Application code sees only declared names, and behaves alike in all environments.
-//! Services are declared before their configuration is read, so the prefix comes from the environment of the process.
+//! A name is prefixed once, when a public function receives it, so transactional ids, state files, outbox rows and
+//! metrics use prefixed names. Application code sees only declared names, and behaves alike in all environments. The
+//! prefix comes from the process's variables, because services are declared before their configuration is read.
 
 use std::collections::BTreeSet;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 /// The variable with the prefix. Earlier releases treat it as an unknown librdkafka property, and refuse to start.
 pub(crate) const PREFIX_VARIABLE: &str = "TOPOLOGY_KAFKA_PREFIX";
-/// The variable with the topics that do not get the prefix, separated by commas.
+/// The variable that lists the topics without the prefix, separated by commas.
 pub(crate) const UNPREFIXED_VARIABLE: &str = "TOPOLOGY_UNPREFIXED_TOPICS";
 
-/// The prefix of this process; empty if it has none. The settings report a value that is not valid.
+/// The prefix of this process, or an empty string. `Settings` validates it.
 pub(crate) static PREFIX: LazyLock<String> = LazyLock::new(|| std::env::var(PREFIX_VARIABLE).unwrap_or_default());
 /// The value of [`UNPREFIXED_VARIABLE`] in this process.
 pub(crate) static UNPREFIXED: LazyLock<String> =
     LazyLock::new(|| std::env::var(UNPREFIXED_VARIABLE).unwrap_or_default());
 
-/// A group, a subject or an outbox with the prefix.
+/// Adds the prefix to the name of a group, a subject or an outbox.
 pub(crate) fn name(declared: &'static str) -> &'static str {
     /// Each name is leaked once.
     static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
@@ -44,17 +44,16 @@ pub(crate) fn of_topic(declared: &str) -> &'static str {
     if UNPREFIXED.split(',').any(|other| other.trim() == declared) { "" } else { PREFIX.as_str() }
 }
 
-/// The names of several topics on the cluster.
 pub(crate) fn topics(declared: &'static [&'static str]) -> &'static [&'static str] {
     each(declared, topic)
 }
 
-/// Translates the names in a list. With a prefix the result is leaked, so this is only for the declaration of a service.
+/// Translates each name in a list. With a prefix the result is leaked, so call this only to declare a service.
 pub(crate) fn each<T: Copy>(declared: &'static [T], translate: impl Fn(T) -> T) -> &'static [T] {
     if PREFIX.is_empty() { declared } else { declared.iter().copied().map(translate).collect::<Vec<_>>().leak() }
 }
 
-/// The prefix of the subjects that a subject references. They are prefixed if the referencing subject is.
+/// The prefix for the references of `subject`. References are prefixed only if `subject` is.
 pub(crate) fn of_references(subject: &str) -> &'static str {
     if subject.starts_with(PREFIX.as_str()) { PREFIX.as_str() } else { "" }
 }

@@ -7,7 +7,7 @@
 /// The maximum number of indexes in a record, which limits the nesting of messages.
 const MAX_INDEXES: usize = 100;
 
-/// The messages of a file.
+/// The message names of a `.proto` file, with their nesting.
 #[derive(Debug, Default)]
 pub(crate) struct Outline {
     package: Option<String>,
@@ -53,7 +53,7 @@ impl Outline {
 
     fn add(&mut self, name: &str, around: &[Option<usize>]) -> usize {
         let number = self.messages.len();
-        // A group in a `oneof` belongs to the message around both.
+        // A `group` inside a `oneof` is nested in the enclosing message.
         match around.iter().rev().find_map(|around| *around) {
             Some(outer) => self.messages[outer].inner.push(number),
             None => self.outermost.push(number),
@@ -62,7 +62,7 @@ impl Outline {
         number
     }
 
-    /// The full name of the message that indexes lead to.
+    /// The full name of the message at these message indexes.
     pub(crate) fn message(&self, indexes: &[u32]) -> Option<String> {
         let mut among = &self.outermost;
         let mut names: Vec<&str> = self.package.as_deref().into_iter().collect();
@@ -74,7 +74,7 @@ impl Outline {
         Some(names.join("."))
     }
 
-    /// The indexes that lead to the message with this full name.
+    /// The message indexes of the message with this full name.
     pub(crate) fn indexes(&self, name: &str) -> Option<Vec<u32>> {
         let name = match &self.package {
             Some(package) => name.strip_prefix(package)?.strip_prefix('.')?,
@@ -180,7 +180,7 @@ pub(crate) fn split_indexes(body: &[u8]) -> Option<(Vec<u32>, &[u8])> {
     Some((indexes, rest))
 }
 
-/// A zigzag varint that is not negative.
+/// Reads a non-negative zigzag varint, and returns it with the remaining bytes.
 fn varint(bytes: &[u8]) -> Option<(u32, &[u8])> {
     let mut value = 0_u64;
     for (at, byte) in bytes.iter().enumerate().take(5) {
@@ -236,7 +236,7 @@ mod tests {
             let bytes = [&indexes_to_bytes(indexes)[..], b"body"].concat();
             assert_eq!(split_indexes(&bytes), Some((indexes.to_vec(), &b"body"[..])));
         }
-        // The first message written in full, as some clients do.
+        // Some clients encode the first message as a count and an index, instead of a single zero.
         assert_eq!(split_indexes(&[2, 0]), Some((vec![0], &[][..])));
     }
 

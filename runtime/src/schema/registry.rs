@@ -21,7 +21,7 @@ use crate::record::secret::Secret;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of transitive schema references. More are treated as a cycle.
 const MAX_REFERENCES: usize = 1000;
-/// The name of the Avro record in a partitioning subject, with the version of that format. The default of its field is the id.
+/// The versioned name of the Avro record in a partitioning subject. The default of its field is the pinned id.
 const PIN_FORMAT: &str = "TopologyPartitioning1";
 
 /// A client of the registry; cheap to clone.
@@ -42,7 +42,6 @@ struct Server {
 pub(crate) struct WriterSchema {
     /// The referenced schemas, dependencies first.
     pub(crate) references: Vec<String>,
-    /// The schema itself.
     pub(crate) text: String,
     /// `AVRO`, `PROTOBUF` or `JSON`.
     pub(crate) kind: String,
@@ -128,7 +127,7 @@ impl Registry {
         .await
     }
 
-    /// The schema id that a partitioning subject pins; none if there is no such subject.
+    /// The schema id that a partitioning subject pins; `None` if the subject does not exist.
     pub(crate) async fn pinned_id(&self, subject: &'static str) -> Result<Option<u32>, RegistryError> {
         self.on_blocking_thread(move |this| {
             let body = match this.request(&format!("/subjects/{}/versions/latest", encoded(subject)), None) {
@@ -156,8 +155,8 @@ impl Registry {
         .await
     }
 
-    /// Adds the references of a schema, dependencies first. As in the registry, each name is included once, and a
-    /// referenced version may have been soft-deleted.
+    /// Adds the references of a schema to `found`, dependencies first. Like the registry, it includes each name once
+    /// and accepts soft-deleted versions.
     fn references(
         &self,
         body: &Value,
@@ -212,7 +211,7 @@ impl Registry {
                 .get("location")
                 .and_then(|location| location.to_str().ok())
                 .unwrap_or("an unspecified location");
-            // The configured URL is the part before the request path.
+            // Strip the request path, to report the base URL that the user must configure.
             let (location, path) = (auth::Url::from(location), path.split('?').next().unwrap_or(path));
             let location = server.http.redact(location.address().strip_suffix(path).unwrap_or(location.address()));
             return Err(RegistryError::Moved { url: server.url.clone(), status, location });
@@ -269,7 +268,7 @@ impl std::fmt::Debug for Server {
     }
 }
 
-/// The request body of a schema lookup. A schema matches only with its registered references and their versions.
+/// The request body of a schema lookup. The registry finds a schema only if its references and their versions match.
 fn lookup_body(
     format: SchemaFormat,
     text: &str,
@@ -310,7 +309,7 @@ fn id_of(body: &Value) -> Option<u32> {
     body["id"].as_u64().and_then(|id| u32::try_from(id).ok())
 }
 
-/// A path segment with everything but unreserved characters percent-encoded.
+/// Percent-encodes a path segment.
 fn encoded(segment: &str) -> String {
     segment.bytes().fold(String::new(), |mut path, byte| {
         if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
@@ -326,7 +325,6 @@ fn hex(nibble: u8) -> char {
     char::from_digit(nibble.into(), 16).unwrap_or('0').to_ascii_uppercase()
 }
 
-/// The URL and credentials of the schema registry.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RegistrySettings {
     pub(crate) url: String,

@@ -64,7 +64,7 @@ pub(crate) enum Resolution {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
 pub(crate) enum UnknownSymbols {
-    /// It is read as the default of that enum, if it has one.
+    /// The symbol is read as the enum's default, if there is one.
     Default,
     /// The record cannot be read.
     Refuse,
@@ -75,13 +75,13 @@ pub(crate) enum UnknownSymbols {
 enum Origin {
     /// The records of a topic, which are resolved according to the specification.
     Topic,
-    /// The values of a state store. After a rollback, the previous version reads and rewrites them, so a field that the
-    /// writer has renamed is also matched by the writer's alias.
+    /// The values of a state store. The writer's aliases also match fields, because after a rollback the previous
+    /// version must read the fields that the newer version has renamed.
     #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
     Store(UnknownSymbols),
 }
 
-/// How to rewrite one writer's bytes.
+/// The compiled steps that convert records of one writer schema.
 #[derive(Debug)]
 pub(crate) struct Plan {
     steps: Vec<Step>,
@@ -119,7 +119,7 @@ impl Plan {
 
 #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
 impl Plan {
-    /// A plan even for identical encodings, because only a plan finds the end of a record inside other data.
+    /// Compiles a plan even for identical encodings, because only a plan can find the end of an embedded record.
     pub(crate) fn between(writer: &str, reader: &str, symbols: UnknownSymbols) -> Result<Self, ResolutionError> {
         let (arena, [writer, reader]) = parse(writer, &[], reader)?;
         Self::compile(&arena, [writer, reader], Origin::Store(symbols))

@@ -17,7 +17,7 @@ use super::prefix;
 /// ```
 pub struct Topic<K: Format, V: Format> {
     name: &'static str,
-    /// Whether the name already includes the prefix of the environment.
+    /// Whether the name already includes the environment's prefix.
     is_on_cluster: bool,
     key_subjects: &'static [&'static str],
     value_subjects: &'static [&'static str],
@@ -60,8 +60,8 @@ impl<K: Format, V: Format> Topic<K, V> {
 
     /// Partitions keys by their content, so that they stay in their partitions when their schema gets a new id.
     ///
-    /// `subjects` has a name for each schema of the keys, in their order. `topology apply` registers such a subject before the
-    /// schema's id first changes. It holds the earlier id, which is hashed in place of the current one from then on.
+    /// `subjects` has one subject for each key schema, in order. Before a schema's id first changes, `topology apply`
+    /// stores the original id in that subject. Keys are then hashed with the original id instead of the current one.
     #[must_use]
     pub const fn with_partitioning_subjects(self, subjects: &'static [&'static str]) -> Self {
         Self { partitioning_subjects: subjects, ..self }

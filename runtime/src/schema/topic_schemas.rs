@@ -22,9 +22,8 @@ use super::topic::Topic;
 
 pub(crate) use partitioning::Partitioning;
 
-/// The first byte of every framed payload.
 const MAGIC: u8 = 0;
-/// The magic byte and the id.
+/// The length of the magic byte and the schema id.
 const HEADER_LENGTH: usize = 5;
 /// How long an unregistered id is cached before the registry is queried again.
 const UNREGISTERED_TTL: Duration = Duration::from_secs(10);
@@ -75,7 +74,7 @@ pub enum Undecodable {
     OtherMessage {
         /// The id of the writer schema.
         id: u32,
-        /// The message that the indexes lead to.
+        /// The name of the message that the record contains.
         found: String,
         /// The expected messages.
         expected: String,
@@ -83,10 +82,10 @@ pub enum Undecodable {
     /// The bytes after the framing are truncated, too long or out of range.
     #[error(transparent)]
     Body(#[from] ReadError),
-    /// Text that is not UTF-8.
+    /// The payload is not UTF-8.
     #[error("it is not UTF-8")]
     Utf8(#[from] Utf8Error),
-    /// A number of the wrong width.
+    /// The payload has the wrong size for its number type.
     #[error("expected {expected} bytes, found {found}")]
     Length {
         /// The size that the format requires.
@@ -161,7 +160,6 @@ pub struct SideSchemas {
 /// One of the local schemas of a topic's keys or values.
 #[derive(Debug)]
 pub(crate) struct Registered {
-    /// The subject that it is registered under.
     pub(crate) subject: String,
     pub(crate) contract: &'static Contract,
     id: OnceLock<u32>,
@@ -185,7 +183,7 @@ impl Registered {
 }
 
 impl SideSchemas {
-    /// The schemas of `<topic>-<side>`; without subjects of their own they are registered under that name.
+    /// `name` is `<topic>-<side>`. It is also the subject of each schema that has no entry in `subjects`.
     pub(crate) fn new(name: String, contracts: &'static [Contract], subjects: &[&str]) -> Self {
         let subject = |number: usize| subjects.get(number).map_or_else(|| name.clone(), ToString::to_string);
         let registered = contracts.iter().enumerate();
@@ -239,7 +237,7 @@ impl SideSchemas {
         out.extend_from_slice(registered.map_or(&[], |registered| &registered.prefix));
     }
 
-    /// Strips the framing, and calls `decode` with the index of a reader schema and a body encoded with that schema.
+    /// Strips the framing, and calls `decode` with the index of a reader schema and the body in that schema's encoding.
     pub(crate) fn read_frame<T>(
         &self,
         payload: &[u8],
@@ -297,7 +295,6 @@ impl SideSchemas {
         })
     }
 
-    /// The names of the reader schemas.
     fn expected(&self) -> String {
         let names: Vec<String> = self.registered.iter().map(Registered::described).collect();
         names.join(", ")
@@ -332,7 +329,7 @@ fn split_frame(payload: &[u8]) -> Result<(u32, &[u8]), Undecodable> {
 pub(crate) struct TopicSchemas {
     /// The name on the cluster.
     pub(crate) topic: &'static str,
-    /// The name of its [`Topic`], by which a handle is matched for each record.
+    /// The name without the prefix. Each sent record's [`Topic`] handle is matched by this name.
     pub(crate) declared: &'static str,
     pub(crate) key: Arc<SideSchemas>,
     pub(crate) value: Arc<SideSchemas>,
@@ -358,7 +355,6 @@ impl TopicSchemas {
         }
     }
 
-    /// Both sides, keys first.
     pub(crate) fn sides(&self) -> [&Arc<SideSchemas>; 2] {
         [&self.key, &self.value]
     }

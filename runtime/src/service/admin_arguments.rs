@@ -3,13 +3,13 @@
 use super::ServiceError;
 use super::context::ServiceInfo;
 
-/// The arguments after `admin`, if that is the first one.
+/// The arguments after `admin`, if `admin` is the first argument.
 pub(crate) fn get() -> Option<Vec<String>> {
     let mut arguments = std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned());
     (arguments.next()? == "admin").then(|| arguments.collect())
 }
 
-/// Fails if a service is about to start although the operator has asked for an admin command.
+/// Fails if the command line requests an admin command, so that a service without such commands does not start.
 pub(super) fn refuse(info: ServiceInfo) -> Result<(), ServiceError> {
     match get().unwrap_or_default().first().map(String::as_str) {
         Some(command @ ("replay" | "history" | "verify" | "rebuild" | "--help")) => Err(ServiceError::Record {

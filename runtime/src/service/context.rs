@@ -37,7 +37,6 @@ impl Context {
         Self { process: Arc::new(Process::clone(&self.process)), attempt: self.attempt }
     }
 
-    /// Sets the attempt number of the current record.
     pub(crate) fn set_attempt(&mut self, attempt: u32) {
         self.attempt = attempt;
     }

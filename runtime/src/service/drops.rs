@@ -1,4 +1,4 @@
-//! Counts what the stages of a flow drop, by stage and reason, and logs the first of each.
+//! Counts the records that a flow drops, and logs the first drop for each stage and reason.
 //!
 //! A flow reports a drop to its [`Output`](crate::Output), which counts it only if the record succeeds. Other code calls
 //! [`Metrics::dropped`].
@@ -17,17 +17,17 @@ pub enum DropReason {
     Late,
     /// Some of the windows of the record had closed.
     PartlyLate,
-    /// Some records or row versions that could match the record had expired from the join.
+    /// Some records or row versions that could have joined with the record had already expired.
     ExpiredPartner,
-    /// Some keys that the record could duplicate had expired from `dedupe`.
+    /// The record may be a duplicate, because some earlier keys had already expired from `dedupe`.
     ExpiredKey,
-    /// A version of a row had been replaced before the history of its table begins.
+    /// A row version was discarded, because it had been replaced before the start of its table's history.
     ExpiredRow,
-    /// A versioned table has stored a row that an expired tombstone may have deleted.
+    /// A versioned table stored a row although a later tombstone, which has expired, may have deleted the key.
     ExpiredTombstone,
-    /// A global table has a later row of the key in another partition.
+    /// A global table ignored a row, because another partition has a later row with the same key.
     OutdatedRow,
-    /// A global table has a row in another partition than the tombstone that deletes it.
+    /// A deleted key of a global table still has a row in a different partition from its tombstone.
     UndeletedRow,
     /// A global table cannot decode the record.
     UnreadableRow,
@@ -37,7 +37,7 @@ pub enum DropReason {
     OutOfRange,
     /// The new key of the record is null.
     NullKey,
-    /// The foreign key of the record is null in an inner join.
+    /// An inner join dropped a record whose foreign key is null.
     NullJoinKey,
     /// The stage cannot apply a deletion.
     Tombstone,
@@ -128,7 +128,7 @@ impl DropCounter {
         Self { stage, reason, count: metrics.drops(stage, reason) }
     }
 
-    /// Counts a record with this event time, and logs it if it is the first of the process.
+    /// Counts a record with this event time. The first drop of each stage and reason is logged.
     pub(crate) fn add(&self, time: i64) {
         if self.count.fetch_add(1, Relaxed) == 0 {
             let (stage, (reason, message)) = (self.stage, self.reason.describe());
@@ -138,7 +138,7 @@ impl DropCounter {
 }
 
 impl Metrics {
-    /// Counts a record with this event time at once. `stage` is its topic if it has reached no stage.
+    /// Counts a dropped record immediately. If the record has reached no stage, pass its topic as `stage`.
     pub(crate) fn dropped(&self, stage: &'static str, reason: DropReason, time: i64) {
         DropCounter::new(self, stage, reason).add(time);
     }

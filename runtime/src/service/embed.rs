@@ -93,7 +93,7 @@ where
     thread.map(|_| handle).map_err(|error| Error::of(&ServiceError::Threads(error)))
 }
 
-/// Starts `body` as a service, and waits for the client that it sends once it has connected.
+/// Starts `body` as a service, and waits until `body` has connected and sent its client.
 pub(crate) async fn connect<C, F>(info: ServiceInfo, config: Config, body: F) -> Result<Connected<C>, Error>
 where
     C: Send + 'static,
@@ -127,7 +127,7 @@ async fn supervise(
         outcome = finished => outcome.unwrap_or(Ok(())),
         () = overdue => Err(ServiceError::ShutdownTimeout),
     };
-    // The service's other threads and tasks end on this signal.
+    // Set the stop signal in either case, which ends the service's other threads and tasks.
     match outcome {
         Ok(()) => shutdown.stop(),
         Err(error) => shutdown.fail(error),
@@ -140,8 +140,8 @@ async fn supervise(
     publish.send_replace(Some(error.map_or(Ok(()), Err)));
 }
 
-/// Stops the service when its runtime shuts down, and makes the runtime wait for that. Otherwise queued records would be lost
-/// when `main` returns, and a consumer would hold its partitions without any task to process them.
+/// Stops the service when its runtime shuts down, and makes the runtime wait until the service has stopped. Otherwise
+/// queued records would be lost when `main` returns, and a consumer would hold partitions that no task processes.
 fn stop_with_runtime(runtime: &Handle, service: &Service, mut outcome: watch::Receiver<Outcome>) {
     let (guard, watch) = (StopOnDrop(service.shutdown.clone()), service.watch.clone());
     runtime.spawn(guard.hold());

@@ -9,7 +9,6 @@ use crate::librdkafka::open_files_advice;
 use crate::record::error::{Chain, SendError};
 use crate::schema::registry::RegistryError;
 
-/// An error that stops a service with exit code 1.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ServiceError {
     #[error(transparent)]

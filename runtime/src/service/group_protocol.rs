@@ -1,7 +1,7 @@
 //! Adapts a service to the consumer rebalance protocol (KIP-848), which `group.protocol=consumer` selects.
 //!
-//! Brokers then own the timeouts and the assignor. Any assignor preserves co-partitioning, because a member subscribes to
-//! only one topic of each co-partitioned set.
+//! Brokers then set the timeouts and the assignor. Any assignor preserves co-partitioning, because a member subscribes
+//! to only one topic of each co-partitioned set.
 
 use auth::kafka::ClientConfig;
 use rdkafka::error::RDKafkaErrorCode;
@@ -19,7 +19,6 @@ const CLASSIC_ONLY: [(&str, &str); 4] = [
     ("group.protocol.type", "unset it"),
 ];
 
-/// The rebalance protocol of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum GroupProtocol {
     Classic,
@@ -33,7 +32,7 @@ impl GroupProtocol {
         if is_consumer { Self::Consumer } else { Self::Classic }
     }
 
-    /// The variables that would have no effect under the selected protocol.
+    /// Reports the variables that the selected protocol does not support.
     pub(super) fn conflicts(settings: &Settings) -> SettingsError {
         let mut problems = SettingsError::default();
         if Self::of(settings) == Self::Classic {
@@ -63,7 +62,7 @@ impl GroupProtocol {
         }
     }
 
-    /// Adds a remedy to a fatal error of a group member, if the protocol is its cause.
+    /// Appends help to a group member's fatal error, if the consumer protocol caused the error.
     pub(crate) fn explain(self, code: RDKafkaErrorCode, reason: String) -> String {
         let help = match code {
             _ if self == Self::Classic => return reason,

@@ -40,7 +40,7 @@ pub(super) fn router(service: &Service, routes: Routes) -> Router {
         .merge(routes(HttpPort { bound: service.http, access, tokens, readiness }))
 }
 
-/// A service inside an application cannot exit, so a liveness probe has to notice that it has failed.
+/// The liveness probe. It fails after an embedded service has failed, because such a service cannot exit.
 async fn health(State(readiness): State<Arc<Readiness>>) -> (StatusCode, String) {
     match readiness.reason(Need::Restart) {
         Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason + "\n"),

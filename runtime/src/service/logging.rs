@@ -11,7 +11,7 @@ pub(crate) enum LogFormat {
     Json,
 }
 
-/// Initialises logging for a processor test: the output of expressions, without timestamps, so that it is reproducible.
+/// Initialises logging for a processor test. Omits timestamps and the runtime's own logs, for reproducible output.
 pub(crate) fn begin_test() {
     let filter = EnvFilter::new("info,topology_runtime=off");
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr).without_time();
@@ -22,9 +22,9 @@ pub(crate) fn begin_test() {
 pub(crate) fn begin(filter: EnvFilter, format: LogFormat) {
     // At the level `trace`, the HTTP client logs the bytes of requests, including their credentials.
     let filter = filter.add_directive("ureq_proto=off".parse().expect("it is a directive"));
-    // The level of this target decides whether it logs the queries of URLs.
+    // `ureq` logs the query strings of URLs if this target is enabled.
     let filter = filter.add_directive("ureq::util=off".parse().expect("it is a directive"));
-    // A store on disk reports these errors itself, with its path and their consequences.
+    // Stores on disk report the errors of `lsm_tree` themselves, with the path and the consequences.
     let filter = filter.add_directive("lsm_tree=off".parse().expect("it is a directive"));
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr);
     let installed = match format {

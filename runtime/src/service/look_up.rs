@@ -12,7 +12,6 @@ use crate::schema::topic_schemas::{Registered, SideSchemas, TopicSchemas};
 /// How long to retry the lookup of a missing writer schema. A newly registered schema reaches the followers of a
 /// registry later than its leader.
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(5);
-/// The delay between those lookups.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Service {
@@ -49,7 +48,7 @@ impl Service {
         Ok(())
     }
 
-    /// Looks up the id with which the keys of one schema are partitioned.
+    /// Looks up the pinned id, if any, with which the keys of one schema are partitioned.
     async fn look_up_pin(&self, topic: &TopicSchemas, number: usize) -> Result<(), ServiceError> {
         let Some(subject) = topic.partitioning.subject(number) else { return Ok(()) };
         let mut backoff = Backoff::startup();

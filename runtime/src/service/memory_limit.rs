@@ -1,6 +1,6 @@
 //! Warns before a service with state in memory reaches the memory limit of its container or systemd unit.
 //!
-//! The limit is that of a Linux control group. Where there is none, as on macOS, nothing is reported.
+//! The limit is read from the Linux control group (cgroup). Without a cgroup limit, as on macOS, nothing is reported.
 
 use std::convert::Infallible;
 use std::fs;
@@ -10,13 +10,13 @@ use std::time::Duration;
 use super::Service;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The usage at which a warning is logged, and the usage below which the warning is re-armed, in percent of the limit.
+/// A warning is logged at `HIGH` percent of the limit, and again only after the usage has fallen below `LOW`.
 const HIGH: u64 = 80;
 const LOW: u64 = 70;
 
-/// The files of one version of control groups.
+/// The file names in one version of cgroups.
 struct Layout {
-    /// The name of the controller in the list of a process's groups, and its directory.
+    /// The controller's name in `/proc/self/cgroup`, which is also its directory. Empty for version 2.
     controller: &'static str,
     limit: &'static str,
     /// The line of `memory.stat` with the memory that the kernel cannot reclaim. The page cache does not count.
@@ -28,13 +28,12 @@ const LAYOUTS: [Layout; 2] = [
     Layout { controller: "memory", limit: "memory.limit_in_bytes", usage: "total_rss " },
 ];
 
-/// A control group that has a memory limit.
 struct Group {
     directory: PathBuf,
     layout: &'static Layout,
 }
 
-/// Checks the memory for as long as it is polled.
+/// Checks the memory usage periodically. Never returns.
 pub(crate) async fn watch(service: &Service) -> Infallible {
     let groups = groups(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").unwrap_or_default());
     let mut has_warned = false;
@@ -53,7 +52,7 @@ pub(crate) async fn watch(service: &Service) -> Infallible {
     std::future::pending().await
 }
 
-/// The groups of a process and their ancestors, as far as they have limits. A container sees its own group at the root.
+/// The process's cgroups and their ancestors that have a memory limit. A container sees its own cgroup at the root.
 fn groups(root: &Path, memberships: &str) -> Vec<Group> {
     let own = memberships.lines().filter_map(|line| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
@@ -70,7 +69,7 @@ impl Group {
     /// The memory usage in percent of the limit, and the limit in bytes.
     fn usage(&self) -> Option<(u64, u64)> {
         let read = |file: &str| fs::read_to_string(self.directory.join(file)).ok();
-        // Without a limit, version 2 has the word `max`, and version 1 a huge number.
+        // Without a limit, the file contains `max` in version 2, and a huge number in version 1.
         let limit = read(self.layout.limit)?.trim().parse::<u64>().ok().filter(|limit| *limit < 1 << 60)?;
         let used: u64 =
             read("memory.stat")?.lines().find_map(|line| line.strip_prefix(self.layout.usage))?.parse().ok()?;

@@ -18,10 +18,9 @@ const BUCKET_BOUNDS_MICROS: [u64; 13] = [
     100, 500, 1_000, 5_000, 10_000, 50_000, 100_000, 500_000, 1_000_000, 5_000_000, 10_000_000, 30_000_000, 60_000_000,
 ];
 
-/// All series of a service.
 #[derive(Debug, Default)]
 pub(crate) struct Metrics {
-    /// The service and its readiness; absent without a cluster.
+    /// The service and its readiness; unset if the service runs without a cluster.
     pub(super) service: OnceLock<(ServiceInfo, Arc<Readiness>)>,
     consumed: Series<&'static str, ConsumedTopic>,
     produced: Series<&'static str, ProducedTopic>,
@@ -32,7 +31,6 @@ pub(crate) struct Metrics {
     drops: Series<(&'static str, DropReason), AtomicU64>,
     /// Records that were too far ahead of the wall clock to advance a watermark, by topic.
     ahead: Series<&'static str, AtomicU64>,
-    /// The watermarks of the tasks that this instance runs.
     pub(crate) watermarks: watermarks::Watermarks,
     /// Commands rejected by an aggregate.
     refused: AtomicU64,
@@ -58,14 +56,12 @@ pub(crate) struct ConsumedTopic {
     handler: Histogram,
 }
 
-/// The consumer lag of a partition.
 #[derive(Debug, Default)]
 struct Lag {
     records: AtomicI64,
     millis: AtomicU64,
 }
 
-/// The counters of an output topic.
 #[derive(Debug, Default)]
 pub(crate) struct ProducedTopic {
     delivered: AtomicU64,
@@ -115,7 +111,7 @@ impl Metrics {
         self.lag.remove(&(topic, partition));
     }
 
-    /// The total lag of all assigned partitions; `None` until the lag of one is known.
+    /// The total lag of all assigned partitions; `None` until the lag of at least one partition is known.
     pub(crate) fn lag(&self) -> Option<i64> {
         self.lag.all().iter().map(|(_, lag)| lag.records.load(Relaxed)).reduce(|sum, lag| sum + lag)
     }
@@ -130,12 +126,12 @@ impl Metrics {
         self.drops.get((stage, reason))
     }
 
-    /// Exposes the late-record counter of a stage before its first record, so that an alert sees it rise.
+    /// Exports a stage's late-record counter as 0 from the start, so that an alert detects its first increase.
     pub(crate) fn expect_late(&self, stage: &'static str) {
         self.drops(stage, DropReason::Late);
     }
 
-    /// The counter of the records that are ahead of the wall clock. It is exposed from now on, so that an alert sees it rise.
+    /// The counter of records ahead of the wall clock. It is exported as 0, so that alerts see its first increase.
     pub(crate) fn ahead(&self, topic: &'static str) -> Arc<AtomicU64> {
         self.ahead.get(topic)
     }

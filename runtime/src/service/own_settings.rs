@@ -86,7 +86,7 @@ impl OwnSettings {
             return T::absent();
         };
         T::parse(text).unwrap_or_else(|expected| {
-            // The value may be a secret.
+            // Do not repeat the value, which may be a secret.
             self.problems.add(&format!("{PREFIX}{upper}"), &format!("expected {expected}"));
             T::absent()
         })
@@ -116,7 +116,7 @@ pub fn read<S>(settings: impl FnOnce(&mut OwnSettings) -> S, run: impl FnOnce(S)
     service::failed(&problems.into())
 }
 
-/// Reads the settings of a service inside an application. Unknown settings may be those of its other services.
+/// Reads the settings of an embedded service. Unknown settings are ignored: they may belong to other services.
 #[doc(hidden)]
 pub fn from_config<S>(config: &Config, settings: impl FnOnce(&mut OwnSettings) -> S) -> Result<S, Error> {
     let mut own = OwnSettings::of(config.variables.clone().into_iter().filter_map(as_strings));

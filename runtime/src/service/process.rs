@@ -94,7 +94,7 @@ where
     };
     match (shutdown.error(), outcome) {
         (Some(error), _) => report(error),
-        // The watchdog takes the exit code from here if the last steps of the shutdown run out of time.
+        // Store the error, so that the watchdog exits with code 1 if the rest of the shutdown times out.
         (None, Err(error)) => report(shutdown.error.get_or_init(|| error)),
         (None, Ok(())) => {
             tracing::info!("shutdown complete");

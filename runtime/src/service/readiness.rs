@@ -36,14 +36,14 @@ struct State {
     stalls: BTreeMap<u64, String>,
     next_stall: u64,
     last_error: Option<String>,
-    /// Why the last login failed, unless a client has been connected since.
+    /// Why the last login failed. Cleared when a client connects.
     login_failure: Option<String>,
     stuck: Vec<Stuck>,
     /// When any client last reported a broker connection.
     connected: Option<Instant>,
 }
 
-/// Makes the service unready for as long as it exists. Any number of tasks can stall, and each can be cancelled meanwhile.
+/// A guard that keeps the service unready. Several tasks can stall at once, and cancelling a task ends its stall.
 #[derive(Debug)]
 #[must_use = "the service is ready again when this is dropped"]
 pub(crate) struct Stall {
@@ -74,10 +74,9 @@ impl fmt::Display for Stuck {
     }
 }
 
-/// A snapshot of the readiness state.
 #[derive(Debug)]
 pub(crate) struct Report {
-    /// Why the service is not ready, in the order in which needs are met.
+    /// Why the service is not ready: unmet preconditions in order, then stalls, then stuck records.
     pub(crate) reasons: Vec<String>,
     pub(crate) last_error: Option<String>,
     pub(crate) stuck: Vec<Stuck>,
@@ -126,12 +125,11 @@ impl Readiness {
         self.state().unmet.remove(&need).is_some()
     }
 
-    /// Why a precondition is not met, if it is not.
+    /// The reason why a precondition is unmet; `None` if it is met.
     pub(crate) fn reason(&self, need: Need) -> Option<String> {
         self.state().unmet.get(&need).cloned()
     }
 
-    /// Marks startup as complete.
     pub(crate) fn started(&self) {
         self.mark_met(Need::Start);
         if !self.state().unmet.contains_key(&Need::Stop) {

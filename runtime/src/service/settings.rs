@@ -30,7 +30,6 @@ pub(crate) use crate::record::secret::Secret;
 pub(crate) use crate::schema::registry::RegistrySettings;
 pub(crate) use environment::duration;
 
-/// The configuration read from the environment.
 #[derive(Debug)]
 pub(crate) struct Settings {
     bootstrap_servers: String,
@@ -54,10 +53,10 @@ pub(crate) struct Settings {
 /// What a service does when input records were deleted before it read them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum OnGap {
-    /// It reports the gap and continues at the first remaining record.
+    /// The service reports the gap and continues at the first remaining record.
     #[default]
     Warn,
-    /// It stops before the first record after the gap.
+    /// The service stops before the first record after the gap.
     Stop,
 }
 
@@ -128,12 +127,11 @@ impl fmt::Display for SettingsError {
 impl std::error::Error for SettingsError {}
 
 impl Settings {
-    /// Reads the process's environment.
     pub(crate) fn from_env() -> Result<Self, SettingsError> {
         Self::read(Environment::new(std::env::vars_os()))
     }
 
-    /// Reads these variables. Every name in `explicit` must be known.
+    /// Reads the settings from `variables`. Any unknown name in `explicit` is an error.
     pub(crate) fn of(variables: BTreeMap<OsString, OsString>, explicit: Vec<String>) -> Result<Self, SettingsError> {
         Self::read(Environment::new(variables.into_iter()).with_explicit(explicit))
     }
@@ -212,7 +210,7 @@ impl Settings {
         self.on_gap
     }
 
-    /// The value that replaces a processor's `max_producer_delay`.
+    /// Overrides the `max_producer_delay` of a processor.
     pub(crate) fn max_producer_delay(&self) -> Option<Duration> {
         self.max_producer_delay
     }
@@ -222,7 +220,6 @@ impl Settings {
         self.state_memory
     }
 
-    /// The state directory, if one is configured.
     pub(crate) fn state_dir(&self) -> Option<&Path> {
         self.state_dir.as_deref()
     }

@@ -15,15 +15,15 @@ use crate::librdkafka;
 pub(crate) struct ShutdownDeadline;
 
 impl ShutdownDeadline {
-    /// For the record in flight, or the function of a producing service.
+    /// How long the record in flight, or the function of a producer service, may take to finish.
     pub(crate) const WORK: Duration = Duration::from_secs(10);
-    /// For records that were sent and are not acknowledged yet.
+    /// How long to wait for the acknowledgements of sent records.
     pub(crate) const FLUSH: Duration = Duration::from_secs(10);
-    /// From the start of the shutdown until offsets are committed and the group is left.
+    /// The time from the start of the shutdown by which offsets must be committed and the group left.
     pub(crate) const GROUP: Duration = Duration::from_secs(14);
-    /// From the start of the shutdown until unacknowledged records count as lost.
+    /// The time from the start of the shutdown after which unacknowledged records count as lost.
     pub(crate) const ACKNOWLEDGEMENTS: Duration = Duration::from_millis(19_250);
-    /// From the start of the shutdown until the process is terminated. The documented limit is 20 s.
+    /// The time from the start of the shutdown after which the process is terminated. The documented limit is 20 s.
     pub(super) const PROCESS: Duration = Duration::from_millis(19_500);
 }
 

@@ -13,7 +13,6 @@ impl StopSignal {
         Self(Arc::new(watch::Sender::new(false)))
     }
 
-    /// Sets the flag and wakes all waiting tasks.
     pub(crate) fn set(&self) {
         self.0.send_replace(true);
     }

@@ -20,7 +20,6 @@ struct Count {
 }
 
 impl StageCounts {
-    /// Creates a counter for each named stage.
     pub(crate) fn new(stages: &[&'static str], metrics: &Metrics) -> Self {
         Self(stages.iter().map(|stage| Count { records: 0, published: metrics.stage(stage) }).collect())
     }

@@ -26,7 +26,7 @@ macro_rules! traced {
     };
 }
 
-/// Awaits a future. The expression of the span is not compiled.
+/// Awaits a future, and discards the span expression without compiling it.
 #[cfg(not(feature = "opentelemetry"))]
 macro_rules! traced {
     ($span:expr, $future:expr) => {
@@ -48,7 +48,7 @@ fn exporter_option(option: &str) -> Option<(String, String)> {
         .or_else(|| variable(&format!("OTEL_EXPORTER_OTLP_{option}")))
 }
 
-/// Explains why a service exports nothing although it has an endpoint.
+/// Logs a hint if an OTLP endpoint is set but the feature `opentelemetry` is not enabled.
 #[cfg(not(feature = "opentelemetry"))]
 pub(super) fn report_missing_feature() {
     if let Some((name, _)) = exporter_option("ENDPOINT") {

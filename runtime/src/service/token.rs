@@ -8,7 +8,7 @@ use super::settings::Secret;
 
 const MIN_LENGTH: usize = 16;
 
-/// The tokens of `TOPOLOGY_HTTP_TOKEN`. All are accepted and the first is sent, so that rolling restarts can replace one.
+/// The tokens in `TOPOLOGY_HTTP_TOKEN`. All are accepted and the first is sent, so a rolling restart can rotate them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct HttpTokens(Vec<Secret>);
 
@@ -24,7 +24,7 @@ impl HttpTokens {
         ))
     }
 
-    /// Whether a request with this `Authorization` header is allowed. Without tokens, every request is.
+    /// Whether a request with this `Authorization` header is allowed. Without tokens, all requests are allowed.
     pub(crate) fn accept(&self, authorization: &str) -> bool {
         let offered = authorization.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
         let is_known = |offered: &str| self.0.iter().any(|token| is_equal(token.reveal(), offered));
@@ -40,7 +40,7 @@ impl HttpTokens {
     }
 }
 
-/// Compares in a time that does not depend on where the strings differ.
+/// Compares two strings in constant time, to prevent timing attacks.
 fn is_equal(one: &str, other: &str) -> bool {
     let difference = one.bytes().zip(other.bytes()).fold(0, |all, (one, other)| black_box(all | (one ^ other)));
     one.len() == other.len() && difference == 0

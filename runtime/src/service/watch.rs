@@ -18,7 +18,8 @@ use super::readiness::{Need, Readiness};
 /// Signals within this time of the first count as duplicates: a terminal and a supervisor often both send one.
 const SIGNAL_DEBOUNCE: Duration = Duration::from_millis(500);
 
-/// The runtime of the thread, which starts on first use and serves all services of the process. Its tasks must not block.
+/// Returns the runtime of the watch thread, which all services of the process share and which starts on first use.
+/// Tasks on it must not block.
 pub(super) fn handle() -> io::Result<Handle> {
     static RUNNING: Mutex<Option<Handle>> = Mutex::new(None);
     let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -31,7 +32,7 @@ pub(super) fn handle() -> io::Result<Handle> {
     Ok(running.insert(handle).clone())
 }
 
-/// Makes the service unready when it shuts down after a failure, as a signal does.
+/// Marks the service as unready when any shutdown starts, including one caused by a failure.
 pub(super) async fn report_stopping(shutdown: Shutdown, readiness: Arc<Readiness>) {
     shutdown.wait().await;
     readiness.set_waiting(Need::Stop, "stopping");

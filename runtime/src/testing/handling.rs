@@ -37,8 +37,8 @@ impl Harness {
         Outcome::Done
     }
 
-    /// Runs tasks until none is runnable. Returns the first outcome other than [`Outcome::Done`], starting with
-    /// `outcome`.
+    /// Runs tasks until none is runnable. Returns `outcome` unless it is [`Outcome::Done`], and otherwise the first
+    /// other outcome of a task.
     pub(super) fn drain(&mut self, mut outcome: Outcome) -> Outcome {
         while let Some((topic, partition)) = self.runnable.pop_front() {
             self.reset_idle_time(topic, partition);
@@ -50,7 +50,7 @@ impl Harness {
         outcome
     }
 
-    /// Runs the task of a partition, for its uncommitted records or after it has been idle for `idle_time`.
+    /// Runs a partition's task on its uncommitted records. With `idle_time`, the task acts as if idle for that long.
     pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), idle_time: Option<Duration>) -> Outcome {
         let (shutdown, metrics) = (Shutdown::new(), Metrics::new().consumed(topic));
         let (skip_reasons, skipped) = std::sync::mpsc::channel();

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use super::{Harness, Outcome};
 
-/// The maximum number of steps. Time advances in steps of one second, as on a cluster; the steps are longer if more
-/// than this many would be needed. Steps let the output of one sub-topology reach the next before the downstream
-/// windows close.
+/// The maximum number of steps. Time advances in steps so that one sub-topology's output reaches the next before the
+/// downstream windows close. A step is one second, as on a cluster, or longer to stay within this limit.
 const MAX_STEPS: u32 = 200;
 const MIN_STEP: Duration = Duration::from_secs(1);
 

@@ -38,7 +38,6 @@ use crate::service::logging;
 /// The environment variable and value that select this mode.
 const TEST_VARIABLE: (&str, &str) = ("TOPOLOGY_TEST", "stdin");
 
-/// Whether the process was started for a test.
 pub(crate) fn is_requested() -> bool {
     std::env::var_os(TEST_VARIABLE.0).is_some_and(|value| value == TEST_VARIABLE.1)
 }
@@ -115,7 +114,7 @@ fn protocol_error(line: &Value) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("invalid test protocol line: {line}"))
 }
 
-/// The JSON form of an outcome; `None` for skipped records, which can share one and are reported by their reasons.
+/// The JSON form of an outcome. `None` for `Skipped`, because each skipped record is reported with its own reason.
 fn outcome_json(outcome: &Outcome) -> Option<Value> {
     Some(match outcome {
         Outcome::Done => json!({ "outcome": "done" }),
@@ -208,7 +207,6 @@ fn document(topic: &str, record: &OwnedRecord) -> Value {
     })
 }
 
-/// Parses a record. Returns `None` if `document` is malformed.
 fn parse_record(document: &Value) -> Option<OwnedRecord> {
     let headers = document["headers"].as_array().map_or(&[][..], Vec::as_slice);
     let headers = headers.iter().map(|header| Some((bytes(&header[0])??, bytes(&header[1])?)));

@@ -158,7 +158,7 @@ fn a_producer_runs_until_its_time_is_up() {
     assert_eq!(failed.err().map(|error| error.to_string()).as_deref(), Some("no source"));
 }
 
-/// Writes a receipt for each order, and one for all.
+/// Writes a receipt for each order, and one for the whole batch.
 struct Receipts;
 
 impl BatchHandler<Utf8, Long> for Receipts {

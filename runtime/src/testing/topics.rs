@@ -8,9 +8,8 @@ use crate::record::owned::OwnedRecord;
 pub(super) struct Topics {
     /// The declared partition counts; 1 for other topics.
     pub(super) counts: BTreeMap<String, i32>,
-    /// The next offset of each topic. Its partitions share the numbering.
+    /// The next offset of each topic. All partitions of a topic share one offset sequence.
     pub(super) ends: BTreeMap<&'static str, i64>,
-    /// The committed offset of each partition.
     pub(super) committed: BTreeMap<(&'static str, i32), i64>,
     uncommitted: BTreeMap<(&'static str, i32), VecDeque<OwnedRecord>>,
 }

@@ -42,8 +42,8 @@ impl History {
             if raw.key != Some(&record_key) {
                 return Ok(());
             }
-            // Events carry the timestamps of their commands, which may be out of order. Stop at the first one past the
-            // limit.
+            // Events carry the timestamps of their commands, which may be out of order. Stop at the first event past
+            // the requested version or time.
             is_complete |= !is_selected(request, raw);
             if is_complete {
                 return Ok(());

@@ -11,7 +11,7 @@ use crate::engine::RawRecord;
 use crate::service::ServiceError;
 use crate::streams::state::store::RESERVED_PREFIX;
 
-/// The maximum number of rounds. Running instances cause transient differences.
+/// The maximum number of comparison rounds. Running instances cause transient differences.
 const MAX_ROUNDS: usize = 3;
 
 /// The replayed and the stored changelog value of an aggregate.
@@ -30,7 +30,7 @@ impl History {
             round += 1;
             let replayed = self.replay_all(self.open(&self.event_partitions()?)?).await?;
             let (events, aggregates) = (replayed.events, replayed.states.len() as u64);
-            // Read the changelog second, so that it includes everything committed with these events.
+            // Read the changelog after the events, so that it includes every state committed with them.
             let mut current = mismatches(replayed, self.stored_states().await?);
             // A difference caused by a running instance changes from round to round.
             let is_stable = |key: &Vec<u8>, mismatch: &Mismatch| previous.get(key) == Some(mismatch);
@@ -46,7 +46,7 @@ impl History {
         }
     }
 
-    /// Reads the stored state of each aggregate, in the schema of this build.
+    /// Reads the stored state of each aggregate, converted to the schema of this build.
     async fn stored_states(&self) -> Result<HashMap<Vec<u8>, Vec<u8>>, ServiceError> {
         let mut stored = HashMap::new();
         let store = |raw: &RawRecord<'_>| {
@@ -81,7 +81,7 @@ impl History {
 }
 
 impl Mismatch {
-    /// The problem with the event log itself, if one is known.
+    /// Describes the mismatch if the event log causes it: an event cannot be replayed, or events are missing.
     fn problem(&self) -> Option<String> {
         if let Some(event) = &self.failed {
             return Some(event.to_string());
@@ -105,7 +105,7 @@ fn mismatches(
     all.filter(|(_, mismatch)| mismatch.failed.is_some() || mismatch.replayed != mismatch.stored).collect()
 }
 
-/// The version (event count) in an aggregate's changelog value, where it follows the state fingerprint.
+/// Reads the version (event count) that follows the state fingerprint in an aggregate's changelog value.
 fn version(value: &[u8]) -> Option<u64> {
     Cursor::new(value.get(4..)?).long().ok().map(i64::cast_unsigned)
 }

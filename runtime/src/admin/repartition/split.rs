@@ -1,7 +1,7 @@
 //! Splits one old partition of a sub-topology's changelogs.
 //!
-//! The records of a moving key are copied in order as they are read, including those that later ones replace, so no state is held in
-//! memory. Copies and tombstones keep the timestamps of their originals, because a restore takes those for stream time.
+//! All records of a moving key are copied as they are read, even superseded ones, so no state is held in memory.
+//! Copies and tombstones keep the original timestamps, because a restore derives the stream time from them.
 
 use std::collections::HashSet;
 use std::hash::{BuildHasher as _, RandomState};
@@ -31,18 +31,18 @@ pub(super) struct Split<'g> {
     pub(super) writer: Option<&'g StateWriter>,
 }
 
-/// The content of one changelog partition after its last record. Keys are represented by their hashes.
+/// The content of a changelog partition, as far as it has been read. Keys are stored as hashes.
 #[derive(Default)]
 struct Content {
     moved: HashSet<u64>,
-    /// The keys that do not belong in the partition even by the old count. An earlier split leaves some, followed by tombstones.
+    /// The live keys that do not belong here even by the old count. Keys that an earlier split moved have tombstones.
     misplaced: HashSet<u64>,
     checkpoint: Option<Checkpoint>,
     hasher: RandomState,
 }
 
 impl Split<'_> {
-    /// Moves the keys that belong in the added partitions. Adds their number in each changelog to `entries`.
+    /// Moves the keys that belong in the added partitions. `entries` counts the moved keys of each changelog.
     pub(super) async fn copy(
         &self,
         driver: &Driver<RepartitionRequest>,
@@ -100,7 +100,7 @@ impl Split<'_> {
         Ok(())
     }
 
-    /// The new partition of a key as a store encodes it. Producers hash a key with a schema together with its id.
+    /// The new partition of a state-store key. A key with a schema is hashed with its schema id, as producers do.
     fn target(&self, kind: Kind, key: &[u8]) -> Option<i32> {
         let Kind::Event = kind else { return Some(partition_of(key, self.growth.count)) };
         let input = self.growth.inputs.iter().find(|input| !input.key.registered().is_empty())?;

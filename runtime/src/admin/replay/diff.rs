@@ -42,20 +42,20 @@ pub(super) struct StateDiff {
 struct Topic {
     name: &'static str,
     is_changelog: bool,
-    /// Whether its values include their age.
+    /// Whether each value includes the entry's age at write time, so that equal entries can have different bytes.
     is_dated: bool,
 }
 
-/// The event-time progress of a store.
+/// The event-time progress of a store, in the replay and on the cluster.
 #[derive(Debug, Default)]
 struct Checkpoints {
     rebuilt: Option<Checkpoint>,
     stored: Option<Checkpoint>,
-    /// The latest timestamp in the changelog, which is the stream time of a store without a checkpoint.
+    /// The latest timestamp in the changelog. It serves as the stream time if the store has no checkpoint.
     latest: Option<i64>,
 }
 
-/// The rebuilt and stored versions of a row. `None` if that side has no record for the key.
+/// The rebuilt and stored versions of a row. A side is `None` if it has no record for the key.
 #[derive(Debug, Default)]
 struct Row {
     rebuilt: Option<RowVersion>,
@@ -68,7 +68,7 @@ struct RowVersion {
     /// `None` for a tombstone.
     value: Option<Vec<u8>>,
     time: Option<i64>,
-    /// Whether the value includes its age at that time.
+    /// Whether the value includes the entry's age, relative to `time`.
     is_dated: bool,
     /// The round in which the value last changed.
     round: i64,
@@ -119,7 +119,7 @@ impl StateDiff {
         self.topics.iter().any(|other| other.is_changelog && other.name == topic)
     }
 
-    /// Adds a record that the flow produced. Records of streams are ignored: the service has already emitted them.
+    /// Adds a record that the flow produced. Stream output is ignored, because the service has already emitted it.
     pub(super) fn add_rebuilt(&mut self, topic: &'static str, record: OwnedRecord) {
         if self.is_changelog(topic) && record.key.as_deref() == Some(checkpoint::KEY) {
             let rebuilt = record.value.and_then(|value| Checkpoint::read(&value).ok());
@@ -154,7 +154,7 @@ impl StateDiff {
         checkpoints.stored.as_ref().map_or(checkpoints.latest, |stored| stored.watermark)
     }
 
-    /// A partition whose task has emitted only some of the results that were due.
+    /// A partition whose task stopped after emitting only some of its due results, if there is one.
     pub(super) fn interrupted(&self) -> Option<i32> {
         let mut all = self.checkpoints.iter();
         all.find(|(_, both)| both.stored.as_ref().is_some_and(|stored| stored.is_interrupted))
@@ -187,7 +187,7 @@ impl StateDiff {
         }
     }
 
-    /// Takes the first I/O error since the last call. The caller must stop after one.
+    /// Takes the first I/O error since the last call. After an error, the caller must stop.
     pub(super) fn take_error(&mut self) -> Option<io::Error> {
         self.error.take()
     }
@@ -284,7 +284,7 @@ impl Row {
 }
 
 impl RowVersion {
-    /// The fields that are compared; `None` for a tombstone.
+    /// The parts of the value that do not depend on its write time; `None` for a tombstone.
     fn content(&self) -> Option<(&[u8], i64, &[u8])> {
         let value = self.value.as_deref()?;
         Some(self.time.filter(|_| self.is_dated).and_then(|time| undated(value, time)).unwrap_or((&[], 0, value)))

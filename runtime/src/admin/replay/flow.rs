@@ -29,11 +29,9 @@ pub(super) struct Flow {
     tasks: BTreeMap<TaskKey, ReplayTask>,
     /// The tasks that may have records to process.
     runnable: BTreeSet<TaskKey>,
-    /// Where the tasks spill their state.
     spill: SpillConfig,
     /// Why a task could not create its files. The next flush reports it.
     spill_error: Option<io::Error>,
-    /// The partition count of each topic.
     partitions: HashMap<String, i32>,
     ends: Arc<Ends>,
     /// The offset of the next record of an internal topic.
@@ -46,7 +44,6 @@ pub(super) struct Flow {
     pub(super) skipped: u64,
 }
 
-/// The route of an input topic.
 struct Input {
     route: Arc<dyn Route>,
     /// The co-partitioned topics, and the index of this topic among them.
@@ -131,7 +128,7 @@ impl Flow {
         }
     }
 
-    /// Declares that a source partition is queued up to `end`, or with `None` that more records follow.
+    /// Declares that a source partition is queued up to offset `end`. `None` means that more records follow.
     pub(super) fn set_end(&mut self, topic: &'static str, partition: i32, end: Option<i64>) {
         if let Some(log) = self.log(topic, partition) {
             log.set_end(end);
@@ -221,8 +218,8 @@ impl Flow {
         }
     }
 
-    /// Closes the windows and fires the timers that the service has already closed and fired, possibly through its idle
-    /// timeout. Otherwise the service would emit their results again. Returns whether anything was emitted.
+    /// Advances each watermark to the running service's, which its idle timeout may have moved. Otherwise the service
+    /// would emit the results of closed windows and fired timers again. Returns whether anything was emitted.
     pub(super) async fn catch_up(&mut self, rows: &mut StateDiff) -> Result<bool, ReplayFailure> {
         let has_items = |task: &ReplayTask| matches!(&task.record_queue, RecordQueue::Sequenced(sequencer) if sequencer.has_items());
         // Advancing the watermark would make the queued records late.
@@ -243,7 +240,7 @@ impl Flow {
     /// Routes produced records to an internal queue or to `rows`, which ignores stream output.
     fn distribute(&mut self, rows: &mut StateDiff) {
         for (topic, mut record) in self.producer.take_written() {
-            // Changelog records and markers name their partition.
+            // Partition by key, except changelog records and markers, which already have a partition.
             if let Some(key) = record.key.as_deref().filter(|_| !rows.is_changelog(topic)) {
                 record.partition =
                     self.producer.partition_of(topic, key, self.partitions.get(topic).copied().unwrap_or(1));

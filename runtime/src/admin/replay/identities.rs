@@ -1,4 +1,4 @@
-//! Replaces the identities in the changelogs, which declares that the rebuilt state is that of this flow.
+//! Replaces the store identities in the changelogs, to record that this flow built the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,13 +39,13 @@ impl Identities {
         }
     }
 
-    /// The reasons for which the service would refuse the recorded identities.
+    /// Why the service would refuse to start with the recorded identities.
     pub(super) fn refusals(&self) -> BTreeSet<String> {
         let refusal = |(own, recorded): &OwnAndRecorded| own.adopt_record(recorded.as_deref()?, None).err();
         self.0.values().filter_map(refusal).map(|edit| edit.to_string()).collect()
     }
 
-    /// Whether the service could refuse the state, or read it in another order, even if no row differs.
+    /// Whether the service could refuse the state or reorder its accumulator fields, even if no row differs.
     pub(super) fn are_outdated(&self) -> bool {
         self.0.values().any(|(own, recorded)| {
             let adopted = recorded.as_deref().map(|recorded| own.adopt_record(recorded, Some(false)));
@@ -53,7 +53,7 @@ impl Identities {
         })
     }
 
-    /// Records the identities of this build. Accumulators get its order, so the schemas of another order are removed.
+    /// Writes this build's identities. If the order of accumulator fields changes, the old schemas are removed.
     pub(super) fn write(&self, writer: &StateWriter, schemas: &RecordedSchemas) -> Result<(), SendError> {
         self.0.iter().try_for_each(|(&(topic, partition), (own, recorded))| {
             let order = recorded.as_deref().and_then(StateIdentity::read).and_then(|recorded| own.order_of(&recorded));

@@ -1,6 +1,6 @@
 //! Prevents a replay from splitting the state of a key between two partitions.
 //!
-//! After a source topic has got more partitions, its older records are no longer in the partitions of their keys.
+//! After partitions are added to a source topic, its older records may not be in the partition that their key maps to.
 
 use std::collections::HashMap;
 
@@ -16,7 +16,7 @@ use crate::streams::checkpoint::placement::{self, Placement, StateTopics};
 pub(super) struct Placements {
     sub_topologies: Vec<StateTopics>,
     counts: HashMap<String, i32>,
-    /// By changelog and partition.
+    /// The recorded placements, by changelog and partition.
     recorded: HashMap<(&'static str, i32), Placement>,
     /// For each source topic, the partition and offset of a record that murmur2 would place elsewhere.
     misplaced: HashMap<&'static str, (i32, i64)>,
@@ -75,8 +75,8 @@ impl Placements {
         Ok(())
     }
 
-    /// Each sub-topology that has recorded a placement, with the minimum of its recorded placements and the current
-    /// partition count of its inputs.
+    /// For each sub-topology with a recorded placement: its topics, its placement with the fewest partitions, and the
+    /// current partition count of its inputs.
     fn placed(&self) -> impl Iterator<Item = (&StateTopics, Placement, i32)> {
         self.sub_topologies.iter().filter_map(|topics| {
             let changelogs = topics.changelog_names();

@@ -15,7 +15,6 @@ use crate::streams::state::disk::scratch::ScratchStore;
 /// The memory overhead of a key, in bytes.
 const KEY_OVERHEAD: usize = 48;
 
-/// The value stored for a key.
 pub(super) trait Entry: Encode + Decode {
     /// The approximate memory size, in bytes.
     fn size(&self) -> usize;
@@ -27,7 +26,7 @@ pub(super) trait Entry: Encode + Decode {
 pub(super) struct SpillMap<E> {
     path: PathBuf,
     buffer: HashMap<Vec<u8>, E>,
-    /// The current and the maximum size of the buffer, in bytes. The store has the same budget.
+    /// The current and maximum size of the buffer in bytes. `max_bytes` is also the disk store's memory budget.
     size: usize,
     max_bytes: usize,
     store: Option<ScratchStore>,
@@ -60,7 +59,6 @@ impl<E: Entry> SpillMap<E> {
         self.spill()?.each(decode, |key, entry| visit(key, &entry))
     }
 
-    /// Merges the buffer into the store, and returns the store.
     fn spill(&mut self) -> io::Result<&ScratchStore> {
         let store = match self.store.take() {
             Some(store) => store,
@@ -96,7 +94,6 @@ mod tests {
 
     use super::*;
 
-    /// The added numbers, in order.
     type Numbers = Vec<i64>;
 
     impl Entry for Numbers {

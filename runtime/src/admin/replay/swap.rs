@@ -31,7 +31,7 @@ use crate::streams::watermark::checkpoint;
 const MIN_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum transaction timeout. By default brokers allow 15 minutes (`transaction.max.timeout.ms`).
 const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_mins(10);
-/// The write throughput that any cluster is assumed to reach.
+/// The write throughput that every cluster is assumed to reach, for estimating the transaction timeout.
 const BYTES_PER_SECOND: u64 = 1 << 20;
 const ROWS_PER_SECOND: u64 = 10_000;
 
@@ -80,7 +80,7 @@ impl Replay<'_> {
         StateWriter::connect(&config, &self.outputs, &self.driver.service)
     }
 
-    /// Fails if the instances stopped in the middle of a large window. The rebuilt state would lack its remaining results.
+    /// Fails if the instances stopped while emitting due results, because a replay would never emit the rest.
     fn check_due_results(&self) -> Result<(), ServiceError> {
         let Some(partition) = self.rows.interrupted() else { return Ok(()) };
         Err(error(
@@ -91,8 +91,8 @@ impl Replay<'_> {
         ))
     }
 
-    /// Fails if the instances stopped with unprocessed records in repartition topics and the flow writes a stream. The
-    /// rebuilt rows include those records, but their results in the stream would never be emitted.
+    /// Fails if the flow writes a stream and the instances left unprocessed records in repartition topics. The rebuilt
+    /// rows include those records, but their results would never reach the stream.
     async fn check_in_flight(&self) -> Result<(), ServiceError> {
         let is_stream = |topic: &&str| !self.rows.has(topic) && self.repartitions.iter().all(|(it, _)| it != topic);
         let stream = self.outputs.iter().map(|schemas| schemas.topic).find(is_stream);
@@ -120,7 +120,7 @@ impl Replay<'_> {
     ) -> Result<u64, ServiceError> {
         let mut offsets: Vec<(&str, i32, i64)> = self.sources.ends().collect();
         for &(topic, partition) in &self.repartitions {
-            // The rows already include the effect of the records remaining in this topic.
+            // Skip to the end of this topic: the rebuilt rows already reflect its remaining records.
             offsets.push((topic, partition, blocking(|| self.sources.end_of(topic, partition))?));
         }
         let rewrite = blocking(|| Rewrite::new(&self.recovery))?;

@@ -55,7 +55,6 @@ fn add(key: &str, value: &i64, Totals(totals): &mut Totals, output: &mut Output)
     if *value == 13 { Err(HandlerError::reject("unlucky")) } else { Ok(()) }
 }
 
-/// The flow, and the rows that it is compared with.
 fn flow(then: Then) -> (Flow, StateDiff) {
     let processor = Processor::new(ServiceInfo { topology: "shop", name: "revenue" }, "revenue")
         .on_error(OnError { then, ..OnError::default() })
@@ -91,7 +90,7 @@ async fn repartitioned_records_are_aggregated_in_the_partition_of_their_new_key(
     }
     flow.run(&mut rows).await.expect("the records are processed");
     flow.flush(&mut rows).await.expect("it is in memory");
-    // The stored table matches. The stored changelog has one wrong total, and one that the flow does not produce.
+    // The stored table matches. The stored changelog has one wrong total and one extra key, and lacks `rice`.
     for (key, value) in [("tea", 3), ("rice", 4)] {
         rows.add_stored(TOTALS.name(), &RawRecord::from_owned(&record(0, key, Some(value))));
     }

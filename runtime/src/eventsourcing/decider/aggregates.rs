@@ -31,7 +31,8 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
         Self { table: self.table.on_disk(), ..self }
     }
 
-    /// Handles a command as [`decide`](super::decide()) does, and deduplicates it for five minutes however busy its aggregate is.
+    /// Handles a command as [`decide`](super::decide()) does, but deduplicates it for five minutes even if more than
+    /// 100 commands follow.
     pub fn decide<R: Decider<State = S, Id = K::Borrowed>>(
         &mut self,
         id: &R::Id,

@@ -1,8 +1,8 @@
 //! The ids of recent commands that no longer fit into the state of their aggregate.
 //!
 //! An aggregate stores the ids of its last 100 commands. A busy aggregate evicts them quickly, while a retry may still
-//! be in flight, so they move here until the deduplication window has passed. The changelog stores them in segments
-//! under reserved keys: one record for the ids of a commit, and a tombstone when they expire.
+//! be in flight, so evicted ids stay here for the deduplication window. The changelog stores them in segments under
+//! reserved keys: one record for the ids of a commit, and a tombstone when they expire.
 
 use std::collections::BTreeMap;
 
@@ -12,40 +12,40 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use crate::record::time;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint};
 
-/// The deduplication window in milliseconds. The last internal retry of a command is written within a minute of the first.
+/// The deduplication window in milliseconds. The runtime's own retries of a command end within a minute.
 pub(super) const WINDOW: i64 = 5 * 60 * 1000;
-/// The start of the key of a segment, with the format version. Its sequence number follows.
+/// The prefix of a segment's key, which ends with the format version. The segment's sequence number follows.
 const PREFIX: &[u8] = b"\xff\xfftopology-commands\x01";
 /// The maximum number of ids in a segment, which keeps its record below 10 kB.
 const MAX_SEGMENT_IDS: usize = 400;
 
-/// How many ids a partition retains beyond their window, for up to one window of wall-clock time. Producers set the
-/// timestamps, and on a backlog a timestamp that is ahead would expire ids whose duplicates are still to come.
+/// Up to this many ids, a partition also keeps expired ids for one window of wall-clock time. Producers set the
+/// timestamps, so on a backlog a timestamp that is ahead could expire ids before their duplicates arrive.
 const MAX_HELD: usize = 500_000;
 
 /// The fingerprints of an aggregate's key and of a command's id.
 pub(super) type CommandKey = (u64, u64);
 
-/// The ids of one partition.
+/// The evicted command ids of one partition.
 #[derive(Debug)]
 pub(super) struct OlderCommands {
-    /// The fingerprint of the aggregate's state. Every value in a changelog begins with it, and `plan` reads it from the last.
+    /// The state's fingerprint. Every changelog value starts with it, because `plan` reads it from the last record.
     fingerprint: StateFingerprint,
     /// The version of the aggregate after each command.
     versions: HashMap<CommandKey, u64>,
     segments: BTreeMap<u64, CommandSegment>,
     /// The commands that are not in a segment yet.
     unwritten: Vec<OlderCommand>,
-    /// The command that the record in flight has evicted.
+    /// The command that the current record has evicted, until the record succeeds or is rolled back.
     staged: Option<OlderCommand>,
-    /// The latest timestamp of a command, so that a backlog is deduplicated as it would have been live.
+    /// The latest command timestamp. Expiry follows it, so that a backlog is deduplicated like live traffic.
     clock: i64,
 }
 
 #[derive(Debug)]
 struct CommandSegment {
     time: i64,
-    /// When this process wrote or restored it, by the wall clock.
+    /// The wall-clock time at which this process wrote or restored the segment.
     since: i64,
     commands: Vec<OlderCommand>,
 }
@@ -79,7 +79,7 @@ impl OlderCommands {
         }
     }
 
-    /// Adds a command, unless the record in flight is rolled back.
+    /// Stages a command, which `commit` adds and `rollback` discards.
     pub(super) fn stage(&mut self, key: CommandKey, version: u64) {
         self.staged = Some(OlderCommand { key, version });
     }
@@ -95,7 +95,7 @@ impl OlderCommands {
         self.staged = None;
     }
 
-    /// Emits the new segments, and a tombstone for each that has expired.
+    /// Emits the new segments, and a tombstone for each expired segment.
     pub(super) fn changes(&mut self, sink: ChangeSink<'_>) {
         for commands in std::mem::take(&mut self.unwritten).chunks(MAX_SEGMENT_IDS) {
             let number = self.segments.last_key_value().map_or(0, |(last, _)| last + 1);
@@ -116,7 +116,7 @@ impl OlderCommands {
         self.segments.iter().for_each(|(number, segment)| self.emit(*number, segment, sink));
     }
 
-    /// Applies a record of the changelog. Segments outlive a rebuild for a new state schema, so their fingerprint is ignored.
+    /// Applies a changelog record. Its fingerprint is ignored, because segments survive a change of the state schema.
     pub(super) fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         let number = key.strip_prefix(PREFIX).and_then(|number| number.try_into().ok()).ok_or(IncompatibleState)?;
         let number = u64::from_be_bytes(number);

@@ -23,7 +23,7 @@ const EVENTS: Topic<Utf8, Long> = Topic::new("events");
 /// An amount that makes an account panic.
 const UNLUCKY: i64 = 1313;
 
-/// Accepts amounts in steps of at most 40. Its state depends on the order of all its events.
+/// Splits an amount into events that decrease by 40. Its state depends on the order of all its events.
 struct Account;
 
 impl Decider for Account {
@@ -76,7 +76,7 @@ fn processor() -> Processor {
         .sink(EVENTS)
 }
 
-/// Accounts before their first event.
+/// Starts a replay with no accounts.
 fn replay() -> Box<dyn EventReplay> {
     processor().streams.past.expect("it has one").begin()
 }
@@ -109,7 +109,7 @@ fn rng(seed: u64) -> impl FnMut(u32) -> u32 {
     }
 }
 
-/// The reference: the events according to the decider alone. A command id that has produced events produces no more.
+/// The expected events, computed by the decider alone. A command id that has produced events is ignored afterwards.
 fn reference(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
     let (mut states, mut ids, mut events) = (BTreeMap::<&str, i64>::new(), Vec::new(), Vec::new());
     for Message { key, value, headers, .. } in commands {

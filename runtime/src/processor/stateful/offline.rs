@@ -25,7 +25,6 @@ pub(crate) struct OfflineConfig {
 }
 
 impl OfflineConfig {
-    /// Changelogs in memory, and no limits.
     pub(crate) const TEST: Self = Self { changelogs: None, horizon: EventTimeLimit::UNLIMITED, buffer: usize::MAX };
 }
 
@@ -40,7 +39,7 @@ pub(crate) struct OfflineState {
     /// The content of the changelogs, and their names.
     pub(crate) memory_changelogs: MemoryChangelogs,
     pub(crate) changelogs: Vec<&'static str>,
-    /// The changelogs whose values include their age.
+    /// The changelogs whose values include the entry's age at write time.
     pub(crate) dated: Vec<&'static str>,
     pub(crate) globals: Arc<Globals>,
     pub(crate) past: Option<EventLog>,
@@ -50,7 +49,7 @@ pub(crate) struct OfflineState {
 }
 
 impl Processor {
-    /// Builds the routes without a cluster. `connect` creates the producer for the topics that it writes.
+    /// Builds the routes without a cluster. `connect` creates the producer for the processor's output topics.
     pub(crate) fn into_offline(
         self,
         connect: impl FnOnce(&[TopicSchemas]) -> Producer,

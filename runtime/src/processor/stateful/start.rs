@@ -1,4 +1,4 @@
-//! Starts a stream processor on a cluster: the engine's steps, with checkpoints, queries, commands and global tables in between.
+//! Starts a stream processor on a cluster: the engine, plus checkpoints, queries, commands and global tables.
 
 use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
@@ -33,7 +33,7 @@ use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::Ends;
 use crate::streams::watermark::poller;
 
-/// The backends of `/state` and `/commands`. The port is open before either is ready.
+/// The backends of `/state` and `/commands`. The HTTP port opens before they are ready.
 #[derive(Clone, Default)]
 struct Endpoints {
     queries: Arc<Queries>,
@@ -73,8 +73,8 @@ impl Processor {
             Some(commands) => Some(endpoints.accept_commands(commands, &streams.catalogs, service).await?),
             None => None,
         };
-        // Clients of earlier releases read all of an aggregate's offset metadata as its address, so changelog ids are
-        // omitted. An aggregate detects lost state from its events instead.
+        // An aggregate omits the changelog ids, because clients of earlier releases read its whole offset metadata as
+        // the address. It detects lost state from its events instead.
         let metadata =
             endpoints.accept_queries(streams.catalogs, guard.as_deref().filter(|_| calls.is_none()), service);
         let mut membership = application.membership(producer.as_ref(), &metadata, service)?;
@@ -102,7 +102,7 @@ impl Processor {
             queries: endpoints.queries,
             calls,
         };
-        // Building the routes finds out whether any task needs the poller.
+        // Build the routes first, because that determines whether any task needs the poller.
         let routes = application.take_routes(&resources);
         let inputs = application.inputs.iter().map(|schemas| schemas.topic).collect();
         poller::spawn(&resources.ends, inputs, &config, service)?;
@@ -161,14 +161,14 @@ fn state_directory(service: &Service) -> Option<StateDirectory> {
     Some(directory)
 }
 
-/// Adds the topic to which an aggregate forwards misplaced commands.
+/// Adds the command topic to the outputs: an aggregate forwards commands that are not in their key's partition.
 fn with_commands(mut outputs: Vec<TopicSchemas>, commands: Option<&CommandTopic>) -> Vec<TopicSchemas> {
     let schemas = commands.map(|commands| &commands.schemas);
     outputs.extend(schemas.filter(|schemas| outputs.iter().all(|known| known.topic != schemas.topic)).cloned());
     outputs
 }
 
-/// Reads global tables to their ends, and follows them from there.
+/// Reads the global tables to their end offsets, and then keeps them updated.
 async fn load_globals(
     tables: Vec<GlobalTable>,
     config: &ClientConfig,

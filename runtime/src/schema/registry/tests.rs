@@ -88,7 +88,7 @@ fn retries_only_transient_errors() {
     assert!(denied.is_permanent());
 }
 
-/// A mock registry that responds to these paths with these statuses and bodies, and to any other path with 404.
+/// A mock registry that serves `(path, status, body)` responses, and 404 for any other path.
 async fn registry_of(responses: &'static [(&str, u16, &str)]) -> Registry {
     let handler = move |uri: axum::http::Uri| async move {
         let path = uri.path_and_query().map(ToString::to_string).unwrap_or_default();

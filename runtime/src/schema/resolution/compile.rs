@@ -15,7 +15,7 @@ const MAX_STEPS: usize = 100_000;
 pub(super) struct Compiler<'a> {
     arena: &'a Arena,
     steps: Vec<Step>,
-    /// The steps that are compiled or in progress, in starting order, so that a failed union branch can be rolled back.
+    /// The pairs that are compiled or in progress. `order` lists them as started, to roll back a failed union branch.
     known: HashMap<(NodeId, NodeId), StepId>,
     order: Vec<(NodeId, NodeId)>,
     path: Vec<String>,
@@ -121,7 +121,7 @@ impl<'a> Compiler<'a> {
     fn write_union(&mut self, writer: NodeId, branches: &[NodeId]) -> Result<Step, ResolutionError> {
         let arena = self.arena;
         let same_kind = |reader: &NodeId| is_same_kind(arena.node(writer), arena.node(*reader));
-        // The specification takes the first branch that matches; like Java's, we prefer one that needs no promotion.
+        // The specification takes the first matching branch. Like Java, prefer a branch that needs no promotion.
         let mut order: Vec<(usize, NodeId)> = branches.iter().copied().enumerate().collect();
         order.sort_by_key(|(_, branch)| !same_kind(branch));
         for (index, branch) in order {
@@ -212,7 +212,7 @@ fn target<'r>(written: &Field, read: &'r [Field]) -> Option<(usize, &'r Field)> 
     read.get(slot).map(|field| (slot, field))
 }
 
-/// The reader's field whose name is an alias of a writer's field, unless another writer's field matches it.
+/// Finds the reader field named by an alias of the writer field `renamed`, unless another writer field matches it.
 fn earlier_name<'r>(renamed: &Field, written: &[Field], read: &'r [Field]) -> Option<(usize, &'r Field)> {
     let is_taken = |slot: usize| written.iter().any(|other| target(other, read).is_some_and(|(own, _)| own == slot));
     read.iter().enumerate().find(|(slot, field)| renamed.aliases.contains(&field.name) && !is_taken(*slot))

@@ -12,7 +12,6 @@ const MAX_EMPTY_ITEMS: usize = 65_536;
 /// The maximum size of a resolved record. Defaults can make it larger than the input.
 const MAX_OUTPUT: usize = 64 << 20;
 
-/// The index of a step in its plan.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StepId(pub(super) usize);
 
@@ -35,7 +34,7 @@ pub(super) enum Step {
     Map(StepId),
     /// A step for each of the writer's branches, or why there is none.
     FromUnion(Vec<Result<StepId, String>>),
-    /// The reader's branch, and the step for its value.
+    /// The index of the reader's branch, and the step for its value.
     ToUnion(usize, StepId),
     Record(Record),
 }
@@ -44,7 +43,6 @@ pub(super) enum Step {
 pub(super) struct Record {
     /// The writer's fields in order, each with the index of its reader field.
     pub(super) fields: Vec<(StepId, Option<usize>)>,
-    /// The reader's fields in order.
     slots: Vec<Slot>,
     /// Whether the shared fields have the same order, so that no reordering is needed.
     is_in_order: bool,
@@ -66,7 +64,6 @@ impl Record {
     }
 }
 
-/// The state of resolving one record.
 pub(super) struct Resolver<'a> {
     steps: &'a [Step],
     cursor: Cursor<'a>,
@@ -136,7 +133,7 @@ impl<'a> Resolver<'a> {
         Ok(())
     }
 
-    /// Reads an index and returns the plan's entry for it.
+    /// Reads the index of an enum symbol or union branch, and returns its entry in `table`.
     fn choice<T>(&mut self, table: &'a [Result<T, String>], what: &str) -> Result<&'a T, ResolutionError> {
         let offset = self.cursor.offset();
         let index = self.cursor.long()?;
@@ -168,7 +165,7 @@ impl<'a> Resolver<'a> {
                 self.skip(*step)?;
                 continue;
             }
-            // Up to the slot of this field there are only defaults.
+            // Write the defaults that precede this field's slot.
             for default in slots.by_ref().map_while(Slot::default) {
                 self.out.extend_from_slice(default);
             }
@@ -200,7 +197,6 @@ impl<'a> Resolver<'a> {
         Ok(())
     }
 
-    /// Skips a field that the reader does not have.
     fn skip(&mut self, step: StepId) -> Result<(), ResolutionError> {
         let mark = self.out.len();
         self.step(step)?;

@@ -1,6 +1,6 @@
 //! Detects whether two schemas have the same encoding.
 //!
-//! Names and documentation may differ, but the structure may not. A reader may have additional symbols and branches
+//! Record names and docs may differ, but the structure may not. A reader may have additional symbols and branches
 //! after those of the writer.
 
 use std::collections::HashSet;
@@ -9,7 +9,7 @@ use topology_codec::dynamic::{Arena, Logical, Node, NodeId, Primitive};
 
 use super::MAX_DEPTH;
 
-/// Whether every record of `writer` is, byte by byte, the same record of `reader`.
+/// Whether records of `writer` can be decoded as `reader` without conversion.
 pub(super) fn are_same(arena: &Arena, writer: NodeId, reader: NodeId) -> bool {
     Comparison { arena, assumed: HashSet::new() }.same(writer, reader, 0)
 }

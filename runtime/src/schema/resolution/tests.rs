@@ -4,7 +4,6 @@ use topology_codec::encode;
 
 use super::*;
 
-/// Writes a value's bytes.
 type Write = fn(&mut Vec<u8>);
 
 fn bytes(write: Write) -> Vec<u8> {

@@ -2,8 +2,8 @@
 //!
 //! A key's partition is the murmur2 hash of its bytes, which begin with the schema id. State is local to a partition, so a new id
 //! would separate every key from its state. Before the id first changes, `topology apply` pins it in a subject of the registry.
-//! Keys are then hashed with the pinned framing and written with the current one. Without a pin nothing differs from the
-//! default partitioner, which placed the state of earlier releases.
+//! Keys are then hashed with the pinned id and written with the current id. Without a pin, keys are placed by the
+//! default partitioner, as in earlier releases.
 
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{PoisonError, RwLock};
@@ -15,17 +15,16 @@ use crate::librdkafka::partitions::partition_of;
 use crate::schema::protobuf::{self, Outline};
 use crate::schema::registry::{Registry, RegistryError};
 
-/// How the keys of one topic are partitioned.
 #[derive(Debug, Default)]
 pub(crate) struct Partitioning {
-    /// For each schema of the keys, the subject that may pin its id.
+    /// For each key schema, the subject that may pin its id.
     subjects: &'static [&'static str],
     pins: RwLock<Vec<Pin>>,
-    /// The number of partitions; 0 while it is unknown, and for a topic without pins.
+    /// The partition count; 0 if it is not known yet or the topic has no pins.
     partitions: AtomicI32,
 }
 
-/// The framing with which keys are written, and the one that is hashed instead.
+/// The framing that keys are written with, and the pinned framing that replaces it for hashing.
 #[derive(Debug)]
 struct Pin {
     written: Vec<u8>,
@@ -37,12 +36,12 @@ impl Partitioning {
         Self { subjects, ..Self::default() }
     }
 
-    /// The subject that may pin the id of the schema with this number.
+    /// The subject that may pin the id of the key schema with this index.
     pub(crate) fn subject(&self, number: usize) -> Option<&'static str> {
         self.subjects.get(number).copied()
     }
 
-    /// Asks the registry for the pinned id of a schema of `keys`, whose current id is known.
+    /// Fetches the pinned id of the key schema with index `number`. The schema's current id must already be known.
     pub(crate) async fn look_up(
         &self,
         keys: &SideSchemas,
@@ -52,7 +51,7 @@ impl Partitioning {
         let Some(subject) = self.subject(number) else { return Ok(()) };
         let Some(id) = registry.pinned_id(subject).await? else { return Ok(()) };
         let registered = &keys.registered[number];
-        // The message may have had another position in its file.
+        // In the pinned version of the `.proto` file, the message may have different indexes.
         let indexes = match registered.contract.format {
             SchemaFormat::Protobuf => Outline::of(&registry.schema(id).await?.text).indexes(registered.contract.name),
             SchemaFormat::Avro | SchemaFormat::Json => None,
@@ -70,12 +69,11 @@ impl Partitioning {
         !self.pins.read().unwrap_or_else(PoisonError::into_inner).is_empty()
     }
 
-    /// Records how many partitions the topic has on the cluster.
     pub(crate) fn set_partitions(&self, count: i32) {
         self.partitions.store(count, Ordering::Relaxed);
     }
 
-    /// The partition of a key on the cluster; none where the default partitioner decides.
+    /// The partition of a key on the cluster; `None` if the default partitioner decides.
     #[inline]
     pub(crate) fn partition(&self, key: Option<&[u8]>) -> Option<i32> {
         let count = self.partitions.load(Ordering::Relaxed);

@@ -125,7 +125,7 @@ fn frames_each_of_several_schemas_with_its_id_and_a_message_with_its_indexes() {
         payload.extend_from_slice(b"body");
         assert_eq!(numbered(&several, &payload).unwrap(), (number, b"body".to_vec()));
     }
-    // The first message, written in full.
+    // The first message, encoded as a count and an index instead of a single zero.
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 2, 2, 0, 9]).unwrap(), (1, vec![9]));
 }
 
@@ -156,7 +156,7 @@ fn matches_schemas_of_other_versions_by_record_name() {
     assert!(other.starts_with("it cannot be read: JSON `Tap` does not match the Avro record `a.R`, "), "{other}");
 }
 
-/// A registry in which `pinned` pins id 40: a Protobuf file whose messages have another order than ours.
+/// A mock registry whose subject `pinned` pins id 40: a Protobuf file with the messages of `PROTO` in reverse order.
 async fn pinning_registry() -> crate::schema::registry::Registry {
     use axum::http::{StatusCode, Uri};
     use serde_json::json;
@@ -192,7 +192,7 @@ async fn keys_stay_in_the_partitions_of_their_pinned_id() {
     }
     assert!(partitioning.look_up(&keys, 3, &registry).await.unwrap_err().is_permanent());
     partitioning.set_partitions(1000);
-    // The framing with which each schema placed its state; the second one has no pin.
+    // The framing that is hashed for each schema. The second schema has no pin.
     let placed: [&[u8]; 3] = [&[0, 0, 0, 0, 40], &[0, 0, 0, 0, 2, 0], &[0, 0, 0, 0, 40, 0]];
     for (number, frame) in placed.into_iter().enumerate() {
         let mut key = Vec::new();

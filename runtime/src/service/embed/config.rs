@@ -30,12 +30,12 @@ pub struct Config {
 }
 
 impl Config {
-    /// A configuration with these comma-separated brokers. It ignores the environment.
+    /// Creates a configuration with these comma-separated brokers, ignoring the environment.
     pub fn new(bootstrap_servers: &str) -> Self {
         Self::of(BTreeMap::new()).set("TOPOLOGY_BOOTSTRAP_SERVERS", bootstrap_servers)
     }
 
-    /// The configuration in the environment of the process.
+    /// Reads the configuration from the process's environment.
     pub fn from_env() -> Self {
         Self::of(std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"TOPOLOGY_")).collect())
     }
@@ -66,9 +66,9 @@ impl Config {
         Self { connect_timeout, ..self }
     }
 
-    /// Declares the bound address at whose root path the application serves the [`router`](super::ServiceHandle::router).
+    /// Declares the address at which the application serves the [`router`](super::ServiceHandle::router) under `/`.
     ///
-    /// Other instances and clients send interactive queries and commands there. Without it, both are disabled.
+    /// Other instances and clients send interactive queries and commands there. Without an address, both are disabled.
     pub fn served_at(self, address: SocketAddr) -> Self {
         Self { served_at: Some(address), ..self }
     }

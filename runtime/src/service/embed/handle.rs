@@ -37,7 +37,7 @@ pub struct Health {
     pub reasons: Vec<String>,
     /// The latest error of a record or a Kafka client.
     pub last_error: Option<String>,
-    /// The consumer lag of its partitions, in records, if that is known.
+    /// The consumer lag of the assigned partitions in records, if known.
     pub lag: Option<i64>,
 }
 
@@ -104,7 +104,7 @@ impl ServiceHandle {
     ///
     /// # Errors
     ///
-    /// Returns the error with which the service's own process would have exited.
+    /// Returns the error that stopped the service.
     pub async fn stopped(&self) -> Result<(), Error> {
         let mut outcome = self.0.outcome.clone();
         let outcome = outcome.wait_for(Option::is_some).await.ok().and_then(|outcome| outcome.clone());

@@ -1,4 +1,4 @@
-//! The watermark of each stage, the input that holds it back, and what tasks wait for, for `/metrics` and `/ready`.
+//! Reports each stage's watermark, the input that holds it back, and what tasks wait for, in `/metrics` and `/ready`.
 
 use std::fmt;
 use std::sync::{Mutex, PoisonError, Weak};
@@ -75,7 +75,7 @@ pub(crate) struct StageWatermark {
     pub(crate) holder: Option<Holder>,
 }
 
-/// The reports of the tasks that an instance runs.
+/// The watermark sources of this instance's tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Watermarks(Mutex<Vec<Weak<dyn WatermarkSource>>>);
 

@@ -14,9 +14,8 @@ use crate::schema::prefix;
 use crate::service::logging::LogFormat;
 use crate::service::token::HttpTokens;
 
-/// The prefix of all the runtime's variables.
 const PREFIX: &str = "TOPOLOGY_";
-/// Variables that pass a librdkafka property: upper case, dots as underscores.
+/// The prefix of variables that set a librdkafka property, in upper case and with underscores for dots.
 const KAFKA_PREFIX: &str = "TOPOLOGY_KAFKA_";
 /// The default time that a handler may process one record before it counts as stuck.
 const DEFAULT_STUCK_AFTER: Duration = Duration::from_mins(1);
@@ -25,7 +24,7 @@ const DEFAULT_STUCK_AFTER: Duration = Duration::from_mins(1);
 #[derive(Default)]
 pub(super) struct Environment {
     variables: BTreeMap<String, String>,
-    /// The names of variables without the prefix, which may be misspelt.
+    /// The names of the variables that do not start with `TOPOLOGY_`, in case that prefix is misspelt.
     others: Vec<String>,
     /// The names looked up so far. After all settings are read, these are all known names.
     read_names: Vec<String>,
@@ -52,13 +51,12 @@ impl Environment {
         env
     }
 
-    /// The environment of a test.
     #[cfg(test)]
     pub(super) fn of(variables: &[(&str, &str)]) -> Self {
         Self::new(variables.iter().map(|(name, value)| (name.into(), value.into())))
     }
 
-    /// Reports any of these names that is unknown, even if it resembles no known name.
+    /// Sets the names that are reported if they are unknown, even if they resemble no known name.
     pub(super) fn with_explicit(self, explicit: Vec<String>) -> Self {
         Self { explicit, ..self }
     }
@@ -133,7 +131,7 @@ impl Environment {
         const PROTOCOL: &str = "TOPOLOGY_SECURITY_PROTOCOL";
         const MECHANISM: &str = "TOPOLOGY_SASL_MECHANISM";
         let credentials = self.credentials(Server::Brokers);
-        // librdkafka has token sources of its own.
+        // librdkafka can also obtain a token itself, through its `oauthbearer` properties.
         let lacks_token = credentials.as_ref().is_some_and(|read| !read.has_token())
             && !kafka.keys().any(|name| name.contains("oauthbearer"));
         let security = Security {
@@ -187,7 +185,7 @@ impl Environment {
         security
     }
 
-    /// Checks the variables of [`prefix`], which has read them from the process. This precedes [`Self::kafka_properties`].
+    /// Checks the variables that [`prefix`] has read from the process. Must run before [`Self::kafka_properties`].
     pub(super) fn check_prefix(&mut self) {
         const MISTAKEN: &str = "TOPOLOGY_PREFIX";
         if self.variables.remove(MISTAKEN).is_some_and(|value| !value.is_empty()) {
@@ -258,7 +256,7 @@ impl Environment {
         }
     }
 
-    /// Unlike other variables, an empty one is a problem: an empty Secret must not turn authentication off.
+    /// Unlike other variables, this one must not be empty: an empty Kubernetes Secret must not disable authentication.
     pub(super) fn http_tokens(&mut self) -> HttpTokens {
         const TOKEN: &str = "TOPOLOGY_HTTP_TOKEN";
         self.read_names.push(TOKEN.to_owned());

@@ -24,7 +24,7 @@ pub(crate) fn canonical(property: &str) -> &str {
     }
 }
 
-/// The reason why a property, given by its canonical name, cannot be set to this value, if any.
+/// Why a property cannot be set to this value, or `None` if it can. `property` must be the canonical name.
 pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
     let unless = |allowed: &[&str], why| (!allowed.contains(&value)).then_some(why);
     match property {
@@ -53,7 +53,7 @@ pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
     }
 }
 
-/// The reason why librdkafka rejects a property, if any. The value may be a secret, so it is redacted.
+/// Why librdkafka rejects a property, or `None` if it does not. The value is redacted, because it may be a secret.
 pub(super) fn fault(property: &str, value: &str) -> Option<String> {
     match ClientConfig::new().set(property, value).create_native_config() {
         Err(KafkaError::ClientConfig(_, reason, ..)) if reason.contains("OpenSSL") => {

@@ -1,13 +1,12 @@
 //! Suggests the known name for a misspelt one.
 //!
-//! The other crates share the search in `schema`. This crate cannot, because it is copied into projects without them.
-//! It also compares variable names word by word.
+//! The other crates use the suggestions of the crate `schema`, but the runtime is copied into projects without that
+//! crate. This module also compares variable names word by word.
 
-/// The largest edit distance that counts as a misspelling.
 const MAX_EDIT_DISTANCE: usize = 2;
 
-/// The known name that `name` misspells, shortens or extends by whole words. `family` is a prefix that allows any
-/// suffix.
+/// Finds the known name that `name` misspells, or shortens or extends by whole words. Suggests `family`, a prefix that
+/// allows any suffix, if `name` starts with a misspelling of that prefix.
 pub(super) fn suggest<'a>(name: &str, known: &[&'a str], family: &'a str) -> Option<&'a str> {
     let upper = name.to_ascii_uppercase();
     if let Some(nearest) = nearest(&upper, known) {
@@ -22,7 +21,7 @@ pub(super) fn suggest<'a>(name: &str, known: &[&'a str], family: &'a str) -> Opt
     same_words.max_by_key(|known| known.len().min(upper.len())).copied()
 }
 
-/// The known name that `name` is a misspelling of.
+/// The known name within `MAX_EDIT_DISTANCE` of `name` that is closest to it.
 pub(crate) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let similar = known.iter().filter(|known| known.len().abs_diff(name.len()) <= MAX_EDIT_DISTANCE);
     let near = similar.map(|known| (distance(name, known), *known)).min();

@@ -34,7 +34,7 @@ fn refuses_a_prefix_that_would_be_ignored() {
         let problems = problems(&[(variable, value)]);
         assert!(matches!(&problems[..], [one] if one.ends_with(expected)), "{problems:?}");
     }
-    // Earlier releases pass the variable to librdkafka, and rely on this to refuse it.
+    // Earlier releases pass the variable to librdkafka as `prefix`. They refuse to start only if librdkafka rejects it.
     assert!(properties::fault("prefix", "dev.").is_some());
 }
 

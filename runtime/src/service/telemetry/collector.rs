@@ -27,7 +27,6 @@ const DEFAULT_ENDPOINT: &str = "http://localhost:4318";
 
 type Pem = Arc<[u8]>;
 
-/// The destination of spans.
 pub(super) struct Collector {
     exporter: opentelemetry_otlp::SpanExporter,
     client: Arc<CollectorClient>,
@@ -35,7 +34,7 @@ pub(super) struct Collector {
 }
 
 impl Collector {
-    /// The error names the variable to correct.
+    /// Configures the exporter from the `OTEL_*` variables. The error names the variable to correct.
     pub(super) fn from_env() -> Result<Self, String> {
         check_supported()?;
         let (endpoint, written) = endpoint();
@@ -83,10 +82,10 @@ impl SpanExporter for Collector {
     }
 }
 
-/// Blocks the SDK's export thread, which has no other work.
+/// A blocking HTTP client. Blocking is harmless, because the SDK's export thread has no other work.
 #[derive(Debug)]
 struct CollectorClient {
-    /// The full URL. The exporter logs its endpoint, so only this client has the login and the query.
+    /// The full URL. The exporter logs its endpoint, so it gets a URL without the credentials and the query string.
     url: Url,
     route: Route,
     timeout: Duration,
@@ -133,7 +132,7 @@ impl HttpClient for CollectorClient {
     }
 }
 
-/// The URL for traces without a login and a query, and the URL as it is written.
+/// Returns the traces URL without credentials and query string, and the URL as it was configured.
 fn endpoint() -> (String, Url) {
     let (name, text) = exporter_option("ENDPOINT").unwrap_or_else(|| (String::new(), DEFAULT_ENDPOINT.to_owned()));
     let url = Url::from(text.as_str());

@@ -20,7 +20,6 @@ use crate::service::{Service, ServiceError};
 /// How long a stopping service waits for the collector.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The running export of a process.
 #[derive(Debug)]
 pub(crate) struct SpanExport(SdkTracerProvider);
 

@@ -25,12 +25,11 @@ impl TraceHeaders {
         headers
     }
 
-    /// Their names and values.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&'static str, &str)> {
         NAMES.into_iter().zip(self.0.iter().map(String::as_str)).filter(|(_, value)| !value.is_empty())
     }
 
-    /// Replaces the context in `headers`. It comes first, because failure headers must remain the last ones.
+    /// Replaces the trace headers in `headers`. They are placed first, because failure headers must stay last.
     pub(crate) fn replace_in<'a>(&'a self, headers: &[Header<'a>]) -> Vec<Header<'a>> {
         if self.iter().next().is_none() {
             return headers.to_vec();

@@ -12,7 +12,6 @@ use super::propagation::{self, TraceHeaders};
 use crate::librdkafka::Header;
 use crate::record::error::{Chain, SendError};
 
-/// Starts the spans of one service.
 #[derive(Clone, Debug)]
 pub(crate) struct Tracer(Arc<BoxedTracer>);
 
@@ -28,7 +27,6 @@ pub(crate) enum Operation {
 }
 
 impl Operation {
-    /// Describes a span of this operation on `topic`.
     pub(crate) fn on(self, topic: &str, attributes: impl IntoIterator<Item = KeyValue>) -> SpanBuilder {
         let (name, kind) = match self {
             Self::Create => ("create", SpanKind::Producer),
@@ -60,8 +58,8 @@ impl Tracer {
 
     /// Starts the span of an outgoing record with these headers.
     ///
-    /// Its parent is the current span. If the headers name another trace, as in the output of a batch, the record
-    /// stays in that trace and links to the current span.
+    /// The parent is the current span, unless the headers name another trace, as in a batch handler's output. The new
+    /// span then belongs to that trace, and links to the current span.
     pub(crate) fn produce(&self, span: SpanBuilder, headers: &[Header<'_>]) -> ProducerSpan {
         let named = propagation::extract(|name| headers.iter().rfind(|(other, _)| *other == name.as_bytes())?.1);
         let (current, trace) = (Context::current(), |context: &Context| context.span().span_context().trace_id());
@@ -93,7 +91,7 @@ impl ProducerSpan {
 
 /// An error that can be the outcome of a span.
 pub(crate) trait SpanError {
-    /// Its `error.type` and its message, or `None` if the operation has not failed.
+    /// The `error.type` attribute and the message, or `None` if this does not count as a failure.
     fn describe(&self) -> Option<(&'static str, String)>;
 
     /// Marks a span as failed.

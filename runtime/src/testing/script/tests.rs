@@ -60,7 +60,7 @@ fn counter() -> Processor {
     Processor::new(INFO, "count").part(SubTopology::new().input(WORDS, count)).sink(COUNTS)
 }
 
-/// A processor whose flow always fails as busy.
+/// A processor whose flow always fails with the retriable error "busy".
 fn busy() -> Processor {
     let on_error = OnError { retries: 0, then: Then::DeadLetter, ..OnError::default() };
     let processor = Processor::new(INFO, "count").on_error(on_error).failure_topics(FAILURE_TOPICS);
