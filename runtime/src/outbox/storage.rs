@@ -256,7 +256,7 @@ storage!(sqlx::Postgres {
     // PgBouncer refuses this startup parameter by default, and PostgreSQL needs it only before version 12.
     options: |options| options.extra_float_digits(None),
     // If a relay dies in this transaction, its locks block the next relay until the server notices, which can take
-    // hours. The timeout does not affect a live relay, which gives up after `DATABASE_TIMEOUT` anyway.
+    // hours. The timeout does not affect a live relay, which times out after `DATABASE_TIMEOUT` anyway.
     begin: "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'",
     delete: "DELETE FROM topology_outbox WHERE service = $1 \
              AND id = ANY (ARRAY(SELECT json_array_elements_text($2::json)::bigint))"
