@@ -67,7 +67,7 @@ pub struct AggregateReport {
     /// The two states.
     #[serde(flatten)]
     pub diff: AggregateDiff,
-    /// The stored state under its documented name; `kept` is an alias.
+    /// The stored state. `diff` serializes it again under the earlier name `kept`.
     state: VersionedState,
 }
 
@@ -150,7 +150,7 @@ pub fn rebuild<'p>(
     build: impl FnOnce() -> Result<ServiceProgram<'p>, Failure>,
     progress: impl FnMut(Option<Progress>) + Send,
 ) -> Result<ReplayTotals, Failure> {
-    // The service would wait for a missing changelog.
+    // Checked first, because the service would wait for a missing changelog instead of failing.
     for topic in context.topology().into_iter().flat_map(|topology| topology.flow_topics(service)) {
         context.partitions(topic.name.as_str()).map_err(|failure| failure.help("run `topology apply` first"))?;
     }
@@ -158,7 +158,7 @@ pub fn rebuild<'p>(
     if !options.restart {
         require_no_supervised_members(context, &group()?)?;
     }
-    // The build comes first, so that the instances are not down while it runs.
+    // Build before stopping the instances, so that they are not down during the build.
     let program = build()?;
     let mut totals = ReplayTotals::default();
     while_inactive(context, &group()?, options, || {

@@ -1,4 +1,4 @@
-//! Connects to a cluster, and combines what it reports with what the manifest declares.
+//! Connects to a cluster, and combines the cluster's metadata with what the manifest declares.
 //!
 //! Operations work on any topic or consumer group of the cluster. The manifest is optional: it names the services, and
 //! gives the types of keys and values that have no schema.
@@ -115,7 +115,7 @@ impl ClusterContext {
         })
     }
 
-    /// The declared topic that a record, or the original of a dead letter, was written to.
+    /// The declared topic that a record was written to. For a dead letter, this is the topic of the original record.
     fn origin(&self, record: &Record) -> Option<&ir::Topic> {
         let origin = record.headers.iter().find(|header| header.name == b"topology-topic");
         let origin = origin.and_then(|header| std::str::from_utf8(header.value.as_deref()?).ok());
@@ -133,7 +133,7 @@ impl ClusterContext {
         interrupt::block_on(async { Ok(Reader::open(&self.cluster, ranges)?.next().await?) })
     }
 
-    /// The given partitions of a topic, which must exist, or all if there are none.
+    /// The given partitions of a topic, or all its partitions if `numbers` is empty. Fails for an unknown number.
     pub(crate) fn select_partitions(&self, topic: &str, numbers: &[i32]) -> Result<Vec<PartitionId>, Failure> {
         let existing = self.partitions(topic)?;
         if let Some(missing) = numbers.iter().find(|number| !existing.contains(number)) {
@@ -175,7 +175,7 @@ fn other_environment(noun: &str, name: &str, own: &str) -> Failure {
         .help("select the other environment with `--env`; nothing was changed")
 }
 
-/// The failure for a partition number that a topic of `count` partitions does not have.
+/// The error for a partition `number` that does not exist in a topic with `count` partitions.
 pub(crate) fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
     let failure = Failure::usage(format!("`{topic}` has no partition {number}"));
     match count {
@@ -184,7 +184,7 @@ pub(crate) fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
     }
 }
 
-/// Converts a payload type of the manifest to that of `records`.
+/// Converts a payload type of the manifest to the equivalent in the `records` crate.
 pub(crate) fn payload(payload: ir::Payload) -> Payload {
     match payload {
         ir::Payload::Nothing => Payload::Nothing,

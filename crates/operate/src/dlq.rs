@@ -31,7 +31,7 @@ pub struct DeadLetterQueue<'c> {
     /// The group and its service.
     pub owner: Owner,
     mailbox: Mailbox,
-    /// For a stateful processor, the only topics whose dead letters it can process again.
+    /// For a stateful processor, the only topics whose dead letters can be replayed.
     stateless_inputs: Option<BTreeSet<String>>,
 }
 
@@ -64,7 +64,7 @@ pub struct DeadLetter {
     pub tries: u32,
     /// The error of the last attempt.
     pub error: String,
-    /// Whether it has been replayed.
+    /// Whether the dead letter has been replayed.
     pub replayed: bool,
     /// The decoded key, value and headers. Empty in a listing.
     #[serde(flatten)]
@@ -100,7 +100,7 @@ impl<'c> DeadLetterQueue<'c> {
     }
 
     pub(crate) fn existing(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {
-        // Each queue has its own client, so one shared client first skips the services that have none.
+        // Opening a queue creates a client, so use one shared client to skip the services without a dead-letter topic.
         let client = Partitions::connect(&context.cluster, None)?;
         let mut queues = Vec::new();
         for owner in context.owners() {
@@ -133,7 +133,7 @@ impl<'c> DeadLetterQueue<'c> {
         )
     }
 
-    /// Deletes the dead letters permanently. Those that arrived after the queue was opened are kept.
+    /// Deletes the dead letters permanently, except those that arrived after the queue was opened.
     pub fn purge(&self) -> Result<(), Failure> {
         let ends = self.mailbox.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect();
         interrupt::block_on(async { Ok(delete_before(&self.context.cluster, &ends).await?) })

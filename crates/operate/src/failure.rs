@@ -66,8 +66,8 @@ impl Failure {
 
     /// Appends an error and its chain of sources to the causes.
     ///
-    /// If one of them refuses a path that leaves its repository, the kind becomes [`FailureKind::Findings`], because
-    /// the project is at fault.
+    /// If one of these errors reports a path that leaves its repository, the project is at fault, so the kind becomes
+    /// [`FailureKind::Findings`].
     pub fn because(mut self, error: &(dyn Error + 'static)) -> Self {
         let mut next = Some(error);
         while let Some(error) = next {

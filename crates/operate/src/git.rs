@@ -15,7 +15,7 @@ pub fn file(folder: &Path, revision: &str, path: &Path) -> Result<Vec<u8>, Failu
         return Ok(output.stdout);
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
-    // An unknown revision is the more useful error.
+    // If the revision itself is unknown, report that instead of the missing file.
     check_revision(folder, revision)?;
     Err(Failure::usage(format!("git has no file `{}` at revision `{revision}`", path.display()))
         .help(format!("git reported: {}", stderr.trim().trim_start_matches("fatal: "))))
@@ -53,7 +53,7 @@ fn object(revision: &str, path: &Path) -> String {
     }
 }
 
-/// Whether a revision is the `HEAD` of a branch without commits, as in the hooks of a first commit.
+/// Whether a revision is the `HEAD` of a branch without commits, as it is in the pre-commit hook of a first commit.
 pub fn is_unborn(folder: &Path, revision: &str) -> bool {
     let succeeds = |arguments: &[&str]| run(folder, arguments).is_ok_and(|output| output.status.success());
     revision == "HEAD"
@@ -61,7 +61,7 @@ pub fn is_unborn(folder: &Path, revision: &str) -> bool {
         && succeeds(&["symbolic-ref", "--quiet", "HEAD"])
 }
 
-/// The files of a revision that the working tree does not have, by their paths in the repository.
+/// The files that exist at a revision but not in the working tree, relative to the repository root.
 pub fn deleted_files(folder: &Path, revision: &str) -> Result<Vec<String>, Failure> {
     let output =
         run(folder, &["diff-index", "--name-only", "--diff-filter=D", "-z", "--end-of-options", revision, "--"])?;
@@ -79,11 +79,11 @@ pub fn working_tree(folder: &Path) -> Option<PathBuf> {
 
 /// The `git` command for the repository that contains a directory.
 ///
-/// Git hooks inherit variables that locate their repository, and that are wrong in a subdirectory or a submodule. These
-/// variables are passed on only for a directory outside any working tree.
+/// Git runs hooks with variables such as `GIT_DIR`, which are wrong in a subdirectory or a submodule. These variables
+/// are therefore removed, unless `folder` is outside any working tree.
 pub(crate) fn command(folder: &Path) -> Command {
     let mut command = worktree::git_program();
-    // Git's messages are never parsed, but they are shown, and should be in the language of our own.
+    // Git's messages are shown beside ours, so `LC_ALL` keeps them in English. They are never parsed.
     command.current_dir(folder).env("LC_ALL", "C").stdin(Stdio::null());
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {
         let Some(path) = std::env::var_os(name) else { continue };
@@ -101,8 +101,8 @@ pub(crate) fn command(folder: &Path) -> Command {
 /// The working tree that contains a directory, if Git could mistake that directory or one of its parents for a bare
 /// repository.
 ///
-/// A branch can commit `HEAD`, `objects`, `refs` and a `config` there, and Git would run the programs that this
-/// `config` names.
+/// A malicious branch could commit `HEAD`, `objects`, `refs` and `config` there, and Git would run the programs that
+/// this `config` names.
 fn shadowed_working_tree(folder: &Path) -> Option<PathBuf> {
     let folder = folder.canonicalize().ok()?;
     let top = working_tree(&folder)?;

@@ -27,7 +27,7 @@ pub struct StateQuery<'a> {
     pub until: Option<i64>,
 }
 
-/// The report of `topology query`. It passes on every field of the response, because the runtime of a service may be
+/// The report of `topology query`. Unknown fields of the response are preserved, because the service's runtime may be
 /// newer than this crate.
 #[derive(Debug, Serialize)]
 pub struct StateReport {
@@ -116,7 +116,7 @@ pub(crate) fn query_with(agent: &Agent, address: &str, query: StateQuery<'_>) ->
     }
 }
 
-/// An HTTP client that bypasses proxies and returns error responses like any other.
+/// An HTTP client that bypasses proxies and does not treat 4xx and 5xx responses as errors.
 pub fn agent() -> Agent {
     Agent::config_builder().http_status_as_error(false).proxy(None).build().into()
 }

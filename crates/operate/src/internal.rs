@@ -1,4 +1,4 @@
-//! The parts of the command line that are not about arguments or output. Only `topology-cli` uses them, and they may
+//! The logic of the CLI, apart from arguments and output. Only `topology-cli` uses these modules, and they may
 //! change in any release.
 //!
 //! * [`project`]: the loaded manifest; [`git`]: its files at another revision.

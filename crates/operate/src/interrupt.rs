@@ -24,8 +24,8 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
     })
 }
 
-/// Runs work that must not be aborted midway, and returns the signal that arrived meanwhile, if any. The first signal
-/// sets the flag that the work receives, so that it can clean up. The second exits the process.
+/// Runs work that must not be aborted midway, and returns its result with any signal that arrived. The first signal
+/// sets the flag that is passed to `work`, so that `work` can clean up. A second signal exits the process.
 ///
 /// # Panics
 ///

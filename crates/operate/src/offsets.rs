@@ -1,9 +1,9 @@
 //! Shows and changes the committed offsets of consumer groups.
 //!
 //! * `listing`: the current offsets and lag.
-//! * `selection`: the partitions that a change applies to, and the offsets that a point means in them.
+//! * `selection`: selecting partitions, and resolving a point such as `earliest` to their offsets.
 //! * `change`: validating and committing new offsets.
-//! * `backup`: offsets as a file.
+//! * `backup`: exporting and importing offsets.
 
 mod listing;
 mod selection;
@@ -40,7 +40,7 @@ pub fn reset(
     change(context, name, options, |group| selection.resolve(context, group, to))
 }
 
-/// Skips a record, which must be the next one that the group would process. Does nothing if the group is past it.
+/// Skips a record, which must be the group's next one. Does nothing if the group is already past the record.
 pub fn skip(
     context: &ClusterContext,
     name: &str,

@@ -61,7 +61,7 @@ pub fn while_inactive<T: Send>(
     result
 }
 
-/// Fails if supervised instances are in the group, so that a long operation that may not stop them fails early.
+/// Fails if supervised instances are in the group. Without `restart`, a long operation calls this to fail early.
 pub(crate) fn require_no_supervised_members(context: &ClusterContext, group: &Group) -> Result<(), Failure> {
     let external = external(group, &supervised(context, group)?);
     if external.len() < group.status.consumers.len() { Err(active(group, &[])) } else { Ok(()) }
@@ -110,7 +110,7 @@ fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<ProcessReco
     Ok(processes.filter(|process| is_instance(process) && process.phase != Phase::Stopped).collect())
 }
 
-/// Whether `up` runs the selected environment, or one with the same cluster and prefix.
+/// Whether `up` runs the selected environment, or another environment with the same cluster and prefix.
 fn has_same_groups(context: &ClusterContext, state: &State) -> bool {
     let (Some(selected), Some(topology)) = (&context.environment, context.topology()) else { return true };
     let mut servers = state.endpoints.get("bootstrap_servers").into_iter().flat_map(|list| list.split(','));

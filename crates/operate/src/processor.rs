@@ -1,7 +1,7 @@
 //! Describes the internal topics of a stream processor, and resets or moves its state.
 //!
-//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state; `repartition`: moving it;
-//!   `placement`: the records that a reset must not read again.
+//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state;
+//!   `repartition`: moving the state; `placement`: the records that a reset must not read again.
 
 mod watermarks;
 mod reset;
@@ -30,7 +30,7 @@ pub struct ProcessorReport {
     pub processor: String,
     /// Its internal topics.
     pub topics: Vec<InternalTopic>,
-    /// Its watermarks, which the caller adds from [`watermarks()`].
+    /// Its watermarks. `describe` leaves this empty, for the caller to fill from [`watermarks()`].
     pub watermarks: Vec<Watermark>,
 }
 

@@ -40,8 +40,8 @@ pub struct ServiceProgram<'a> {
 }
 
 impl ServiceProgram<'_> {
-    /// Fails if the flow uses settings and one refers to an unset variable. With the setting's default, the results
-    /// would differ from those of the running instances.
+    /// Fails if the flow uses settings, and a setting is missing or refers to an unset variable. Falling back to the
+    /// default would give different results from those of the running instances.
     pub fn require_settings(&self) -> Result<(), Failure> {
         require_flow_settings(self.service, self.environment)
     }
@@ -63,7 +63,7 @@ impl ServiceProgram<'_> {
             .env("TOPOLOGY_BOOTSTRAP_SERVERS", connection.bootstrap_servers.join(","))
             .env("TOPOLOGY_SCHEMA_REGISTRY_URL", registry.unwrap_or_default())
             .env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0")
-            // Brokers identify an instance by this name, so it must differ from those of the running instances.
+            // Brokers identify an instance by this name, so it must not be the name of a running instance.
             .env("TOPOLOGY_INSTANCE", "beside")
             .env("TOPOLOGY_LOG", "warn")
     }
@@ -89,7 +89,7 @@ impl ServiceProgram<'_> {
     }
 }
 
-/// The variables of a generated service that carry a connection's security and the registry's credentials.
+/// The environment variables that pass a connection's security settings and credentials to a generated service.
 pub fn service_variables(connection: &Connection) -> BTreeMap<String, String> {
     let mut variables = connection.credentials().variables().clone();
     if let Some(endpoint) = &connection.registry {

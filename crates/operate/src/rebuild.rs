@@ -52,7 +52,7 @@ pub struct RebuildReport {
     pub replaced: Option<u64>,
     /// The number of records that failed and were skipped.
     pub skipped: Option<u64>,
-    /// Why the flow cannot continue with the state that was compared, even if no row differs.
+    /// The reasons why the flow cannot continue with the current state, even if no row differs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refusals: Vec<String>,
 }
@@ -91,7 +91,7 @@ impl<'a> Rebuild<'a> {
         let (context, topology, name) = (self.context, program.topology, self.service.name.as_str());
         let tables = topology.rebuilt_tables(self.service).into_iter().map(str::to_owned).collect();
         let process = program.admin_process(&context.connection, ReplayRequest { tables, swap: !options.dry_run });
-        // The rebuilt state may not fit in memory.
+        // The process needs a state directory to spill to, because the rebuilt state may not fit in memory.
         let state = StateFolder::new(program.root).environment(program.environment.name.as_str()).state();
         let (stdin, input) = unbounded_channel();
         let process = process.env("TOPOLOGY_STATE_DIR", &state).env("TOPOLOGY_STATE_FOLDER", &state).words(input);
@@ -135,7 +135,7 @@ impl<'a> Rebuild<'a> {
 }
 
 impl RebuildReport {
-    /// Applies a result, and returns whether the process now waits for the instances to stop.
+    /// Adds a message to the report. Returns true if the process is now waiting for the instances to stop.
     fn update(&mut self, ReplayMessage { output, refusals }: ReplayMessage, program: &ServiceProgram<'_>) -> bool {
         match output {
             ReplayOutput::Ready { ready } => return ready,
@@ -164,7 +164,6 @@ fn writer<'t>(topology: &Topology, service: &'t Service, topic: &str) -> Option<
     Some((processor.flow.iter().find(writes)?.name.as_str(), "table"))
 }
 
-/// Finds a processor whose state can be rebuilt.
 fn stateful_processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
     crate::context::require_in_environment(topology, name)?;
     let Some(service) = topology.services.iter().find(|service| service.name.as_str() == name) else {
@@ -182,7 +181,6 @@ fn stateful_processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Serv
     Ok(service)
 }
 
-/// The topics whose earliest records have been deleted.
 fn truncated(group: &Group) -> BTreeSet<&str> {
     let partitions = group.positions.iter().filter(|(_, position)| position.bounds.first > 0);
     partitions.map(|((topic, _), _)| topic.as_str()).collect()

@@ -1,7 +1,7 @@
 //! Makes a service process records again.
 //!
-//! An open-ended replay rewinds the committed offsets. A bounded range cannot be replayed that way, because nothing
-//! would stop the service at its end, so its records are copied to the service's retry topic instead.
+//! An open-ended replay rewinds the committed offsets. That cannot replay a bounded range, because the service would
+//! not stop at the end of the range, so its records are copied to the service's retry topic instead.
 
 use std::collections::BTreeMap;
 
@@ -46,7 +46,7 @@ pub struct PartitionRange {
     pub to: i64,
 }
 
-/// Rewinds a group to a point. An offset never moves forward, which would skip records.
+/// Rewinds a group to a point. Offsets are never moved forward, because that would skip records.
 pub fn rewind(
     context: &ClusterContext,
     name: &str,

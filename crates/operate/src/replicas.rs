@@ -10,7 +10,7 @@ use crate::FORMAT_VERSION;
 use crate::failure::Failure;
 use crate::interrupt;
 
-/// How many requests [`apply`] has in flight; the default of `--parallelism`.
+/// The maximum number of requests that [`apply`] has in flight. It equals the default of `--parallelism`.
 const PARALLELISM: usize = 8;
 
 /// A change to the leaders or the replicas of partitions.
@@ -30,12 +30,12 @@ pub enum ReplicaOperation {
 }
 
 impl ReplicaOperation {
-    /// Plans the operation for the given topics, or for all if there are none.
+    /// Plans the operation for the given topics, or for all topics if `topics` is empty.
     pub fn plan(&self, connection: &Connection, topics: &BTreeSet<String>) -> Result<Plan, Failure> {
         self.plan_for(None, connection, topics)
     }
 
-    /// Like [`ReplicaOperation::plan`], but the external topics of a manifest are included only by name.
+    /// Like [`ReplicaOperation::plan`], but skips the manifest's external topics unless `topics` names them.
     pub fn plan_for(
         &self,
         topology: Option<&Topology>,
@@ -92,7 +92,7 @@ pub struct Reassignment {
     pub to: Vec<i32>,
 }
 
-/// Lists the reassignments in progress in the given topics, or in all if there are none.
+/// Lists the reassignments in progress in the given topics, or in all topics if `topics` is empty.
 pub fn reassignments(connection: &Connection, topics: &[String]) -> Result<ReassignmentListing, Failure> {
     let observed = interrupt::block_on(async { Ok(observe::replicas(connection).await?) })?;
     let mut reassignments = Vec::new();
@@ -106,7 +106,7 @@ pub fn reassignments(connection: &Connection, topics: &[String]) -> Result<Reass
     Ok(ReassignmentListing { format_version: FORMAT_VERSION, reassignments })
 }
 
-/// Applies a plan without reporting progress, and fails with the first step that did not complete.
+/// Applies a plan without reporting progress. If any steps do not complete, the error lists them.
 pub fn apply(connection: &Connection, plan: &Plan) -> Result<Report, Failure> {
     let applying = Box::pin(provision::apply(connection, plan, Parallelism::new(PARALLELISM), |_| {}));
     let report = interrupt::block_on(async { Ok(applying.await?) })?;

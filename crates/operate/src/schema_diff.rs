@@ -29,7 +29,7 @@ pub struct SchemaChange {
     pub path: String,
     /// Its description.
     pub what: String,
-    /// The effect on new readers of old data: `safe`, `risky` or `breaks`. `None` if they do not see the change.
+    /// The effect on new readers of old data: `safe`, `risky` or `breaks`. `None` if the change does not affect them.
     pub backward: Option<&'static str>,
     /// The effect on old readers of new data.
     pub forward: Option<&'static str>,

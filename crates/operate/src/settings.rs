@@ -1,4 +1,4 @@
-//! Checks the settings of generated services before they are built, as a service does at its startup.
+//! Runs the startup checks on the settings of generated services, before the services are built.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use topology::ir::{Environment, EnvironmentSetting, Service, Setting};
 use crate::failure::Failure;
 use crate::local::known_settings;
 
-/// Fails with every setting of these services that has no value, or a value of another type.
+/// Fails if any setting of these services has no value, or a value of the wrong type. The error lists them all.
 ///
 /// `inherited` looks up the variables that the services inherit.
 pub fn require_values<'t>(
@@ -40,8 +40,8 @@ pub fn require_values<'t>(
     )))
 }
 
-/// Fails if the flow of a service uses settings, and one is missing or refers to an unset variable. With the setting's
-/// default, the results would differ from those of the running instances.
+/// Fails if a service's flow uses settings, and a setting is missing or refers to an unset variable. Falling back to
+/// the default would give different results from those of the running instances.
 pub fn require_flow_settings(service: &Service, environment: &Environment) -> Result<(), Failure> {
     if !service.flow_reads_settings() {
         return Ok(());

@@ -1,6 +1,6 @@
 //! Runs the tests that a manifest declares for its processors, without a cluster.
 //!
-//! Each test runs in a process of the built service, which exchanges the same bytes as it would with Kafka.
+//! Each test runs the service's executable, which reads and writes the same bytes as it would with Kafka.
 //!
 //! * `codecs`: encoding and decoding keys and values; `validation`: values that do not match their topics.
 //! * `script`: the input lines of a test; `runner`: its processes.
@@ -39,7 +39,7 @@ impl TestRunner {
         Ok(Self { codecs: TopicCodecs::of(topology)? })
     }
 
-    /// Runs a test. A test without a `partitions` key that passes only on one partition passes with a warning.
+    /// Runs a test. A failing test without `partitions` is retried on one partition, and may then pass with a warning.
     pub fn run<'t>(&mut self, program: &ServiceProgram<'t>, test: &'t Test) -> Result<TestResult<'t>, Failure> {
         let service = program.service;
         let mut run = |partitions| {
@@ -75,7 +75,7 @@ pub struct TestResult<'t> {
     pub test: &'t Test,
     /// The unmet expectations; empty if the test passed.
     pub failures: Vec<Mismatch>,
-    /// The failures on the declared partitions, if the test passed only on one.
+    /// The failures with the declared partition counts, if the test passed only on a single partition.
     on_declared_partitions: Vec<Mismatch>,
     /// The lines that expressions printed or logged.
     pub logs: Vec<String>,
@@ -102,7 +102,7 @@ impl TestResult<'_> {
     }
 }
 
-/// Selects tests by processor name or by part of their own name, in the order of the manifest. No names selects all.
+/// Selects tests by processor name or by part of the test name, in manifest order. Empty `names` selects all tests.
 pub fn select<'t>(topology: &'t Topology, names: &[String]) -> Result<Vec<(&'t Service, &'t Test)>, Failure> {
     let tests = topology.processors().flat_map(|(service, it)| it.tests.iter().map(move |test| (service, test)));
     let tests: Vec<(&Service, &Test)> = tests.collect();

@@ -27,7 +27,7 @@ pub use operations::Entry;
 pub use refusal::Refusal;
 pub use untracked::git_program;
 
-/// File access, with a symbolic link policy that depends on who chose the path.
+/// Accesses files, with a symbolic link policy that depends on who chose the path.
 #[derive(Clone, Copy, Debug)]
 pub struct Files<'p>(Scope<'p>);
 
@@ -39,7 +39,7 @@ enum Scope<'p> {
 }
 
 impl<'p> Files<'p> {
-    /// For paths that the user supplies. They may point anywhere, but each link along the path must follow the rule.
+    /// For paths that the user supplies. They may point anywhere, but each link on the way must obey the crate's rule.
     pub const NAMED: Self = Self(Scope::Named);
 
     /// For credential files, the user's caches and the tool's own data outside projects. Every link is followed.

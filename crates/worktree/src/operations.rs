@@ -11,7 +11,7 @@ use crate::Files;
 use crate::refusal::{Reason, Refusal};
 use crate::resolve::boundary;
 
-/// The read limit. Callers reject a file of this length as too large.
+/// The read limit: 64 MiB plus one byte, so that callers can detect and reject a larger file.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024 + 1;
 
 /// An entry of a directory.
@@ -24,14 +24,14 @@ pub struct Entry {
 }
 
 impl Files<'_> {
-    /// Reads a regular file, up to one byte more than 64 MiB.
+    /// Reads a regular file. A file larger than 64 MiB is truncated to 64 MiB plus one byte.
     pub fn read(self, path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         self.open_regular(path)?.take(MAX_FILE_BYTES).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
 
-    /// Opens a regular file for reading. A pipe would block, and a device would never end.
+    /// Opens a regular file for reading. Pipes and devices are rejected, because reading them may block or never end.
     pub fn open_regular(self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = self.resolve(path)?;
         // Check before opening, because opening a pipe blocks until it has a writer.
@@ -67,9 +67,9 @@ impl Files<'_> {
         Ok(entries)
     }
 
-    /// Creates or replaces a file atomically. A link at that path is replaced too, so that its target keeps its content.
+    /// Creates or replaces a file atomically. If `path` is a link, the link is replaced and its target is unchanged.
     ///
-    /// A device, a pipe and a link outside any project, such as `/dev/stdout`, are written in place.
+    /// Devices, pipes and links outside any project, such as `/dev/stdout`, are written in place instead.
     pub fn replace(self, path: impl AsRef<Path>, content: impl AsRef<[u8]>) -> io::Result<()> {
         let (target, entry) = (self.resolve(&path)?, self.resolve_entry(path.as_ref())?);
         let is_link_of_user = entry.is_symlink() && entry.parent().is_some_and(|it| boundary(it, None).is_none());
@@ -79,7 +79,7 @@ impl Files<'_> {
         write_atomically(&entry, content.as_ref(), None)
     }
 
-    /// Changes an existing file atomically. It keeps its permissions, and a link stays a link.
+    /// Changes an existing file atomically, preserving its permissions. If `path` is a link, its target is changed.
     pub fn rewrite(self, path: impl AsRef<Path>, content: impl AsRef<[u8]>) -> io::Result<()> {
         let path = self.resolve(path)?.canonicalize()?;
         let permissions = fs::metadata(&path)?.permissions();
@@ -114,7 +114,7 @@ impl Files<'_> {
         fs::remove_dir(self.resolve_entry(path.as_ref())?)
     }
 
-    /// Deletes a directory with its content. Links are deleted and not followed, including one at that path.
+    /// Deletes a directory with its content. Links are deleted rather than followed, even if `path` itself is a link.
     pub fn remove_tree(self, path: impl AsRef<Path>) -> io::Result<()> {
         fs::remove_dir_all(self.resolve_entry(path.as_ref())?)
     }
@@ -123,8 +123,8 @@ impl Files<'_> {
     pub fn check_tree(self, directory: impl AsRef<Path>) -> io::Result<()> {
         let (mut open, mut seen) = (vec![self.resolve(directory)?], BTreeSet::<PathBuf>::new());
         while let Some(directory) = open.pop() {
-            // A running program may delete the directory during the walk. If it cannot be listed, that program reports
-            // the error.
+            // Ignore listing errors: a running program may delete the directory during the walk, and the program that
+            // uses the directory will report any other error.
             for Entry { name, kind } in Files::TRUSTED.list(&directory).unwrap_or_default() {
                 if kind.is_dir() || kind.is_symlink() {
                     let target = self.resolve(directory.join(name))?;
@@ -135,8 +135,8 @@ impl Files<'_> {
         Ok(())
     }
 
-    /// Checks that the tool may delete files in a directory. If the path is a link, its target must not contain the
-    /// link, and must be empty or contain the tool's file `marker`.
+    /// Checks that `topology` may delete files in a directory. If the path is a link, its target must not be an
+    /// ancestor of the link, and must either be empty or contain the file `marker`.
     pub fn check_owned(self, directory: impl AsRef<Path>, marker: &str) -> io::Result<()> {
         let directory = directory.as_ref();
         let (target, entry) = (self.resolve(directory)?, self.resolve_entry(directory)?);

@@ -48,7 +48,6 @@ impl Files<'_> {
     }
 }
 
-/// The state of one resolution.
 #[derive(Default)]
 struct Walk<'p> {
     project: Option<&'p Path>,
@@ -89,7 +88,7 @@ impl Walk<'_> {
         let is_missing = matches!(target.try_exists(), Ok(false));
         match root.map(|root| violation(&target, root)) {
             Some(Some(_)) if !self.is_source(&link) && is_untracked_link(&link) => Ok(target),
-            // This precedes the next arm, so that the error does not reveal which files exist outside.
+            // Checked before `is_missing`, so that the error does not reveal which files exist outside.
             Some(Some(reason)) => Err(refuse(reason)),
             Some(None) if is_missing => Err(refuse(Reason::Dangling)),
             // A link such as `/dev/stdout` may lead to a pipe, which has no path. Return the link itself for the kernel

@@ -1,4 +1,4 @@
-//! Asks Git whether the user created a symbolic link. Every link that came from a checkout is in the index.
+//! Asks Git whether the user created a symbolic link: a link that came from a checkout is always in the index.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -13,8 +13,8 @@ use crate::resolve::GIT;
 /// The device, inode and change time of a link. Paths cannot be compared, because the file system may ignore case.
 type LinkId = (u64, u64, i64, i64);
 
-/// Whether a path is an untracked link to a directory, in a directory that has tracked files. Returns false if Git
-/// cannot tell.
+/// Whether a path is an untracked link to a directory, and the link's parent directory has tracked files. Returns false
+/// if Git cannot tell.
 pub(crate) fn is_untracked_link(path: &Path) -> bool {
     // Cached, because `up` resolves paths constantly. If a checkout replaces the link, its id changes.
     static UNTRACKED: Mutex<BTreeSet<LinkId>> = Mutex::new(BTreeSet::new());
@@ -54,10 +54,10 @@ fn is_missing_from_index(link: &Path, id: LinkId) -> Option<bool> {
         git.env_remove(name);
     }
     let index = git.output().ok().filter(|output| output.status.success())?.stdout;
-    // An archive that was unpacked inside a repository has no tracked files, and its links are not the user's.
+    // Without tracked files, the directory may be an unpacked archive, whose links the user did not create.
     let mut has_tracked_files = false;
     for entry in index.split(|byte| *byte == 0) {
-        // The mode, the object and the stage, then a tab and the path.
+        // Each entry is `<mode> <object> <stage>`, a tab and the path. Mode 120000 is a symbolic link.
         let Some(tab) = entry.iter().position(|byte| *byte == b'\t') else { continue };
         let path = root.join(OsStr::from_bytes(&entry[tab + 1..]));
         if entry.starts_with(b"120000") && link_id(&path) == Some(id) {

@@ -1,6 +1,6 @@
-//! Generates the package that enables every feature that any part of the workspace uses.
+//! Generates a package that enables every dependency feature used anywhere in the workspace.
 //!
-//! Cargo unifies features over the packages that a command selects. Each different feature set recompiles the crate and
+//! Cargo unifies features across the packages that a command selects, and each new feature set recompiles the crate and
 //! all its dependents. A command that also selects this package always gets the same feature set. The package has no
 //! target that is ever built, so it adds no crate to a build. Test projects have a copy of it.
 

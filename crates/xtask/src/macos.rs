@@ -9,8 +9,8 @@ const TARGET: &str = "aarch64-apple-darwin";
 /// The variable that names another Rust installation, for when the pinned one lacks the target's standard library.
 const SYSROOT: &str = "TOPOLOGY_MACOS_SYSROOT";
 
-/// The `links` names of the crates whose build scripts need Apple's SDK. Cargo skips a build script whose output is
-/// overridden.
+/// The `links` names of the crates whose build scripts need Apple's SDK. Overriding their output makes Cargo skip these
+/// scripts.
 const SKIPPED: [&str; 5] = ["mimalloc", "rdkafka", "ring_core_0_17_14_", "z", "zstd"];
 
 /// The `cfg` flags of `openssl-sys` for OpenSSL 3.0.

@@ -1,7 +1,7 @@
 //! Builds a `.tar.gz` archive for any Linux and a `.deb`, each with the binary, completions, manual pages and licences.
 //!
 //! Both have the layout of `/usr`, so the archive can be unpacked into `/usr/local` or `~/.local`. Building them needs
-//! no tool except Cargo. Each gets a file `NAME.sha256` in the format of `sha256sum --check`.
+//! no tool except Cargo. Each package gets a checksum file, `NAME.sha256`, for `sha256sum --check`.
 //!
 //! * [`contents`]: the files to install.
 //! * [`debian`]: the control file, including the dependencies.
@@ -39,9 +39,9 @@ pub(crate) fn run(profile: &str) -> Result<(), String> {
     write(&target, &format!("topology_{version}_{architecture}.deb"), archive::deb(&tree, &control))
 }
 
-/// The name of the archive without its extension, and of the only directory in it.
+/// The archive's name without its extension. The archive's top-level directory has the same name.
 ///
-/// The `cargo binstall` metadata in `cli/Cargo.toml` and the release workflow depend on it.
+/// The `cargo binstall` metadata in `cli/Cargo.toml` and the release workflow depend on this name.
 fn archive_name(version: &str, machine: &str) -> String {
     format!("topology-{version}-linux-{machine}")
 }

@@ -1,4 +1,4 @@
-//! The screenshots of the README and the manual: Chromium opens the console of the running shop example.
+//! Takes the screenshots for the README and the manual, by opening the shop example's console in Chromium.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -7,14 +7,14 @@ use serde_json::Value;
 
 use crate::shell;
 
-/// The file in `docs/images`, the page, the height of the window, and whether the theme is dark.
+/// Each screenshot: its name in `docs/images`, the page, the window height, and whether to use the dark theme.
 const SCREENSHOTS: [(&str, &str, u32, bool); 3] = [
     ("console-overview", "/", 860, false),
     ("console-processor", "/services/report", 1000, true),
     ("console-messages", "/topics/orders", 640, false),
 ];
 
-/// How long the shop runs before the screenshots, which is the default time range of a chart.
+/// How long the shop runs before the screenshots are taken. This fills the default time range of the charts.
 const WARM_UP: Duration = Duration::from_mins(10);
 
 /// Takes the screenshots of the console at `url`. Without a URL, starts the shop example first.
@@ -28,7 +28,7 @@ pub(crate) fn run(url: Option<&str>) -> Result<(), String> {
     let captured = console_url().and_then(|url| {
         eprintln!("\n== the charts fill for {} minutes", WARM_UP.as_secs() / 60);
         while started.elapsed() < WARM_UP {
-            // The console polls more often while it gets requests, and `status` sends one.
+            // `status` sends the console a request, which keeps it polling at its faster rate.
             console_url()?;
             std::thread::sleep(Duration::from_secs(10));
         }

@@ -6,17 +6,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
-/// The root directory of the workspace.
 pub(crate) fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("xtask is in `crates/`").to_owned()
 }
 
-/// Cargo's target directory for this workspace.
 pub(crate) fn target() -> PathBuf {
     root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// The path of the `xtask` executable. `current_exe` would name a deleted file after a build has replaced it.
+/// The path of the `xtask` executable. `current_exe` is not used, because it names a deleted file after a rebuild.
 pub(crate) fn this_program() -> PathBuf {
     target().join("debug/xtask")
 }
@@ -62,12 +60,11 @@ fn timed(name: &str, command: &mut Command) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Reads a text file.
 pub(crate) fn read(path: &Path) -> Result<String, String> {
     fs::read_to_string(path).map_err(|error| format!("`{}` cannot be read: {error}", path.display()))
 }
 
-/// Writes a text file and creates its directory, unless the file already has this text.
+/// Writes a text file, creating its directory if needed. A file that already has this text is left untouched.
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), String> {
     if read(path).is_ok_and(|old| old == text) {
         return Ok(());

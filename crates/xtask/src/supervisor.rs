@@ -30,14 +30,14 @@ const TICK: Duration = Duration::from_millis(10);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Priority {
     Normal,
-    /// Half the CPU share of a normal process, which is enough for tests with deadlines.
+    /// About half the CPU share of a normal process, which is still enough for tests to meet their deadlines.
     Low,
     /// Only the CPU time that other jobs leave unused. For jobs without a deadline.
     Idle,
 }
 
-/// A command that runs `program` under a supervisor. The program writes both of its streams to the supervisor's stderr,
-/// and the supervisor prints the CPU seconds on stdout.
+/// A command that runs `program` under a supervisor. The program's stdout and stderr both go to the supervisor's
+/// stderr, and the supervisor prints the CPU seconds on stdout.
 pub(crate) fn command(priority: Priority, program: impl AsRef<OsStr>) -> Command {
     let niceness = match priority {
         Priority::Normal => "0",
@@ -49,7 +49,7 @@ pub(crate) fn command(priority: Priority, program: impl AsRef<OsStr>) -> Command
     command
 }
 
-/// Acts as the supervisor of [`command`].
+/// The entry point of the supervisor process that [`command`] starts.
 pub(crate) fn run(args: &[&str]) -> Result<ExitCode, String> {
     let [program, arguments @ ..] = args else { return Err("no program to supervise".to_owned()) };
     stop_on_interrupt("the job was stopped")?;
@@ -81,7 +81,7 @@ pub(crate) fn stop_on_interrupt(message: &'static str) -> Result<(), String> {
     let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP]).map_err(|error| format!("handling signals: {error}"))?;
     thread::spawn(move || {
         signals.forever().next();
-        // Other threads block here when they announce a new job, or report a killed one as a failure.
+        // Holding stderr blocks the other threads before they announce a new job or report a killed job as failed.
         let mut stderr = io::stderr().lock();
         kill_descendants();
         drop(io::Write::write_all(&mut stderr, format!("\nxtask: {message}\n").as_bytes()));
@@ -111,7 +111,7 @@ pub(crate) fn cpu_time_so_far(supervisor: u32) -> Duration {
 /// Kills all descendants. Repeats until none is left, because a process can fork before it is killed.
 fn kill_descendants() {
     let own = std::process::id();
-    // Most programs leak no process, which `waitpid` detects without a scan of `/proc`.
+    // `reap` is checked first to avoid scanning `/proc` in the common case that no process has leaked.
     while reap() {
         let descendants: Vec<u32> = tree(own).into_keys().filter(|id| *id != own).collect();
         if descendants.is_empty() {
@@ -124,7 +124,7 @@ fn kill_descendants() {
     }
 }
 
-/// Reaps the children that have exited. Returns whether others are running.
+/// Reaps the children that have exited. Returns whether any children are still running.
 fn reap() -> bool {
     loop {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
@@ -144,7 +144,7 @@ struct Process {
 impl Process {
     fn read(id: u32) -> Option<Self> {
         let stat = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-        // The name, in parentheses, can contain anything. The fields that follow it start with the third.
+        // Skip the command name, which may contain spaces and parentheses. `fields[0]` is field 3 of `proc(5)`.
         let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
         let ticks: u32 = fields.get(11..15)?.iter().filter_map(|ticks| ticks.parse::<u32>().ok()).sum();
         Some(Self { parent: fields.get(1)?.parse().ok()?, cpu_time: TICK * ticks })

@@ -66,7 +66,7 @@ pub(crate) fn check_tiers() -> Result<(), String> {
     rules.assign(&suites).map(drop)
 }
 
-/// The tier of a command-line argument.
+/// Parses a tier name from the command line.
 pub(crate) fn tier(name: &str) -> Result<Tier, String> {
     Tier::parse(name)
         .ok_or_else(|| format!("there is no test tier `{name}`; there are default, lint, interop and soak"))
@@ -102,7 +102,7 @@ fn example_checks() -> impl Iterator<Item = Job> {
     })
 }
 
-/// Runs the documentation tests. It selects only libraries with a code block, because rustdoc parses each crate again.
+/// The job for the doc tests. It selects only libraries with a code block, because rustdoc parses each crate again.
 fn doc_tests() -> Result<Job, String> {
     let search = [
         "grep",

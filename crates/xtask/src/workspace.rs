@@ -6,7 +6,6 @@ use serde_json::Value;
 
 use crate::shell;
 
-/// A member of the workspace.
 #[derive(Debug)]
 pub(crate) struct Package {
     pub(crate) name: String,
@@ -41,7 +40,7 @@ impl Package {
         self.of_kind("lib").next().is_some()
     }
 
-    /// The cargo arguments that select the target with its unit tests.
+    /// The Cargo arguments that select the target containing the package's unit tests.
     pub(crate) fn unit_tests(&self) -> Option<Vec<&str>> {
         let target = self.of_kind("lib").chain(self.of_kind("bin")).find(|target| target["test"] == true)?;
         Some(if target["kind"][0] == "lib" { vec!["--lib"] } else { vec!["--bin", target["name"].as_str()?] })

@@ -13,7 +13,7 @@ use crate::failure::Failure;
 /// The field of a record's JSON that names the type of its value.
 pub const VALUE_TYPE: &str = "value_type";
 
-/// Why services cannot read a null key or value that the manifest does not allow.
+/// The decoding error for a null key or value that the manifest does not allow.
 pub(crate) const FORBIDDEN_NULL: &str = "it is null, but the topic does not allow null";
 
 /// The key and the value of a record.
@@ -23,12 +23,12 @@ pub struct Decoded {
     pub key: Part,
     /// The value.
     pub value: Part,
-    /// The type of the value, in a topic with several. Two types can have the same fields.
+    /// The name of the value's type, if the topic allows several types. The fields alone may not identify the type.
     pub value_type: Option<String>,
 }
 
 impl Decoded {
-    /// Decodes a record. Bytes that cannot be decoded are not an error; an unreachable registry is.
+    /// Decodes a record. Undecodable bytes become `Part::Unreadable`, whereas a registry failure is an error.
     pub fn of(
         context: &ClusterContext,
         decoder: &mut Decoder<impl Schemas<Error = Failure>>,

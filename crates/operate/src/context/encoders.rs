@@ -21,11 +21,11 @@ use crate::failure::Failure;
 pub struct Encoders {
     /// Never empty.
     choices: Vec<Choice>,
-    /// The subjects that lack the manifest's schema, so that their latest version is used.
+    /// The subjects in which the manifest's schema is not registered yet. Their latest version is used instead.
     unapplied: Vec<String>,
 }
 
-/// One allowed type.
+/// The encoder for one of the types that the topic allows.
 #[derive(Debug)]
 struct Choice {
     subject: String,
@@ -76,7 +76,6 @@ impl Encoders {
         Self { choices, unapplied: Vec::new() }
     }
 
-    /// The subjects that lack the manifest's schema, so that their latest version is used.
     pub(crate) fn unapplied(&self) -> &[String] {
         &self.unapplied
     }
@@ -112,7 +111,7 @@ impl Encoders {
         serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))
     }
 
-    /// Whether input is taken as it is written, and not parsed as JSON.
+    /// Whether input is used verbatim instead of being parsed as JSON.
     pub(crate) fn is_verbatim(&self) -> bool {
         matches!(self.payload(), Some(Payload::String | Payload::Unknown | Payload::Bytes))
     }
@@ -136,7 +135,7 @@ impl Encoders {
         (self.choices.len() > 1 && inner.is_object()).then_some((choice, inner))
     }
 
-    /// Encodes a value with the schema that it names, or else the first that it matches. Null has no bytes.
+    /// Encodes a value with the schema that it names, or else the first schema that matches. Returns `None` for null.
     pub fn write(&self, value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
         if value.is_null() {
             return Ok(None);
@@ -195,7 +194,7 @@ pub(crate) fn simple_name(topology: &Topology, schema: SchemaId) -> Option<Strin
     Some(name.rsplit('.').next().unwrap_or(&name).to_owned())
 }
 
-/// The subject, the Protobuf message and the record name of each schema that the manifest declares for a side.
+/// The subject, the Protobuf message and the record name of each schema of a topic's keys or values.
 fn subjects(topology: &Topology, topic: &Topic, side: Side) -> Vec<(String, Option<String>, Option<String>)> {
     let named = topology.named(topic, side).into_iter();
     let subject = |(schema, _): (SchemaId, _)| {
@@ -205,7 +204,6 @@ fn subjects(topology: &Topology, topic: &Topic, side: Side) -> Vec<(String, Opti
     named.filter_map(subject).collect()
 }
 
-/// The message type of a Protobuf schema.
 fn message(topology: &Topology, schema: SchemaId) -> Option<String> {
     match &topology[schema].kind {
         SchemaKind::Protobuf { message, .. } => Some(message.clone()),
@@ -213,8 +211,8 @@ fn message(topology: &Topology, schema: SchemaId) -> Option<String> {
     }
 }
 
-/// The encoder of a subject, if the subject exists, and whether it uses the declared schema rather than the latest
-/// version.
+/// The encoder of a subject, or `None` if the subject does not exist. The flag is true if the encoder uses the
+/// manifest's schema, and false if it falls back to the latest version.
 fn registered(
     context: &ClusterContext,
     desired: &Desired,

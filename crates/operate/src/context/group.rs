@@ -34,12 +34,12 @@ impl Group {
         self.owner.group.as_str()
     }
 
-    /// The display name: that of the service, or else the group id.
+    /// The display name: the service name, or else the group id.
     pub fn name(&self) -> &str {
         self.owner.name()
     }
 
-    /// Whether a topic is a source topic of the service, rather than an internal one.
+    /// Whether `topic` is a source topic of the service. Always true for a group that is not in the manifest.
     pub fn reads(&self, topic: &str) -> bool {
         self.topics.is_empty() || self.topics.contains(topic)
     }
@@ -62,7 +62,7 @@ pub struct Owner {
 }
 
 impl Owner {
-    /// The display name: that of the service, or else the group id.
+    /// The display name: the service name, or else the group id.
     pub fn name(&self) -> &str {
         self.service.as_deref().unwrap_or(self.group.as_str())
     }
@@ -144,8 +144,8 @@ impl ClusterContext {
         }
     }
 
-    /// Fails for a service that is not generated. Such a service reads no retry topic, even if one remains from an
-    /// earlier version.
+    /// Fails for a service that is not generated, because it reads no retry topic, even if an earlier version of the
+    /// service left one behind.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
         let mut others = self.services().iter().filter(|service| service.command().is_some() || service.is_external());
         if others.all(|service| service.name.as_str() != name) {
@@ -168,7 +168,6 @@ impl ClusterContext {
         status.ok_or_else(|| Failure::environment(format!("the cluster returned no description of group `{group}`")))
     }
 
-    /// Fetches the state and the members of several groups, in the given order.
     fn group_statuses(&self, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Failure> {
         let statuses = interrupt::block_on(async { Ok(provision::groups(&self.connection, groups).await?) })?;
         match statuses.iter().find_map(|status| Some((&status.group, status.problem.as_ref()?))) {
@@ -205,7 +204,6 @@ impl ClusterContext {
         Ok(Group { owner, status, positions, topics })
     }
 
-    /// The source topics of a service.
     fn source_topics(&self, service: Option<&Service>) -> BTreeSet<String> {
         let topics = service.into_iter().flat_map(Service::reads_as_group).zip(std::iter::repeat(self.topology()));
         topics.filter_map(|(topic, topology)| Some(topology?[topic.value].name.to_string())).collect()

@@ -1,4 +1,4 @@
-//! Decides which records a processor can take from its retry topic, outside the order of their partition.
+//! Decides which records a processor can reprocess through its retry topic, which delivers them out of order.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,8 @@ use topology::ir::{Input, Service, StageId};
 use super::{ClusterContext, Owner};
 
 impl ClusterContext {
-    /// The topics whose dead letters a stateful processor can process again: the inputs of its stateless sub-topologies. `None`
-    /// for any other service.
+    /// The input topics of a stateful processor's stateless sub-topologies. Only their dead letters can be replayed.
+    /// `None` if the service is not a stateful processor.
     pub(crate) fn stateless_inputs(&self, owner: &Owner) -> Option<BTreeSet<String>> {
         let (topology, service) = self.topology().zip(self.service_of(owner))?;
         let processor = service.processor().filter(|processor| processor.has_state())?;

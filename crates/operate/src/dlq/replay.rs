@@ -1,7 +1,7 @@
 //! Replays dead letters by copying them to the service's retry topic, where no other consumer sees them.
 //!
 //! Progress is recorded after each batch, so an interrupt duplicates at most one batch. A dead letter is not sent if
-//! its replay cannot be recorded, or if it comes from a stateful task, which takes records only in the order of their partition.
+//! its replay cannot be recorded, or if it comes from a stateful task, which requires records in partition order.
 
 use std::collections::BTreeSet;
 
@@ -20,9 +20,9 @@ use crate::interrupt;
 pub struct DlqReplayOptions<'a> {
     /// The dead letters to replay.
     pub filter: DlqFilter<'a>,
-    /// Include those that were replayed before.
+    /// Include dead letters that were already replayed.
     pub again: bool,
-    /// Only count them.
+    /// Count the dead letters without sending them.
     pub dry_run: bool,
 }
 

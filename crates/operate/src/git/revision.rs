@@ -24,13 +24,12 @@ pub struct Revision {
     name: String,
     /// The directory in which the revision was opened, and that directory's path in the repository.
     folder: (PathBuf, String),
-    /// The directory of the repository that paths are relative to: empty, or with a final `/`.
+    /// The directory that paths are relative to, as a path in the repository. It is empty or ends with `/`.
     pub base: String,
     /// The mode and the object id of each file, by its path in the repository.
     objects: BTreeMap<String, (String, String)>,
     submodules: RefCell<BTreeMap<String, Rc<Revision>>>,
     child: Child,
-    /// The stdin and the stdout of the process.
     pipes: RefCell<(ChildStdin, BufReader<ChildStdout>)>,
 }
 
@@ -111,7 +110,7 @@ impl Revision {
         Ok(opened)
     }
 
-    /// The paths below a directory of the repository, relative to it.
+    /// The files below `directory`, as paths relative to that directory.
     fn below(&self, directory: &str) -> impl Iterator<Item = &str> {
         let prefix = if directory.is_empty() { String::new() } else { format!("{directory}/") };
         self.objects.range(prefix.clone()..).map_while(move |(path, _)| path.strip_prefix(&prefix))
@@ -123,7 +122,7 @@ impl Revision {
         requests.flush()?;
         let mut head = String::new();
         responses.read_line(&mut head)?;
-        // `<object> <type> <size>`, or the object and `missing`.
+        // The header is `<object> <type> <size>`, or `<object> missing`.
         let size = head.trim_end().rsplit(' ').next().and_then(|size| size.parse().ok());
         let mut bytes = vec![0; size.ok_or_else(|| io::Error::other(format!("git does not have object {id}")))?];
         responses.read_exact(&mut bytes)?;
@@ -145,7 +144,7 @@ impl ProjectFiles for Revision {
                 Ok(Target::Here(target)) if Path::new(&here).starts_with(&target) => return None,
                 Ok(Target::Here(target)) => self.below(&target).next().is_some(),
                 Ok(Target::Submodule(submodule, path)) => submodule.below(&path).next().is_some(),
-                // Treated as a directory, so that listing it reports the error and its files are not silently skipped.
+                // Without an extension, assume a directory, so that listing it reports the error.
                 Err(_) => Path::new(name).extension().is_none(),
             };
             Some(DirectoryEntry { name: name.to_owned(), is_directory })

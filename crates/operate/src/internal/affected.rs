@@ -46,7 +46,7 @@ fn phrases(affected: BTreeMap<String, BTreeSet<String>>) -> Vec<String> {
     affected.into_iter().map(|(who, how)| format!("{who}: {}", Vec::from_iter(how).join(", "))).collect()
 }
 
-/// The topics that change, or whose subjects do.
+/// The topics that the plan changes, directly or through one of their subjects.
 fn changed_topics<'a>(topology: &'a Topology, changed: &'a BTreeSet<Claimed>) -> BTreeSet<&'a str> {
     let has_changed_schema = |topic, side| {
         let schemas = topology.named(topic, side).into_iter();
@@ -59,7 +59,7 @@ fn changed_topics<'a>(topology: &'a Topology, changed: &'a BTreeSet<Claimed>) ->
     direct.chain(by_schema.map(|topic| topic.name.as_str())).collect()
 }
 
-/// Each pair of a principal with a grant and a changed topic that the grant covers.
+/// The `(principal, topic)` pairs in which a grant gives the principal access to one of `topics`.
 fn granted<'a>(topology: &Topology, topics: &BTreeSet<&'a str>) -> Vec<(String, &'a str)> {
     let mut granted = Vec::new();
     for grant in topology.access.iter().flat_map(|access| &access.grants) {

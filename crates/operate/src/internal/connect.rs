@@ -25,7 +25,7 @@ pub struct Declared {
     pub registry_url: Option<String>,
 }
 
-/// The environment's own addresses. An address whose variable is not set stays as written, and so differs from any override.
+/// The environment's own addresses. An address with an unset variable is left unexpanded, so it matches no override.
 pub fn declared(project: &Project, environment: &Environment) -> Declared {
     let Cluster::External(cluster) = &environment.cluster else {
         let running = running_endpoints(project, environment);
@@ -41,7 +41,7 @@ pub fn declared(project: &Project, environment: &Environment) -> Declared {
     Declared { bootstrap_servers: servers, registry_url }
 }
 
-/// The connection to the overriding addresses, or else to those of the environment, or else to those of the running `up`.
+/// The connection for a command. Overrides take precedence; a local environment uses the addresses of the running `up`.
 pub fn connection(
     project: &Project,
     environment: &Environment,
@@ -49,7 +49,7 @@ pub fn connection(
 ) -> Result<Connection, Failure> {
     let mut connection = match (&environment.cluster, overrides.bootstrap_servers) {
         (Cluster::External(cluster), _) => {
-            // An overridden address does not need the variables that the manifest uses for it.
+            // If the registry URL is overridden, the variables in the manifest's URL need not be set.
             let registry = if overrides.registry_url.is_some() { &Registry::Absent } else { &environment.registry };
             match overrides.bootstrap_servers {
                 Some(servers) => Connection::external_at(split(servers), cluster, registry, lookup)?,
@@ -105,8 +105,8 @@ pub fn local(endpoints: &Endpoints) -> Connection {
 
 /// Like [`local`], with the login of an external registry, which the state of `up` does not record.
 pub fn local_with_login(environment: &Environment, endpoints: &Endpoints) -> Connection {
-    // Missing login variables are not an error: this command may run in another shell than `up`, and the registry may
-    // not require a login.
+    // Missing login variables are not an error: this command may run in a different shell from `up`, and the registry
+    // may not require a login.
     match RegistryEndpoint::fill(&environment.registry, &lookup) {
         Ok(Some(registry))
             if endpoints.registry_url.as_ref().is_some_and(|url| url.trim_end_matches('/') == registry.url) =>

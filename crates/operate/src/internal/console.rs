@@ -30,17 +30,17 @@ use crate::failure::Failure;
 use crate::monitor::{self, LagHistory, ServiceAddress};
 use crate::plan::StateStores;
 
-/// The reason why a process is unavailable.
+/// The error message for a request that needs `topology up` while it is not running.
 const UP_EXITED: &str = "`topology up` is not running";
 
 /// The configuration of a [`Backend`].
 #[derive(Debug)]
 pub struct Config {
-    /// The target that plans name.
+    /// The target to record in plans.
     pub target: Target,
     /// Whether the bootstrap servers override those of the environment.
     pub is_overridden: bool,
-    /// The addresses of `--service`.
+    /// The addresses passed with `--service`.
     pub service_addresses: Vec<ServiceAddress>,
     pub stores: StateStores,
     pub actions: ActionTracker,
@@ -51,7 +51,7 @@ pub struct Config {
 pub struct Backend {
     config: Config,
     loaded: Mutex<Arc<Loaded>>,
-    /// Replays run one at a time, because each skips only the dead letters that earlier ones have recorded.
+    /// Serializes replays. Concurrent replays would not see each other's progress, and would send dead letters twice.
     replay: Mutex<()>,
     client_runtime: &'static Runtime,
     poller: Arc<Follower>,
@@ -147,8 +147,8 @@ impl Backend {
     }
 }
 
-/// The runtime that owns the cluster connections for the lifetime of the process. It has one thread, because responses
-/// about thousands of topics are large and each thread retains its peak memory.
+/// The runtime that owns the cluster connections for the lifetime of the process. It has one thread, because metadata
+/// responses can be large and the allocator retains each thread's peak memory.
 fn client_runtime() -> Result<&'static Runtime, Failure> {
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.map_err(|error| Failure::environment("cannot start the async runtime").because(&error))?;

@@ -67,7 +67,7 @@ impl Project {
         self.topology.is_none() || self.diagnostics.iter().any(|found| found.severity == Severity::Error)
     }
 
-    /// The topology if it can run; otherwise reports every finding. Commands that change something start here.
+    /// Returns the topology if it can run, or else reports every finding. Used by commands that change something.
     ///
     /// Policy violations are tolerated, so that an exemption that expires overnight does not block operations.
     pub fn checked(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
@@ -75,12 +75,13 @@ impl Project {
         self.topology.as_ref().filter(|_| !self.diagnostics.iter().any(is_fatal)).ok_or_else(|| self.refusal(reporter))
     }
 
-    /// The topology if it can run and follows its policies. Commands that plan or export it start here.
+    /// Returns the topology if it can run and violates no policy. Commands that plan or export call this.
     pub fn compliant(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
         self.topology.as_ref().filter(|_| !self.has_errors()).ok_or_else(|| self.refusal(reporter))
     }
 
-    /// The topology if it is [compliant](Self::compliant), and no flow is known to give a wrong result. `up` and `apply` start here.
+    /// Returns the topology if it is [compliant](Self::compliant) and no flow is known to give a wrong result. `up` and
+    /// `apply` call this.
     pub fn deployable(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
         let topology = self.compliant(reporter)?;
         if !self.report_wrong_results(reporter) {
@@ -139,7 +140,7 @@ pub fn environment<'a>(topology: &'a Topology, name: Option<&str>) -> Result<&'a
     })
 }
 
-/// Removes the byte order mark with which Windows programs begin a UTF-8 file.
+/// Removes the byte order mark that some Windows programs write at the start of a UTF-8 file.
 pub fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
     bytes.strip_prefix("\u{feff}".as_bytes()).map(<[u8]>::to_vec).unwrap_or(bytes)
 }
@@ -147,7 +148,7 @@ pub fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
 fn find_upwards() -> Result<PathBuf, Failure> {
     let start = std::env::current_dir()
         .map_err(|error| Failure::environment("the current directory is not accessible").because(&error))?;
-    // A broken link counts, so that it is reported and the manifest of another project is not used instead.
+    // Stop at a broken link too, so that it is reported instead of falling back to another project's manifest.
     let found = start.ancestors().map(|folder| folder.join(MANIFEST)).find(|path| path.is_file() || path.is_symlink());
     let Some(found) = found else {
         return Err(Failure::usage(format!("no {MANIFEST} in the current directory or its parents")).help(

@@ -47,7 +47,7 @@ pub fn write(folder: &Path, archive: &Archive) -> Result<(), Failure> {
     let sibling = sibling(folder, "partial");
     let written = write_files(&sibling, archive).and_then(|()| swap(folder, &sibling));
     written.map_err(|error| {
-        // The write error is the one to report, and it names any files that the cleanup leaves behind.
+        // Ignore cleanup errors: the write error matters more.
         drop(Files::NAMED.remove_tree(&sibling));
         Failure::environment(format!("the export could not be written to `{}`", folder.display())).because(&error)
     })

@@ -15,8 +15,8 @@ pub fn written(
     second.iter().filter_map(of_topic).collect()
 }
 
-/// The size of the new records of a topic: the growth of its log. If records were deleted meanwhile, the average record
-/// size is used instead, which underestimates compacted topics.
+/// The bytes written to a topic between two samples. This is the growth of its log, unless records were deleted in
+/// between; it is then estimated from the average record size, which is too low for compacted topics.
 fn added(before: &TopicLog, now: &TopicLog) -> f64 {
     let records = now.written.saturating_sub(before.written);
     if now.kept == before.kept + records && now.bytes > before.bytes {

@@ -16,7 +16,7 @@ use crate::interrupt;
 /// How many of the latest dead letters of each service are decoded.
 const MAX_SHOWN: usize = 20;
 
-/// How long the dead letters of one service are counted.
+/// The time limit for counting the dead letters of one service.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The number of dead letters of each service, and the latest ones.

@@ -1,6 +1,6 @@
-//! Decodes records for the console, and explains the attempts to decode unreadable ones.
+//! Decodes records for the console. For an unreadable key or value, it also reports each type that was tried.
 //!
-//! A registry that does not respond makes records unreadable, but is not an error: the page shows what it can.
+//! A registry that does not respond makes records unreadable, but is not an error, so that the page still loads.
 
 use std::sync::{Arc, OnceLock};
 
@@ -30,7 +30,7 @@ pub(super) struct RecordDecoder<'a> {
 #[derive(Debug)]
 pub(super) struct LenientSchemas {
     registry: RegistrySchemas,
-    /// The first registry error. No further requests are sent, because each would wait for its timeout.
+    /// The first registry error. After an error no more requests are sent, because each might wait for its timeout.
     problem: Arc<OnceLock<String>>,
 }
 
@@ -90,8 +90,8 @@ impl<'a> RecordDecoder<'a> {
         Ok(document)
     }
 
-    /// An alternative search term for a key without a schema: its text if the document shows it encoded, or its value
-    /// as an integer.
+    /// An alternative search term for a key without a schema: the key as UTF-8 text if the document shows it
+    /// differently, or else the key as a big-endian integer.
     fn key_alias(&self, record: &Record, document: &Value) -> Option<String> {
         let bytes = record.key.as_deref().filter(|_| document.get("key_schema").is_none())?;
         let integer = match (bytes.try_into(), bytes.try_into()) {
@@ -141,7 +141,7 @@ enum AttemptOutcome {
     Failed(String),
 }
 
-/// Adds the attempts to each unreadable key or value, in the field `tried`.
+/// Adds the field `tried`, which lists the decoding attempts, to each unreadable key or value in `document`.
 pub(super) fn add_attempts(context: &ClusterContext, record: &Record, document: &mut Value) {
     let (key, value) = context.payloads(record);
     for (side, payload, bytes) in [("key", key, &record.key), ("value", value, &record.value)] {

@@ -1,7 +1,7 @@
-//! Lists the events of one entity of an aggregate, with the state after each where that can be computed.
+//! Lists the events of one entity of an aggregate, and if possible the state after each event.
 //!
-//! Only the service's own `evolve` can compute a state. The console builds nothing, so it runs the executable of an
-//! instance that `topology up` has started. Without one, it reads the events alone.
+//! Only the service's own `evolve` can compute a state. The console does not build services, so it runs the executable
+//! of an instance that `topology up` has started. If no instance is running, the events are listed without states.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -32,7 +32,7 @@ const MAX_EVENTS: usize = 100;
 /// How long a replay, or a scan of the event topic, may take.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// An entity, and where its events are.
+/// An entity, identified by its key in the event topic.
 struct Entity<'a> {
     context: &'a ClusterContext,
     topology: &'a Topology,
@@ -41,7 +41,7 @@ struct Entity<'a> {
     key: Vec<u8>,
 }
 
-/// The latest events of the entity `id`. `state` is that of `topology up`, if it runs the environment.
+/// The latest events of the entity `id`. `state` is the supervisor's state, if `topology up` runs the environment.
 pub fn entity_history(
     context: &ClusterContext,
     state: Option<&State>,
@@ -112,7 +112,7 @@ impl Entity<'_> {
                         records.pop_front();
                         history.omitted += 1;
                     }
-                    // A reader that always has a record ready would never let the timeout fire.
+                    // Yield regularly: the timeout cannot fire while the reader always has a record ready.
                     tokio::task::consume_budget().await;
                 }
                 Ok::<_, Failure>(true)
@@ -130,7 +130,7 @@ impl Entity<'_> {
     }
 }
 
-/// The process id of a running instance of generated code.
+/// The process id of a running instance of `service`, if the service is generated.
 fn running_instance(state: &State, service: &Service) -> Option<u32> {
     let instances =
         state.processes.values().filter(|process| process.service.as_deref() == Some(service.name.as_str()));

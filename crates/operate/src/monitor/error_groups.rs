@@ -19,7 +19,7 @@ use crate::dlq::DeadLetterQueue;
 use crate::failure::Failure;
 use crate::interrupt;
 
-/// The time limits for reading one queue: in the overview of all services, and when one service is selected.
+/// The time limits for reading one queue, in the overview of all services and on the page of one service.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(3);
 const SERVICE_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -27,15 +27,14 @@ const SERVICE_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_GROUPS: usize = 50;
 const OTHER_ERRORS: &str = "other errors";
 
-/// The maximum number of decoded records per error group: in the overview of all groups, and when one group is
-/// selected.
+/// The maximum number of decoded records per error group, in the overview and on the page of one group.
 const OVERVIEW_RECORDS: usize = 5;
 const GROUP_RECORDS: usize = 200;
 
-/// The value of a larger record is omitted.
+/// The maximum size of a record that is shown with its value.
 const MAX_RECORD_BYTES: usize = 64_000;
 
-/// How many dead letters of a group one action replays.
+/// The maximum number of dead letters in a group that one console action replays.
 const MAX_REPLAYABLE: usize = 5_000;
 
 /// How many characters of an error are compared.
@@ -73,7 +72,7 @@ fn read(
             let group = group.or_insert_with_key(|id| PendingGroup::new(id, &letter.kind, query));
             group.count(queue, &letter, error, is_replayed);
             group.sample(record, letter);
-            // The timeout applies only when the task yields.
+            // Yield regularly: the timeout cannot fire while the reader always has a record ready.
             tokio::task::consume_budget().await;
         }
         Ok::<(), Failure>(())
@@ -88,7 +87,7 @@ fn read(
     Ok(DlqErrors { service, topic, is_complete, unrecognized, groups })
 }
 
-/// A group while its queue is read.
+/// An error group that is still being filled from its queue.
 struct PendingGroup {
     summary: ErrorGroup,
     first: Option<i64>,
@@ -148,8 +147,8 @@ impl PendingGroup {
     }
 }
 
-/// Whether a dead letter can be replayed. Its origin is validated, because it comes from headers that any producer can
-/// write, and becomes part of a command line.
+/// Whether a dead letter can be replayed. Its origin must be validated, because the origin comes from headers that any
+/// producer can write, and is shown as part of a command line.
 fn is_replayable(queue: &DeadLetterQueue<'_>, letter: &Letter) -> bool {
     let origin = &letter.origin;
     !letter.lacks_value()

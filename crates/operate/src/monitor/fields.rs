@@ -16,10 +16,10 @@ const MAX_FIELDS: usize = 5_000;
 const MAX_DEPTH: usize = 32;
 /// The maximum number of symbols that are listed for an enum.
 const MAX_SYMBOLS: usize = 50;
-/// Longer documentation and defaults are cut, because each use of a type repeats them.
+/// The length at which documentation, type names and defaults are truncated. Each use of a type repeats them.
 const MAX_TEXT_BYTES: usize = 2_000;
 
-/// The note on a field whose type contains the field.
+/// The note on a field that is not expanded because its type is recursive.
 const RECURSIVE: &str = "recursive";
 
 pub(super) fn of(document: &Document) -> SchemaFields {
@@ -63,7 +63,7 @@ fn push(schema: &mut SchemaFields, mut field: SchemaField, depth: usize) -> Opti
     Some(schema.fields.len() - 1)
 }
 
-/// Adds a note to the field at `index`, unless it has that note. `None` is the top-level type.
+/// Adds a note to the field at `index`, without duplicates. Does nothing for `None`, the top-level type.
 fn note(schema: &mut SchemaFields, index: Option<usize>, note: &str) {
     let Some(field) = index.map(|index| &mut schema.fields[index]) else { return };
     if !field.notes.iter().any(|existing| existing == note) {

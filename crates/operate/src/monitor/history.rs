@@ -61,7 +61,6 @@ impl LagHistory {
     }
 }
 
-/// The day of a history file.
 fn day(file: &Path) -> Option<u64> {
     file.file_name()?.to_str()?.strip_suffix(".jsonl")?.parse().ok()
 }

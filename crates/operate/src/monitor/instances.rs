@@ -1,4 +1,4 @@
-//! Finds the instances of services: the processes of `topology up`, and those behind configured addresses.
+//! Finds the instances of services, among the processes of `topology up` and at configured addresses.
 //!
 //! Host names are resolved on every call, because the pods behind a headless Service come and go.
 
@@ -17,7 +17,7 @@ use topology::ir::Port;
 /// How long host names may take to resolve.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A service, and the `host:port` of the HTTP endpoints of one or more of its instances.
+/// A service and the `host:port` of its HTTP endpoint. The host name may resolve to several instances.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceAddress {
     service: String,
@@ -65,7 +65,7 @@ pub struct Directory<'a> {
     pub topology: &'a Topology,
     /// The state of `topology up`, if it runs the environment.
     pub state: Option<&'a State>,
-    /// The configured addresses. They replace the processes of the services that they name.
+    /// The configured addresses. For the services that they name, the processes of `topology up` are ignored.
     pub addresses: &'a [ServiceAddress],
 }
 
@@ -80,7 +80,7 @@ pub(super) struct Target {
 }
 
 impl Directory<'_> {
-    /// The instances of the selected services, each once.
+    /// The instances of the selected services, without duplicates.
     pub(super) fn targets(&self, is_selected: impl Fn(&str) -> bool) -> Vec<Target> {
         let configured: Vec<_> = self.addresses.iter().filter(|address| is_selected(&address.service)).collect();
         let processes = self.state.into_iter().flat_map(|state| state.processes.values());
@@ -94,7 +94,7 @@ impl Directory<'_> {
         targets
     }
 
-    /// A running process of generated code. A service with its own `command` does not export the runtime's metrics.
+    /// The target for a running process of a generated service. Services with `command` lack the runtime's metrics.
     fn supervised(&self, process: &ProcessRecord) -> Option<Target> {
         let name = process.service.as_deref().filter(|_| process.identity.is_some_and(Identity::is_alive))?;
         self.topology.services.iter().find(|service| service.name.as_str() == name && service.command().is_none())?;

@@ -8,7 +8,7 @@ use provision::{Follower, GroupStatus, Subscription};
 use topology::Topology;
 use topology::ir::{FailureRole, Service, ServiceKind};
 
-/// Takes one sample. The caller adds the processes and any failed action.
+/// Takes one sample. The caller fills in `processes` and `failure`.
 pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sample {
     let subscriptions = topology.map(Subscription::all).unwrap_or_default();
     let start = Instant::now();
@@ -22,7 +22,7 @@ pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sa
     Sample { processes: None, groups, written, delayed, took, failure: None }
 }
 
-/// The groups of outbox relays and of dead-letter replays only store progress. They consume nothing, so they have no lag.
+/// Clears the lag of groups that only store progress and consume nothing: outbox relays and dead-letter replays.
 fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus]) {
     let relays: Vec<String> = topology.map(outbox_groups).unwrap_or_default();
     let dead_letters = FailureRole::DeadLetters.suffix();

@@ -8,10 +8,8 @@ use launch::state::State;
 use monitoring::ProcessDetails;
 use ureq::Agent;
 
-/// How many lines of a log are shown.
 const LOG_LINES: usize = 200;
 
-/// The timeout of a request for metrics.
 const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The end of the log of a process, and its metrics.

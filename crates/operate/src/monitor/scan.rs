@@ -1,8 +1,8 @@
 //! Scans topics for the records that match a key and a filter, and reports its progress.
 //!
-//! A scan reads in rounds, each with a larger window of offsets, until the range is exhausted or no partition can
-//! improve the page. That is how it runs backward, which a consumer cannot. It looks for a key in every partition:
-//! a custom partitioner or a changed partition count puts a key in more than one.
+//! A scan reads growing windows of offsets in rounds, until the range is exhausted or no partition can improve the
+//! page. Windows also let it go backward, which a consumer cannot. It looks for a key in every partition, because a
+//! custom partitioner or a changed partition count can put a key in several.
 //!
 //! * `matcher`: tests a record; `page`: the best matches so far; `topic`: the offsets that remain in one topic.
 
@@ -34,13 +34,13 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of offsets in the first window of each partition, if there is a key or a filter.
 const SEARCH_WINDOW: i64 = 2_000;
 
-/// The factor by which the window grows in each round. Every round opens new connections.
+/// The factor by which the window grows in each round. It is large because every round opens new connections.
 const WINDOW_GROWTH: i64 = 16;
 
 /// How many topics are read at once. Each needs its own client.
 const CONCURRENT_TOPICS: usize = 4;
 
-/// Calls `each` with the progress several times a second, and with the result, unless it breaks first.
+/// Runs a scan. Calls `each` several times a second and with the final report, and stops if `each` returns `Break`.
 pub fn scan(
     context: &ClusterContext,
     request: &ScanRequest,

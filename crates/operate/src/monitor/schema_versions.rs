@@ -1,7 +1,7 @@
 //! Finds the subject and the version of a schema id.
 //!
-//! A record carries only the id, and one id can be registered under several subjects. The subjects of the record's own
-//! topic are the ones that matter.
+//! A record carries only the id, and one id can be registered under several subjects. Only the subjects of the record's
+//! own topic are searched.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::context::ClusterContext;
 
 /// Caches the versions of subjects.
 pub(super) struct SchemaVersions {
-    /// `None` without a registry, or after an error: each further request would wait for its timeout.
+    /// `None` without a registry, and also after an error, because each further request might wait for its timeout.
     client: Option<Client>,
     /// The version of each schema id, by subject.
     subjects: BTreeMap<String, BTreeMap<u64, u32>>,

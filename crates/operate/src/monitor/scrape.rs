@@ -11,7 +11,6 @@ use ureq::Agent;
 use super::instances::{Directory, Target};
 use crate::instance::{self, StateQuery};
 
-/// The timeout of a request for metrics or readiness.
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeout of an interactive query, which may be forwarded to other instances.
@@ -24,7 +23,7 @@ const CONCURRENCY: usize = 32;
 const MAX_KEYS: u32 = 100;
 
 impl Directory<'_> {
-    /// Scrapes every instance. An instance that does not respond is in the result, with the reason.
+    /// Scrapes every instance. An instance that does not respond is included, with its error.
     pub fn scrape(&self) -> Vec<InstanceScrape> {
         let targets = self.targets(|_| true);
         let (workers, queue) = (targets.len().min(CONCURRENCY), Mutex::new(targets.into_iter()));
@@ -44,7 +43,7 @@ impl Directory<'_> {
         let limit = stage.filter(|_| key.is_none()).map(|_| MAX_KEYS);
         let query = StateQuery { stage, key, prefix, limit, ..StateQuery::default() };
         let mut problem = format!("no running instance of `{service}` is known");
-        // The request carries the token, so it goes only to an address that has just identified itself as the service.
+        // The query carries the access token, so first check in the metrics that the address belongs to the service.
         for target in self.targets(|name| name == service) {
             match metrics(&agent(SCRAPE_TIMEOUT), &target) {
                 Ok(_) => {
@@ -67,7 +66,7 @@ fn scrape(agent: &Agent, target: Target) -> InstanceScrape {
     let metrics = metrics(agent, &target);
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let report = metrics.map(|metrics| {
-        // `/metrics` has the readiness itself, so a failure here loses only its explanation.
+        // `/metrics` already reports readiness, so if `/ready` fails, only the reasons are missing.
         let body = get(agent, &target.address, "ready").ok().and_then(|(_, body)| serde_json::from_str(&body).ok());
         let body: Value = body.unwrap_or_default();
         let reasons = body["reasons"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned);
@@ -82,7 +81,7 @@ fn scrape(agent: &Agent, target: Target) -> InstanceScrape {
     InstanceScrape { service, instance, address, started_at, at_ms, report }
 }
 
-/// The metrics of an instance, unless another program has its address.
+/// Fetches the metrics of an instance, and fails if they are not those of the expected service.
 fn metrics(agent: &Agent, target: &Target) -> Result<String, String> {
     if let Some(problem) = &target.problem {
         return Err(problem.clone());

@@ -11,10 +11,8 @@ use serde_json::Value;
 use super::scan::scan;
 use crate::context::ClusterContext;
 
-/// The maximum number of records in a result.
 const MAX_RECORDS: usize = 100;
 
-/// The maximum duration of a search.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the matching records, oldest first.

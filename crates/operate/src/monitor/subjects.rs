@@ -15,7 +15,7 @@ use crate::context::document;
 use crate::failure::Failure;
 use crate::schema_diff::SchemaDiff;
 
-/// How long compatibility levels are fetched; each subject needs its own request.
+/// The total time limit for fetching compatibility levels, which takes one request for each subject.
 const LEVELS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// After this time, the diff is completed with an approximation that may show larger changes than necessary.
@@ -45,7 +45,7 @@ pub fn subjects(connection: &Connection) -> Result<Vec<Subject>, Failure> {
     Ok(subjects)
 }
 
-/// The versions of a subject, and how `new` differs from `old`. The defaults are the latest version and the one before.
+/// The versions of a subject, and how `new` differs from `old`. By default, compares the latest two versions.
 pub fn versions(
     connection: &Connection,
     subject: &str,

@@ -14,19 +14,18 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::topic::TopicScan;
 
-/// The default start.
 const DEFAULT_START: Point = Point::Relative(-50);
 
-/// The rate limit. Beyond it, records are skipped and the viewer is notified.
+/// The rate limit. When it is reached, the tail skips to the end of the topic and notifies the viewer.
 const MAX_RECORDS_PER_SECOND: usize = 2_000;
 
-/// The window of the rate limit, and the interval at which the viewer is polled.
+/// The window of the rate limit, and the interval of the heartbeat that lets the viewer stop the tail.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long schemas and registry errors are cached.
 const SCHEMA_CACHE_TTL: Duration = Duration::from_secs(30);
 
-/// Calls `each` with every matching record, and at least once a second, until it breaks.
+/// Calls `each` with every matching record, and with a heartbeat every second, until `each` returns `Break`.
 pub fn tail(
     context: &ClusterContext,
     topic: &str,

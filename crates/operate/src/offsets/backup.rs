@@ -11,7 +11,6 @@ use crate::context::{ClusterContext, Group, Owner};
 use crate::failure::Failure;
 use crate::pause::ChangeOptions;
 
-/// The version of the file format.
 const FORMAT: u32 = 1;
 
 /// Committed offsets by group, topic and partition.

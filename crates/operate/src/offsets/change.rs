@@ -65,8 +65,8 @@ impl OffsetChange {
     }
 }
 
-/// Commits the offsets that `plan` returns. It is called again once the group is inactive, because the service may have
-/// advanced in the meantime.
+/// Commits the offsets that `plan` returns. `plan` runs a second time once the group is inactive, because the service
+/// may have advanced in the meantime.
 pub(crate) fn change(
     context: &ClusterContext,
     name: &str,
@@ -92,8 +92,8 @@ pub(crate) fn change(
     })
 }
 
-/// Commits offsets whose metadata retires every earlier changelog. A changelog that was not recreated can no longer be
-/// used.
+/// Commits offsets with metadata that marks the group's current changelogs as retired. The processor can then use a
+/// changelog only after it has been recreated.
 pub(crate) fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
     commit_with(retire_all, context, group, offsets)
 }
@@ -104,7 +104,7 @@ fn retire_all(earlier: &str) -> String {
     retired.to_metadata("")
 }
 
-/// Retires no further changelogs. This is for a group that the manifest does not declare, which may still use them.
+/// Keeps the list of retired changelogs as it is. A group that is not in the manifest may still use the others.
 fn retired_changelogs(earlier: &str) -> String {
     RetiredChangelogs::of(earlier).to_metadata("")
 }
@@ -139,7 +139,6 @@ fn refuse_stateful_rewind(context: &ClusterContext, group: &Group, offsets: &Off
         .help(format!("`topology processors reset {name}` clears its state and rewinds it; nothing was changed")))
 }
 
-/// The offsets that differ from the committed ones.
 fn changed(group: &Group, offsets: &Offsets) -> Offsets {
     let mut changed = offsets.clone();
     changed.retain(|partition, offset| group.positions[partition].committed != Some(*offset));

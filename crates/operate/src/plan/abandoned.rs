@@ -30,7 +30,7 @@ struct Abandoned<'a> {
 
 /// The unread records of an abandoned topic.
 enum Backlog {
-    /// At least one data record, within this many unread offsets.
+    /// At least one data record is unread. The number is the lag, which also counts markers and watermarks.
     Unread(i64),
     /// No unread data yet, but instances with the old flow are running.
     InUse,
@@ -72,7 +72,7 @@ pub(super) async fn check(
 }
 
 impl<'a> Abandoned<'a> {
-    /// Attributes a topic to the processor whose group id is the longest prefix of its name; `None` if it is not named
+    /// Finds the processor whose group id is the longest prefix of the topic's name. `None` if the topic is not named
     /// like an internal topic.
     fn of(topic: &'a str, partitions: u32, topology: &'a Topology) -> Option<Self> {
         let (name, suffix) = SUFFIXES.into_iter().find_map(|suffix| Some((topic.strip_suffix(suffix)?, suffix)))?;
@@ -86,8 +86,8 @@ impl<'a> Abandoned<'a> {
 
     async fn backlog(&self, usage: &TopicUse, connection: &Connection) -> Result<Backlog, String> {
         let ours = usage.readers.iter().find(|reader| reader.group == self.group.as_str());
-        // The group `shop-report` must not claim the topics of `shop-report-daily`, which may belong to another
-        // manifest.
+        // A topic whose name matches a longer group id belongs to that group, which may be from another manifest:
+        // `shop-report` must not claim the topics of `shop-report-daily`.
         let is_owner = |group: &str| group.len() > self.group.as_str().len() && self.topic.starts_with(group);
         if ours.is_none() && usage.readers.iter().any(|reader| is_owner(&reader.group)) {
             return Ok(Backlog::Empty);
@@ -101,7 +101,7 @@ impl<'a> Abandoned<'a> {
         })
     }
 
-    /// The stage that replaces this one, if exactly one topic of this kind is abandoned and exactly one is new.
+    /// The stage that replaces this topic's stage, if exactly one topic with this suffix is abandoned and one is new.
     fn successor(&self, all: &[Self], topology: &Topology, observed: &Observed) -> Option<String> {
         let alike = all.iter().filter(|other| (other.group, other.suffix) == (self.group, self.suffix));
         let is_new = |topic: &FlowTopic| {

@@ -9,7 +9,7 @@ use topology::name::GroupId;
 
 use super::read;
 
-/// How long the partitions are searched for an unread record.
+/// The time limit of the search for an unread record.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The lag of the group in these partitions, if any unread offset is a data record.
@@ -25,7 +25,6 @@ pub(super) async fn unread(
         .map_err(|error| error.to_string())
 }
 
-/// The committed offsets of a group.
 pub(super) async fn committed(group: &GroupId, connection: &Connection) -> Result<BTreeMap<PartitionId, i64>, String> {
     let statuses = provision::groups(connection, std::slice::from_ref(group)).await;
     let statuses = statuses.map_err(|error| error.to_string())?;
@@ -43,7 +42,7 @@ async fn search(
 ) -> Result<Option<i64>, records::Error> {
     let mut offsets = 0;
     let mut reader = read::open(partitions, connection, |partition, Bounds { first, end }| {
-        // A commit beyond the end belongs to an earlier topic of this name.
+        // A committed offset outside the log has expired, or belongs to a deleted topic of the same name.
         let from = committed.get(partition).copied().filter(|offset| (first..=end).contains(offset)).unwrap_or(first);
         offsets += end - from;
         from

@@ -73,8 +73,8 @@ pub(super) async fn observe_and_plan(
     Ok((plan, observed))
 }
 
-/// Compares the schemas with their registered versions, which are added to `sources`. Returns the incompatibilities,
-/// hazards and deployment orders.
+/// Compares the schemas with their registered versions, and adds those versions to `sources`. Returns diagnostics for
+/// incompatibilities, hazards and required deployment orders.
 pub fn schema_findings(
     topology: &Topology,
     desired: &Desired,
@@ -87,7 +87,7 @@ pub fn schema_findings(
     found
 }
 
-/// The failure of a plan that cannot be applied.
+/// The error for a plan that is blocked by problems.
 pub fn blocked(plan: &Plan) -> Failure {
     Failure::findings(format!("{} of the differences cannot be applied", plan.problems.len()))
         .help("resolve the problems that the plan lists, then plan again")

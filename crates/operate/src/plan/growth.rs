@@ -25,7 +25,7 @@ struct Growth<'t> {
 pub(super) async fn check(topology: &Topology, observed: &Observed, connection: &Connection, plan: &mut Plan) {
     for growth in all(topology, observed) {
         let changelogs = growth.changelogs.iter().map(|topic| topic.name.as_str());
-        // Even an empty store has recorded its partition count once it has run.
+        // Empty changelogs mean that the stores never ran: even an empty store records its partition count.
         let bounds = read::bounds(&read::partitions(changelogs, observed, usize::MAX), connection).ok();
         let written: Option<BTreeSet<i32>> = bounds.map(|all| {
             all.into_iter().filter(|(_, bounds)| bounds.first < bounds.end).map(|((_, number), _)| number).collect()
@@ -72,8 +72,7 @@ fn all<'t>(topology: &'t Topology, observed: &Observed) -> Vec<Growth<'t>> {
 }
 
 impl Growth<'_> {
-    /// The problem that would prevent moving the state, if any. `written` are the partitions in which the changelogs
-    /// have records.
+    /// The problem that would prevent moving the state, if any. `written` lists the changelog partitions with records.
     async fn obstacle(
         &self,
         written: Option<&BTreeSet<i32>>,
@@ -87,7 +86,7 @@ impl Growth<'_> {
         if is_ordered && self.is_running(connection).await {
             return Some(self.running());
         }
-        // If another tool has added the partitions, the processor cannot run until the changelogs have them too.
+        // If another tool has grown the inputs, do not block: the processor cannot run until the changelogs match.
         let mut inputs = self.inputs.iter().filter_map(|input| observed.topics.get(input.as_str()));
         if inputs.any(|input| input.partitions > self.before) {
             return None;
@@ -96,14 +95,14 @@ impl Growth<'_> {
         if sample::lack_checkpoints(changelogs, observed, connection).await {
             return Some(self.count_not_recorded());
         }
-        // These partitions are not processed until the state has moved. A partition with an empty changelog may itself
-        // have been added earlier.
+        // Find the partitions that will stall until the state has moved: all of them if order matters, or else those
+        // with an empty changelog, which may have been added earlier.
         let mut waiting = read::partitions(self.inputs.iter().map(String::as_str), observed, self.before as usize);
         waiting.retain(|(_, number)| is_ordered || written.is_some_and(|written| !written.contains(number)));
         if waiting.is_empty() {
             return None;
         }
-        // A plan does not require the Read ACL. `processors repartition` repeats this check.
+        // Ignore errors, because planning must work without the Read ACL. `processors repartition` repeats this check.
         let lag = backlog::unread(&self.processor.reading.group, &waiting, connection).await.ok()??;
         Some(self.unread(lag))
     }

@@ -1,8 +1,8 @@
 //! Refuses a new stateful processor whose source topic has records from before its partition count was raised.
 //!
-//! Those records are not in the current partitions of their keys, so two tasks would each have a part of a key's state.
-//! Kafka does not record earlier partition counts. They are inferred from the first records of each partition, with a
-//! test that only murmur2 partitioning passes.
+//! Those records are not in the current partitions of their keys, so a key's state would be split between two tasks.
+//! Kafka does not record earlier partition counts, so they are inferred from the first records of each partition. This
+//! works only if the producers partition by murmur2.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,6 @@ use super::{backlog, sample};
 /// If this many keys match an earlier partition count, the chance of a coincidence is below one in a million.
 const MIN_KEYS: usize = 32;
 
-/// The first records of each partition.
 type Sample = BTreeMap<i32, Vec<Record>>;
 
 pub(super) async fn problems(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Problem> {
@@ -29,7 +28,7 @@ pub(super) async fn problems(topology: &Topology, observed: &Observed, connectio
             let count = i32::try_from(found.partitions.max(topic.partitions.value.get())).unwrap_or(i32::MAX);
             let sample = sample::first_records(name, observed, connection).await;
             let Some(earlier) = earlier_count(&sample, count) else { continue };
-            // If this principal cannot describe the group, the group may have committed offsets.
+            // Only a group without committed offsets reads the old records. If the offsets are unknown, do not block.
             let committed = backlog::committed(&processor.reading.group, connection).await;
             if committed.is_ok_and(|committed| committed.keys().all(|(topic, _)| topic != name)) {
                 problems.push(problem(service, name, (earlier, count)));
@@ -39,7 +38,7 @@ pub(super) async fn problems(topology: &Topology, observed: &Observed, connectio
     problems
 }
 
-/// The topics that a stateful sub-topology can read from their start, if this plan creates its changelogs or adds partitions to them.
+/// The topics that stateful sub-topologies read from the beginning, if this plan creates or grows their changelogs.
 fn new_sources<'t>(
     topology: &'t Topology,
     (service, processor): (&Service, &Processor),
@@ -62,7 +61,7 @@ fn new_sources<'t>(
     inputs.filter_map(|input| if let Input::Topic(topic, _) = input { Some(&topology[topic]) } else { None }).collect()
 }
 
-/// The partition count that murmur2 used for the first records, if some of their keys now belong in other partitions.
+/// Infers the earlier partition count from the first records. `None` unless some of their keys have moved since.
 fn earlier_count(sample: &Sample, count: i32) -> Option<i32> {
     let keys = |partition: i32| sample.get(&partition).into_iter().flatten().filter_map(|record| record.key.as_deref());
     let placed_by = |count: i32| {
@@ -72,8 +71,7 @@ fn earlier_count(sample: &Sample, count: i32) -> Option<i32> {
     };
     let (earlier, old) = (1..count).map(placed_by).max_by_key(|(_, old)| old.len())?;
     let mut moved = old.iter().filter(|key| partition_of(key, count) != partition_of(key, earlier)).peekable();
-    // Every key matches an earlier count of 1, so in that case the other partitions must show that the producers use
-    // murmur2.
+    // Any partitioner matches an earlier count of 1, so in that case check the other partitions for murmur2.
     let mut added = sample.range(1..).flat_map(|(&own, _)| keys(own).map(move |key| (key, own))).peekable();
     let is_murmur2 =
         earlier > 1 || (added.peek().is_some() && added.all(|(key, own)| partition_of(key, count) == Some(own)));

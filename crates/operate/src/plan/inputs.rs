@@ -1,4 +1,4 @@
-//! Describes how a command computes its plan, so that the plan can be computed again after other runs.
+//! Captures the inputs of a command's plan, so that the command can plan again after another run changed the cluster.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ pub enum PlanInputs<'a> {
     Compare(&'a PlanRequest<'a>, &'a Desired),
     /// `adopt`.
     Adopt(&'a Desired, &'a Adoption),
-    /// `release`, with the names to release and the manifest of `--declared-by`.
+    /// `release`, with the names to release and the manifest passed with `--declared-by`.
     Release(&'a Desired, &'a BTreeSet<String>, Option<&'a str>),
     /// `undo`, with the run to revert.
     Undo(&'a Desired, &'a Run),

@@ -1,7 +1,7 @@
 //! Keeps the internal topics of a sub-topology co-partitioned.
 //!
-//! A sub-topology that reads only internal topics keeps its partition count when its sources get more. A topic that an edit adds to it
-//! therefore needs the count of its existing topics, whatever the manifest declares for the sources.
+//! A sub-topology that reads only internal topics keeps its partition count when the source topics grow. A new internal
+//! topic must therefore get the count of the sub-topology's existing topics, whatever the manifest declares.
 
 use std::borrow::Cow;
 
@@ -10,8 +10,8 @@ use provision::{Desired, Observed};
 use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 
-/// The desired state with those partition counts, and a problem for each sub-topology whose existing topics are not
-/// co-partitioned.
+/// Adjusts the partition counts of new internal topics in `desired`. Also returns a problem for each sub-topology whose
+/// existing topics are not co-partitioned.
 pub(super) fn aligned<'d>(
     topology: &Topology,
     desired: &'d Desired,

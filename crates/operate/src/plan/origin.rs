@@ -4,7 +4,7 @@ use std::path::Path;
 
 use provision::plan::Origin;
 
-/// The repository and the directory within it, which are the same in every checkout; or else the host and the directory.
+/// Identifies a manifest by its Git remote and path, which all checkouts share, or else by host and directory.
 pub(super) fn of(root: &Path) -> Origin {
     let local = format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), root.display());
     let checkout = || {

@@ -1,4 +1,4 @@
-//! Checks that join inputs are co-partitioned. No config reveals which partitioner their producers use.
+//! Checks that join inputs are co-partitioned by sampling records, because no config shows a producer's partitioner.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use topology::ir::{Input, Part, Service};
 
 use super::sample::{self, Sample};
 
-/// A notice for each input whose recent records do not follow the default partitioner while another input does.
+/// A notice for each input whose recent records do not follow the default partitioner, if another input follows it.
 pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let parts = topology.processors().flat_map(|(service, processor)| {
         let together = processor.parts().into_iter().filter(|part| part.inputs.len() > 1 && part.has_state(processor));
@@ -22,8 +22,8 @@ pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connecti
     let mut notices = Vec::from_iter(denied);
     for (service, part) in &parts {
         let follows = |topic: &str| follows_keys(topic, &latest, observed);
-        // Internal topics use the default partitioner. If no input is known to use it, all inputs may share a custom
-        // partitioner.
+        // Report only if some input is known to use the default partitioner, as internal topics always do. Otherwise
+        // all inputs may share a custom partitioner.
         let is_own = |input: &Input| matches!(input, Input::Own(_));
         if part.inputs.iter().any(is_own) || declared(topology, part).any(|topic| follows(topic) == Some(true)) {
             let others = declared(topology, part).filter(|topic| follows(topic) == Some(false));

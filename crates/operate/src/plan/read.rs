@@ -7,7 +7,7 @@ use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
 use records::{Partitions, Reader};
 
-/// The first partitions of each existing topic.
+/// The first `limit` partitions of each existing topic.
 pub(super) fn partitions<'t>(
     topics: impl Iterator<Item = &'t str>,
     observed: &Observed,

@@ -13,19 +13,18 @@ use super::read;
 /// The time limit for the whole sample.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How many offsets of a partition are read, and how many partitions of a topic.
-/// In a changelog, a checkpoint and a transaction marker follow every commit, even one without state changes.
+/// How many offsets are sampled in each partition, and how many partitions in each topic. A few offsets would not do:
+/// in a changelog, every commit adds a checkpoint and a transaction marker, even if no state has changed.
 const SAMPLE_OFFSETS: i64 = 200;
 const SAMPLE_PARTITIONS: usize = 8;
 
-/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are not part of the
-/// stage's state.
+/// The key prefix of the runtime's checkpoints in a changelog. Checkpoints are not part of the stage's state.
 pub(super) const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 
 /// Records by topic and partition, in offset order.
 pub(super) type Sample = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
 
-/// Recent records of each existing topic. A plan does not require the Read ACL; without it, there is a notice.
+/// Samples recent records of each existing topic. A missing Read ACL is not an error, but returns a notice.
 pub(super) async fn records<'t>(
     topics: impl Iterator<Item = &'t str>,
     observed: &Observed,
@@ -68,7 +67,7 @@ pub(super) async fn search(
     tokio::time::timeout(READ_TIMEOUT, search).await.ok().and_then(Result::ok).unwrap_or_default()
 }
 
-/// The first records of the first partitions of a topic, or as many as can be read.
+/// The first records of a topic's first partitions. After an error or a timeout, the sample is incomplete.
 pub(super) async fn first_records(
     topic: &str,
     observed: &Observed,
@@ -84,12 +83,12 @@ pub(super) async fn first_records(
         }
         Ok::<_, records::Error>(())
     };
-    // A plan does not require the Read ACL.
+    // Ignore errors, because planning must work without the Read ACL.
     tokio::time::timeout(READ_TIMEOUT, search).await.ok();
     first
 }
 
-/// Whether these changelogs have recent records, but no checkpoint among them. Release 0.1.0 wrote none.
+/// Whether these changelogs have recent records but no recent checkpoint. Release 0.1.0 wrote no checkpoints.
 pub(super) async fn lack_checkpoints<'t>(
     changelogs: impl Iterator<Item = &'t str>,
     observed: &Observed,

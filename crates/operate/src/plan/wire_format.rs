@@ -1,7 +1,7 @@
-//! Checks that external topics that are declared with strings hold no records in the Schema Registry wire format.
+//! Checks that external topics declared as strings contain no records in the Schema Registry wire format.
 //!
-//! Such records often decode as UTF-8 without an error. The registry reveals them only if the environment has a
-//! registry and the subject is named after the topic.
+//! Such records often decode as UTF-8 without an error. Looking for a subject is not enough: the environment may have
+//! no registry, or the subject may not be named after the topic.
 
 use provision::plan::Problem;
 use provision::{Connection, Observed, Plan};
@@ -11,7 +11,7 @@ use topology::ir::{Payload, Side, Topic};
 
 use super::sample;
 
-/// Adds a problem for each such key or value whose recent records all start with a schema id.
+/// Adds a problem for each string key or value that starts with a schema id in all recent records.
 pub(super) async fn check(topology: &Topology, observed: &Observed, connection: &Connection, plan: &mut Plan) {
     let external = topology.existing_topics().filter(|topic| topic.external.is_some());
     let sides = external.flat_map(|topic| [(topic, Side::Key), (topic, Side::Value)]);
@@ -19,7 +19,7 @@ pub(super) async fn check(topology: &Topology, observed: &Observed, connection: 
         sides.filter(|(topic, side)| topic.payload(*side).value == Payload::String).collect();
     let mut names: Vec<&str> = strings.iter().map(|(topic, _)| topic.name.as_str()).collect();
     names.dedup();
-    // The principal of a plan can rarely read another team's records, so a denial gets no notice.
+    // Planning rarely has access to another team's records, so ignore the notice about a missing Read ACL.
     let (latest, _) = sample::records(names.into_iter(), observed, connection).await;
     for (topic, side) in strings {
         let records = latest.get(topic.name.as_str()).into_iter().flat_map(|partitions| partitions.values().flatten());

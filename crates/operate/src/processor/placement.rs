@@ -1,6 +1,6 @@
 //! Finds records that were written before their topic got more partitions.
 //!
-//! They are no longer in the partition of their key. A stateful stage that read them again would have two states for that key.
+//! Such a record may no longer be in its key's partition, so reprocessing it would split the key's state across tasks.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::offsets::Offsets;
 /// How many offsets of a partition are read. Records from before the partition count was raised come first.
 const SAMPLE_OFFSETS: i64 = 100_000;
 
-/// Fails if a stateful stage would read such a record from these offsets.
+/// Fails if a stateful stage that starts at `offsets` would read a record that is not in its key's partition.
 pub(super) fn check(
     context: &ClusterContext,
     (topology, service): (&Topology, &Service),
@@ -45,7 +45,7 @@ pub(super) fn check(
                 let own = record.key.as_ref().and_then(|key| partition_of(key, count));
                 own.is_some_and(|own| own != record.place.partition)
             };
-            // A topic that has not grown may have a custom partitioner.
+            // Misplaced records alone prove nothing: a topic that has not grown may have a custom partitioner.
             if let Some(record) = find(context, ranges.collect(), is_misplaced, 1)?.pop()
                 && has_grown(context, changelog.name.as_str(), count)?
             {
@@ -58,7 +58,7 @@ pub(super) fn check(
 
 /// Whether the changelog records that its state was moved, or was written with another partition count.
 fn has_grown(context: &ClusterContext, changelog: &str, count: i32) -> Result<bool, Failure> {
-    // A reset also replaces a changelog that was deleted.
+    // The changelog may have been deleted. That is not an error, because a reset recreates it.
     if context.client.of(changelog)?.is_none() {
         return Ok(false);
     }
@@ -70,7 +70,7 @@ fn has_grown(context: &ClusterContext, changelog: &str, count: i32) -> Result<bo
     Ok(latest.is_some_and(|latest| latest.has_grown(count)))
 }
 
-/// The first records that match. A reset does not require the Read ACL; without it, there are none.
+/// The first `limit` matching records. Returns none without the Read ACL, which a reset does not require.
 fn find(
     context: &ClusterContext,
     ranges: BTreeMap<PartitionId, Range>,

@@ -10,7 +10,7 @@ use crate::pause::{ChangeOptions, require_no_supervised_members, while_inactive}
 use crate::program::{Progress, ServiceProgram};
 use crate::{FORMAT_VERSION, interrupt};
 
-/// A move of state that has not started yet.
+/// A move of a processor's state that has been validated but not started.
 #[derive(Debug)]
 pub struct Repartition<'a> {
     context: &'a ClusterContext,
@@ -23,14 +23,14 @@ pub struct RepartitionReport {
     format_version: u32,
     /// The processor.
     pub processor: String,
-    /// Whether nothing was written.
+    /// Whether this was a dry run, which writes nothing.
     pub dry_run: bool,
     /// The changelogs whose partition count had changed.
     pub topics: Vec<MovedState>,
 }
 
 impl<'a> Repartition<'a> {
-    /// Makes the checks that need no build of the service.
+    /// Runs the checks that are possible before the service is built.
     pub fn plan(context: &'a ClusterContext, service: &Service, options: ChangeOptions<'a>) -> Result<Self, Failure> {
         let name = service.name.as_str();
         if service.is_aggregate() {

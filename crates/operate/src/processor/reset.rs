@@ -87,8 +87,7 @@ impl<'a> ProcessorReset<'a> {
             if position.committed.is_some() && self.topics.iter().any(|name| name.as_str() == topic) {
                 offsets.insert(partition.clone(), position.bounds.first);
             }
-            // The offsets under a source topic's earlier name are committed again, to clear the stages that their
-            // metadata records.
+            // Recommit the offsets of a renamed source topic (`was`), to clear the stages that their metadata lists.
             let mut earlier =
                 self.service.reads_as_group().filter_map(|source| self.topology[source.value].was.as_ref());
             if let Some(committed) = position.committed.filter(|_| earlier.any(|was| was.value.as_str() == topic)) {

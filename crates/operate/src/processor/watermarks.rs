@@ -1,6 +1,6 @@
-//! Collects the watermarks of a running processor, and what its tasks wait for, from `/ready` of its instances.
+//! Collects the watermarks and waits of a running processor from the `/ready` endpoint of its instances.
 //!
-//! Each instance reports only the partitions that it owns, so all of them are queried.
+//! Each instance reports only the partitions that it owns, so every instance is queried.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 pub enum Instances {
     /// Instances that the user has named. Each must respond.
     Named(Vec<String>),
-    /// Instances that `topology up` runs. One that has just started may not have opened its port yet.
+    /// Instances that `topology up` runs. They need not respond, because they may still be starting.
     Supervised(Vec<String>),
 }
 
@@ -40,7 +40,7 @@ pub struct Watermark {
     pub instance: String,
 }
 
-/// An input of a task whose next record or watermark waits for another partition.
+/// A task input that is blocked: its next record or watermark has to wait for another partition.
 #[derive(Debug, Deserialize, Serialize)]
 #[non_exhaustive]
 pub struct Wait {
@@ -64,9 +64,9 @@ pub struct Wait {
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct EventTimeProgress {
-    /// In the order of the flow.
+    /// The watermarks, in the order of the flow's stages.
     pub watermarks: Vec<Watermark>,
-    /// The longest first.
+    /// The waits, longest first.
     pub waits: Vec<Wait>,
 }
 
@@ -79,7 +79,6 @@ pub struct InputPartition {
     pub partition: i32,
 }
 
-/// The relevant fields of the response to `/ready`.
 #[derive(Deserialize)]
 struct Readiness {
     ready: bool,

@@ -1,8 +1,8 @@
 //! Determines why an admin process failed.
 //!
-//! The process sends its error as a message. A service of version 0.1 prints it to stderr instead, and a process that
-//! crashes has none. Other output, such as a panic message, becomes the cause. Log lines do not, because clients log
-//! warnings that have nothing to do with the failure.
+//! The process sends its error as a JSON message. A service of version 0.1 prints it to stderr instead, and a crashed
+//! process reports no error. Other output, such as a panic message, becomes the cause. Log lines are left out, because
+//! clients log warnings that have nothing to do with the failure.
 
 use std::io;
 
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 #[derive(Debug, Default)]
 pub(super) struct ErrorOutput {
     reply: Option<ErrorReply>,
-    /// The log lines of level `ERROR`, which are the only explanation if the process reports no error.
+    /// The log lines of level `ERROR`. They are shown only if the process reports no error.
     logged_errors: Vec<String>,
     other: Vec<String>,
 }

@@ -8,7 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::failure::Failure;
 use crate::interrupt::Signals;
 
-/// The stdin of the process, which exits when its stdin is closed.
+/// Holds the stdin of the rebuild process. The process exits when its stdin is closed.
 pub(super) struct Handshake(Mutex<Channel>);
 
 struct Channel {
@@ -45,8 +45,8 @@ impl Handshake {
         channel.is_confirmed
     }
 
-    /// Waits for the process or a signal. Before the confirmation, a signal kills the process. After it, the process
-    /// gets to commit or roll back, unless a second signal arrives.
+    /// Waits for the process or a signal. Before `confirm`, a signal kills the process. After `confirm`, the process
+    /// may finish its commit or rollback, unless a second signal arrives.
     pub(super) async fn supervise(&self, run: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
         let mut signals = Signals::listen()?;
         let mut run = pin!(run);

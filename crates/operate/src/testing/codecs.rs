@@ -26,7 +26,6 @@ pub(super) struct TopicCodecs {
     names: BTreeMap<u32, String>,
 }
 
-/// The codec for the keys or the values of a topic.
 #[derive(Debug)]
 struct Codec {
     encoders: Encoders,
@@ -50,8 +49,8 @@ impl TopicCodecs {
         let (mut subjects, mut external) = (topology.subjects(), topology.external_subjects());
         external.retain(|subject| subjects.iter().all(|own| own.name != subject.name));
         subjects.extend(external);
-        // A registry gives a schema one id in all its subjects, so that equal keys have equal bytes and the same
-        // partition.
+        // As in a registry, a schema has the same id in all its subjects. Equal keys then encode to equal bytes, and go
+        // to the same partition.
         let mut first_ids = BTreeMap::new();
         let ids = subjects.iter().zip(1..).map(|(subject, id)| {
             (subject.name.clone(), subject.schema.map_or(id, |schema| *first_ids.entry(schema).or_insert(id)))

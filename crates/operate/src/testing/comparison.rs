@@ -50,7 +50,6 @@ pub struct FieldDiff {
     pub is_same: bool,
 }
 
-/// A decoded output record.
 struct ActualRecord {
     key: Value,
     value: Value,
@@ -73,10 +72,10 @@ struct Expectation<'t> {
 
 /// Returns every expectation that the output does not meet.
 pub(super) fn failures(service: &Service, test: &Test, output: &TestOutput, codecs: &mut TopicCodecs) -> Vec<Mismatch> {
-    // The records of a backlog are acknowledged together.
+    // A failure within a backlog has no step, because the whole backlog is acknowledged at once.
     let place = |step: &Option<usize>| step.map_or(test.name.location, |step| test.given[step].location);
     if let Some((step, RecordFailure::Stopped(reason))) = output.failures.last() {
-        // Any other mismatch is a consequence of this one.
+        // Report only the stop, because any other mismatch is a consequence of it.
         let labels = vec![(place(step), reason.lines().next().unwrap_or_default().to_owned())];
         return vec![Mismatch { message: format!("a record stopped `{}`", service.name), labels, diffs: Vec::new() }];
     }
@@ -109,7 +108,7 @@ pub(super) fn failures(service: &Service, test: &Test, output: &TestOutput, code
         ));
     }
     if let Some(first) = mismatches.first_mut() {
-        // A record that was not processed may be the cause.
+        // Point out the records that were skipped or dead-lettered, because they may explain the mismatch.
         first.labels.extend(output.failures.iter().map(|(step, failure)| {
             let message = match failure {
                 // The runtime of an earlier release gives no reason.
@@ -233,7 +232,7 @@ fn commands(expected: &[DeadLetter], actual: &[(OutputRecord, String)], codecs: 
     in_order(topic, expectation, actual, codecs)
 }
 
-/// Compares the specified parts of a record. `None` if they match.
+/// Compares a record with the parts that the test specifies. Returns `None` if they match.
 fn diff(
     topic: TopicId,
     key: &Value,
@@ -295,7 +294,6 @@ fn diff(
     Some(RecordDiff { key: key.clone(), expected, actual, fields, location })
 }
 
-/// Visits every leaf of nested objects.
 fn leaves<'v>(value: &'v Value, path: &mut Vec<&'v str>, visit: &mut dyn FnMut(&[&'v str], &Value)) {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
@@ -312,7 +310,7 @@ fn leaves<'v>(value: &'v Value, path: &mut Vec<&'v str>, visit: &mut dyn FnMut(&
 impl Mismatch {
     /// A mismatch for the differing records, if there are any.
     fn of(message: String, place: Location, diffs: Vec<RecordDiff>) -> Option<Self> {
-        /// More labels would make the excerpt unreadable.
+        /// The limit on labels, which keeps the source excerpt readable.
         const MAX_LABELS: usize = 5;
         if diffs.is_empty() {
             return None;
@@ -334,7 +332,7 @@ impl Mismatch {
 }
 
 impl ActualRecord {
-    /// Compares the last header of a name with the expected value.
+    /// Compares an expected header with the record's last header of that name.
     fn compare(&self, (name, text): &(String, String)) -> FieldDiff {
         let actual = self.headers.iter().rfind(|(known, _)| known == name).map(|(_, text)| text.as_str());
         FieldDiff {

@@ -1,6 +1,6 @@
-//! Runs a test in a process of its processor, which reads the input on stdin and writes the output to stdout.
+//! Runs a test in the processor's executable, which reads the input from stdin and writes the output to stdout.
 //!
-//! A crash ends the process. The next process starts from the state that a cluster would have stored.
+//! A `crash` step ends the process. The next process starts from the state that a cluster would have stored.
 
 use std::time::Duration;
 
@@ -18,20 +18,18 @@ use crate::program::ServiceProgram;
 /// How long a process may take for its part of a test.
 const PROCESS_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// The output of a test.
 #[derive(Debug, Default)]
 pub(super) struct TestOutput {
     /// The records that the processor wrote, in order.
     pub(super) written: Vec<OutputRecord>,
     /// The commands that an aggregate rejected, each with the reason.
     pub(super) rejected: Vec<(OutputRecord, String)>,
-    /// The records that failed, each with its step; `None` within a backlog.
+    /// The records that failed, each with the index of its step. The index is `None` within a backlog.
     pub(super) failures: Vec<(Option<usize>, RecordFailure)>,
     /// The lines that expressions printed or logged.
     pub(super) logs: Vec<String>,
 }
 
-/// A record that the processor wrote.
 #[derive(Debug)]
 pub(super) struct OutputRecord {
     pub(super) topic: String,
@@ -69,8 +67,7 @@ impl ServiceProgram<'_> {
         Ok(output)
     }
 
-    /// How many partitions the declared topics and the processor's internal ones have. A topic that is not listed has
-    /// one.
+    /// The partition counts of the declared topics and the processor's internal topics. An unlisted topic has 1.
     fn partition_counts(&self, partitions: TestPartitions) -> PartitionCounts {
         if partitions == TestPartitions::One {
             return PartitionCounts::new();
@@ -91,7 +88,7 @@ impl ServiceProgram<'_> {
         let resumed = (!previous.is_null()).then(|| json!({ "kept": previous }));
         let input = [&script.head].into_iter().chain(&resumed).chain(lines.iter().map(|line| &line.document));
         let input: String = input.map(|line| format!("{line}\n")).collect();
-        // A service whose runtime does not support tests must not reach any cluster.
+        // Clear the bootstrap servers, so that a runtime without test support cannot connect to a real cluster.
         let process = self.process().input(input).env("TOPOLOGY_TEST", "stdin").env("TOPOLOGY_BOOTSTRAP_SERVERS", "");
         let (mut state, mut acknowledged) = (Value::Null, 0);
         let ended = process.run(|stream, line| {
@@ -129,9 +126,9 @@ impl ServiceProgram<'_> {
     }
 }
 
-/// Replaces the content of a dead letter with the given record that caused it. Downstream of a `key_by`, a dead letter
-/// comes from an internal topic, which a test cannot name. The given record is identified by the step header, or else
-/// by the current `step`.
+/// Replaces the content of a dead letter with the input record that caused it. This is needed downstream of a `key_by`,
+/// where dead letters come from an internal topic that a test cannot name. The input record is identified by
+/// `STEP_HEADER`, or else by the current `step`.
 fn as_given(record: OutputRecord, step: Option<usize>, script: &Script) -> OutputRecord {
     let is_letter = record.topic.ends_with(&FailureRole::DeadLetters.suffix());
     let step = record.header(STEP_HEADER).parse().ok().or(step).filter(|_| is_letter);

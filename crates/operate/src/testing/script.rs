@@ -1,7 +1,7 @@
-//! Turns the steps of a test into the lines that a process of its processor reads.
+//! Turns the steps of a test into the input lines of the processor's executable.
 //!
-//! The partition of each given record is chosen here, as a producer would choose it. The runtime documents the
-//! protocol, and partitions the internal topics.
+//! This module assigns each input record to a partition, as a producer would. The runtime partitions the internal
+//! topics, and documents the protocol.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +14,8 @@ use topology::ir::{GivenRecord, Service, Side, Step, Test, Then};
 use super::codecs::TopicCodecs;
 use crate::failure::Failure;
 
-/// The header that marks a given record with the number of its step. It reaches a dead letter through any repartition
-/// topic, however much later the record is processed there.
+/// The header that marks an input record with its step number. It survives repartition topics, so a dead letter can be
+/// traced to its input even if the failure happens in a later step.
 pub(super) const STEP_HEADER: &str = "topology-test-step";
 
 /// The number of partitions of each topic that may have more than one.
@@ -32,7 +32,7 @@ pub(super) struct Script {
 /// An input line, which the process acknowledges.
 pub(super) struct Line {
     pub(super) document: Value,
-    /// The step that it belongs to; none for the start and the end of a backlog.
+    /// The index of the line's step; `None` for the lines that start and end a backlog.
     pub(super) step: Option<usize>,
 }
 
@@ -103,7 +103,7 @@ fn as_backlogs(lines: Vec<Line>) -> Vec<Line> {
     all
 }
 
-/// The line of a record, which is marked with `step` if there is one.
+/// The input line for a record. If `step` is set, it is added as `STEP_HEADER`.
 fn document(
     record: &GivenRecord,
     step: Option<usize>,

@@ -45,7 +45,7 @@ impl TopicProducer<'_> {
         Ok(inputs)
     }
 
-    /// The elements of a JSON array, or else the text itself. An array that is a valid value of the topic stays one record.
+    /// Splits a JSON array into its elements. Other text, or an array that is itself a valid value, stays one record.
     pub fn split_array<'t>(&self, text: &'t str, kind: InputKind) -> Vec<Input<'t>> {
         let is_value = || self.values.parse(text).and_then(|value| self.values.write(&value)).is_ok();
         let is_one = || kind == InputKind::Values && (self.values.is_verbatim() || is_value());
@@ -56,7 +56,7 @@ impl TopicProducer<'_> {
     }
 }
 
-/// The values of a topic without a schema. An array on one line is a value like any other line.
+/// Splits input for a topic without a schema into lines. Only a JSON array on several lines is split into elements.
 fn plain_texts(text: &str) -> Vec<Input<'_>> {
     if let Some(elements) = elements(text).filter(|_| text.trim().contains('\n')) {
         let unquoted = |element| serde_json::from_str::<String>(element).map_or(Cow::from(element), Cow::from);
@@ -70,8 +70,8 @@ fn numbered<'t>(texts: impl Iterator<Item = Cow<'t, str>>) -> Vec<Input<'t>> {
     (1..).zip(texts).map(|(element, text)| Input { line: 1, element: Some(element), text }).collect()
 }
 
-/// The JSON values of a text, each with its first line number. Nothing may follow a value on its last line, so that `1
-/// 000` is not two records.
+/// The JSON values of a text, each with its first line number. Nothing may follow a value on its last line, so that
+/// `1 000` is not two records.
 fn json_values(text: &str) -> Result<Vec<(usize, &str)>, (usize, ValidationError)> {
     let mut stream = Deserializer::from_str(text).into_iter::<IgnoredAny>();
     let (mut values, mut line, mut counted) = (Vec::new(), 1, 0);

@@ -22,9 +22,9 @@ pub struct ProduceOptions<'a> {
     pub topic: &'a str,
     /// The partition. By default, the key determines it.
     pub partition: Option<i32>,
-    /// The key, as a string or as JSON. It does not apply to complete records.
+    /// The key, as a string or as JSON. It is ignored for complete records, which have their own keys.
     pub key: Option<&'a str>,
-    /// The timestamp, in milliseconds since the epoch. It overrides that of a complete record.
+    /// The timestamp, in milliseconds since the epoch. It overrides the timestamp of a complete record.
     pub timestamp: Option<i64>,
     /// The headers to append.
     pub headers: &'a [(String, String)],
@@ -94,7 +94,7 @@ impl<'a> TopicProducer<'a> {
                 "expected an object with `key` and `value`; omit `--records` for values alone",
             ));
         }
-        // JSON represents a forbidden null exactly, and this topic may allow null.
+        // An unreadable key or value has lost its content. A forbidden null has not, and this topic may allow null.
         let is_lost = |part: &Value| part["reason"] != FORBIDDEN_NULL;
         if record
             .get("unreadable")
@@ -105,13 +105,13 @@ impl<'a> TopicProducer<'a> {
         let timestamp = timestamp_of(&record).or_else(|error| self.options.timestamp.map(Some).ok_or(error))?;
         let headers =
             read_headers(&record["headers"]).map_err(|error| ValidationError::new(format!("headers: {error}")))?;
-        // Without its type, a value would be written as the first type that has the same fields.
+        // Name the value's type. Otherwise it would be encoded as the first type that has the same fields.
         let named = record[VALUE_TYPE].as_str().map(|name| json!({ name: record["value"] }));
         let value = named.filter(|named| self.values.named(named).is_some()).unwrap_or_else(|| record["value"].clone());
         Ok(Draft { key: record["key"].clone(), value, headers, timestamp })
     }
 
-    /// Generates sample records. A string key is the id field of the value, if it has one.
+    /// Generates sample records. If keys are strings and the value has an id field, that id becomes the key.
     pub fn samples(&self, count: u32, seed: u64) -> Result<Vec<Draft>, Failure> {
         let mut rng = Dice::new(seed);
         let sample = |_| {

@@ -61,7 +61,7 @@ impl<'a> TopicScan<'a> {
         self.ranges.len()
     }
 
-    /// Calls `each` with at most `limit` matching records and their JSON, until it breaks or a signal arrives.
+    /// Calls `each` with at most `limit` matching records and their JSON. Stops early on `Break` or a signal.
     pub fn run(
         self,
         filter: Option<&Filter>,

@@ -7,8 +7,8 @@ use crate::shell;
 /// The variable that names a `topology` binary, both for `cargo xtask bench` and for the drivers.
 pub(super) const CLI_VARIABLE: &str = "TOPOLOGY_BIN";
 
-/// Every build of a driver selects all of these, so that a shared dependency has one feature set and is compiled once. Cargo still
-/// compiles only the dependencies of the package that has the requested binary.
+/// The packages that every driver build selects, so that shared dependencies get one feature set and compile once.
+/// Cargo still compiles only the dependencies of the package with the requested binary.
 const DRIVER_PACKAGES: [&str; 4] =
     ["topology-bench", "topology-bench-codec", "topology-bench-schema", "topology-bench-services"];
 
@@ -34,7 +34,7 @@ pub(super) fn given_cli() -> Result<Option<PathBuf>, String> {
     }
 }
 
-/// Builds the CLI that only generates code and creates topics. It has the features of the test build, to share its artifacts.
+/// Builds a debug CLI for generating code and creating topics. It shares its features and artifacts with the tests.
 pub(super) fn debug_cli() -> Result<PathBuf, String> {
     let args = ["build", "--package", "topology-cli", "--package", "topology-test-features", "--bin", "topology"];
     shell::step("build the debug CLI", shell::cargo().args(args))?;

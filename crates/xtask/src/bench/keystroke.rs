@@ -39,7 +39,7 @@ fn measure(server: &mut Child, edited: &Path) -> io::Result<Duration> {
     let uri = format!("file://{}", edited.to_string_lossy().replace('%', "%25"));
     let text = std::fs::read_to_string(edited)?;
     input.write_all(&frame(json!({ "id": 1, "method": "initialize", "params": { "capabilities": {} } })))?;
-    // A file outside the project would get an immediate empty response. An error in the first version proves that it is checked.
+    // Open the file with an error in it, to prove that it is checked: a file outside the project gets no diagnostics.
     let document = json!({ "uri": uri, "version": 0, "text": format!("{text}\nunknown: 1\n") });
     input.write_all(&frame(json!({ "method": "textDocument/didOpen", "params": { "textDocument": document } })))?;
     if diagnostics(&messages, 0)?[0].is_null() {

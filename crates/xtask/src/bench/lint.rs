@@ -46,7 +46,6 @@ pub(super) fn run(topology: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// Measures the language server.
 pub(super) fn run_lsp(topology: &Path) -> Result<(), String> {
     println!("\nkeystroke to diagnostics, median:");
     for topics in [1_000, 10_000] {
@@ -81,7 +80,7 @@ fn team_file(team: usize) -> String {
             3 + topic % 10
         );
     }
-    // A service belongs to the team of its first topic, so some use the topics of the next team.
+    // A service is declared in the team of its first topic, so some services also use topics of the next team.
     let firsts = numbers.clone().filter(|topic| topic % TOPICS_PER_SERVICE_PAIR == 0);
     for (section, prefix) in [("producers", "writer"), ("consumers", "reader")] {
         text += &format!("{section}:\n");

@@ -8,7 +8,6 @@ use nix::sys::resource::{UsageWho, getrusage};
 
 use crate::shell;
 
-/// The resource usage of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     pub(crate) wall_seconds: f64,
@@ -18,7 +17,7 @@ pub(crate) struct Cost {
 
 /// Runs a command several times and returns the run with the median wall time.
 ///
-/// Each run is the only child of a fresh process, because `getrusage` reports one peak for all children.
+/// Each run gets its own `xtask measure` parent, because `getrusage` reports a single memory peak for all children.
 pub(crate) fn median(runs: usize, program: &Path, args: &[&str]) -> Result<Cost, String> {
     let this = std::env::current_exe().map_err(|error| error.to_string())?;
     let mut costs = Vec::new();
@@ -34,7 +33,7 @@ pub(crate) fn median(runs: usize, program: &Path, args: &[&str]) -> Result<Cost,
     Ok(costs[costs.len() / 2])
 }
 
-/// The entry point of that fresh process: runs the command, and prints its wall seconds, CPU seconds and peak megabytes.
+/// The entry point of `xtask measure`: runs the command, and prints its wall seconds, CPU seconds and peak megabytes.
 pub(crate) fn child(args: &[&str]) -> Result<(), String> {
     let [program, args @ ..] = args else {
         return Err("nothing to measure".to_owned());

@@ -42,7 +42,7 @@ pub(super) fn run(topology: &Path) -> Result<(), String> {
 }
 
 impl Servers<'_> {
-    /// Returns the bootstrap servers.
+    /// Starts the cluster, and returns its bootstrap servers.
     fn start_cluster(&self) -> Result<String, String> {
         let mut command = Command::new(self.topology);
         command.args(["cluster", "up", "--detach", "--ephemeral", "--port", "0", "--data"]).arg(&self.data);
@@ -51,7 +51,7 @@ impl Servers<'_> {
         Ok(shell::output(&mut command)?.trim().to_owned())
     }
 
-    /// Returns the URL.
+    /// Starts the registry, and returns its URL.
     fn start_registry(&mut self, brokers: &str) -> Result<String, String> {
         let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
         let address = free.map_err(|error| error.to_string())?.to_string();

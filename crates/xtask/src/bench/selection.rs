@@ -47,22 +47,22 @@ const SHORTHANDS: [(&str, &str, &str); 5] = [
     ("nexmark-disk", "nexmark", "--disk"),
 ];
 
-/// One benchmark to run.
 #[derive(Debug)]
 pub(super) struct Selection<'a> {
     pub(super) name: &'a str,
-    /// The jobs and options that follow the name. Without a job, all run.
+    /// The jobs and options that follow the name. If no job is named, all jobs run.
     pub(super) jobs: Vec<&'a str>,
 }
 
 impl Selection<'_> {
-    /// Whether a job runs, for a benchmark without options.
+    /// Whether `job` is selected. Valid only for benchmarks without options, because an option would count as a job.
     pub(super) fn includes(&self, job: &str) -> bool {
         self.jobs.is_empty() || self.jobs.contains(&job)
     }
 }
 
-/// Returns the benchmarks that the arguments select, or all by default. A job of the preceding benchmark takes precedence over a shorthand.
+/// Returns the selected benchmarks, or all by default. A word such as `send` is read as a job of the preceding
+/// benchmark if possible, and otherwise as a shorthand.
 pub(super) fn parse<'a>(args: &[&'a str]) -> Result<Vec<Selection<'a>>, String> {
     if args.is_empty() {
         return Ok(BENCHMARKS.iter().map(|&(name, _)| Selection { name, jobs: Vec::new() }).collect());

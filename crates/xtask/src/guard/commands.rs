@@ -36,7 +36,6 @@ pub(super) fn violations() -> Result<Vec<String>, String> {
     Ok(violations)
 }
 
-/// The command that a module belongs to.
 fn command_of(module: &[String]) -> Option<&str> {
     match module {
         [parent, name, ..] if parent == "command" => Some(name),
@@ -47,7 +46,7 @@ fn command_of(module: &[String]) -> Option<&str> {
 /// The names that a file imports from `crate::command`. `depth` is the file's nesting level below that module, or
 /// `None` if it is outside.
 fn imports(text: &str, depth: Option<usize>) -> BTreeSet<String> {
-    // In an inline test module, `super` is the file itself.
+    // Stop at an inline test module, where `super` means the file itself.
     let lines = text.lines().take_while(|line| *line != "mod tests {");
     let code: Vec<&str> = lines.filter(|line| !line.trim_start().starts_with("//")).collect();
     let code = code.join("\n").replace("crate::command::", "command::");
@@ -63,7 +62,7 @@ fn imports(text: &str, depth: Option<usize>) -> BTreeSet<String> {
     names
 }
 
-/// The first segment of the path at the start of `text`, or that of each path if it starts with `{`.
+/// The first segment of the path at the start of `text`. For a `{...}` group, the first segment of each path in it.
 fn first_segments(text: &str) -> Vec<String> {
     let first = |path: &str| path.trim_start().chars().take_while(|c| is_identifier(*c)).collect();
     let Some(group) = text.strip_prefix('{') else { return vec![first(text)] };

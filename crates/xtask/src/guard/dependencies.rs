@@ -29,7 +29,7 @@ pub(super) fn violations() -> Result<BTreeSet<String>, String> {
     let arguments = ["tree", "--workspace", "--edges", "normal,build", "--prefix", "none", "--format", "{p}|{l}|"];
     let tree = shell::output(shell::cargo().args(arguments).args(["--exclude", features::PACKAGE]))?;
     let licences = tree.lines().filter_map(|line| line.rsplit_once('|')?.0.split_once('|'));
-    // Crates of this repository are listed with their path.
+    // Skip the crates of this repository, which `cargo tree` lists with their path.
     let licences = licences.filter(|(package, licence)| !package.contains(" (/") && !is_accepted(licence));
     let licences = licences
         .map(|(package, licence)| format!("`{package}` has the licence `{licence}`, which is not in `LICENCES`"));
@@ -41,7 +41,8 @@ pub(super) fn violations() -> Result<BTreeSet<String>, String> {
         .collect())
 }
 
-/// Whether each `AND` operand of an SPDX expression offers an accepted licence. For `A OR B AND C` that is stricter than SPDX.
+/// Whether each `AND` operand of an SPDX expression offers an accepted licence. Parentheses are ignored, so `A OR B AND
+/// C` is read as `(A OR B) AND C`, which is stricter than SPDX.
 fn is_accepted(expression: &str) -> bool {
     let expression = expression.replace(['(', ')'], "").replace('/', " OR ");
     expression.split(" AND ").all(|choice| choice.split(" OR ").any(|licence| LICENCES.contains(&licence.trim())))

@@ -1,4 +1,4 @@
-//! The layers of the large crates: each top-level module imports only lower layers, so a crate has no import cycle.
+//! Checks that each top-level module of the large crates imports only lower layers, which rules out import cycles.
 
 mod broker;
 mod provision;
@@ -21,7 +21,7 @@ struct Layered {
     restrictions: &'static [Restriction],
 }
 
-/// A piece of code that only some modules may contain.
+/// A source text, such as `ureq::`, that may appear only in the listed modules.
 struct Restriction {
     code: &'static str,
     modules: &'static [&'static str],

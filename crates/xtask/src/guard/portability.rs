@@ -1,5 +1,5 @@
-//! Checks that only the crate `host` uses Linux-only paths. Such code compiles for macOS, so `cargo xtask macos` cannot
-//! detect it.
+//! Checks that only the crate `host` uses Linux-only paths such as `/proc`. `cargo xtask macos` cannot detect them,
+//! because the code still compiles for macOS.
 
 use std::fs;
 
@@ -11,7 +11,7 @@ const SOURCES: [&str; 10] = [
     ":(glob)crates/*/src/**/*.rs",
     "runtime/*.rs",
     ":!crates/host/src/linux.rs",
-    // The runtime is copied into projects without `host`. This module does nothing if its Linux files are missing.
+    // Exempt: the runtime is copied into projects without `host`, and this module does nothing without its Linux files.
     ":!runtime/src/service/memory_limit.rs",
     ":!crates/benches",
     ":!tests",
@@ -28,7 +28,7 @@ pub(super) fn violations() -> Result<Vec<String>, String> {
     let files = shell::output(git.args(["ls-files", "--cached", "--others", "--exclude-standard"]).args(SOURCES))?;
     let mut violations = Vec::new();
     for file in files.lines() {
-        // Git also lists files whose deletion is not staged.
+        // The file may be missing, because Git still lists a file whose deletion is not staged.
         let text = fs::read_to_string(shell::root().join(file)).unwrap_or_default();
         let message =
             |line| format!("`{file}:{line}` uses a path that macOS does not have; use or extend `host::Host`");

@@ -51,7 +51,7 @@ fn pack<'a>(files: impl Iterator<Item = (String, bool, &'a [u8])>) -> io::Result
     compressed.finish()
 }
 
-/// Adds an entry that root owns. Its modification time is 0, so that the archive is reproducible.
+/// Adds an entry owned by root. Its modification time is 0, so that the archive is reproducible.
 fn append(archive: &mut Tar, path: &str, kind: tar::EntryType, mode: u32, bytes: &[u8]) -> io::Result<()> {
     let mut header = tar::Header::new_gnu();
     header.set_entry_type(kind);

@@ -6,7 +6,6 @@ use std::process::Command;
 
 use crate::shell;
 
-/// A file of a package.
 pub(super) struct File {
     /// The path, relative to `/usr`.
     pub(super) path: String,
@@ -20,7 +19,6 @@ impl File {
     }
 }
 
-/// The path of the binary in the tree.
 pub(super) const PROGRAM: &str = "bin/topology";
 
 /// Where each shell looks for completions.
@@ -65,7 +63,7 @@ License: MIT
  The text is in LICENSE-uPlot beside this file.
 ";
 
-/// Has the binary generate a manual page for every command.
+/// Runs the binary to generate a manual page for every command.
 fn manual(binary: &Path) -> Result<Vec<File>, String> {
     let directory = shell::target().join("package/man");
     drop(fs::remove_dir_all(&directory));

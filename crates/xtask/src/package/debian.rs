@@ -20,7 +20,6 @@ pub(super) fn debian_architecture(machine: &str) -> Result<&'static str, String>
     }
 }
 
-/// The file `control` of the package.
 pub(super) fn control(tree: &[File], version: &str, architecture: &str) -> String {
     let bytes: usize = tree.iter().map(|file| file.bytes.len()).sum();
     let program = tree.iter().find(|file| file.is_program);
@@ -35,7 +34,7 @@ pub(super) fn control(tree: &[File], version: &str, architecture: &str) -> Strin
     )
 }
 
-/// The Debian dependencies of a binary, derived from the library names and glibc symbol versions among its strings.
+/// Derives the Debian dependencies of a binary by searching its strings for library names and glibc symbol versions.
 fn dependencies(program: &[u8]) -> Vec<String> {
     let names: Vec<&str> = program.split(|byte| *byte == 0).filter_map(|name| std::str::from_utf8(name).ok()).collect();
     let versions = names.iter().filter_map(|name| {

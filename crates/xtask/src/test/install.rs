@@ -1,5 +1,4 @@
-//! Installs the prerequisites of the tiers `interop` and `soak` into the target directory, as far as that needs no root
-//! privileges.
+//! Installs those prerequisites of the tiers `interop` and `soak` that need no root, into the target directory.
 
 use std::ffi::OsString;
 use std::fs;
@@ -12,15 +11,15 @@ use super::programs::{self, Environment};
 use super::tiers::Tier;
 use crate::shell;
 
-/// Programs that Debian lacks: each with a shell command that succeeds if it is installed, and its conda-forge package.
+/// Programs that Debian lacks: the name, a shell command that succeeds if it is installed, and the conda-forge package.
 const FROM_CONDA: [(&str, &str, &str); 2] = [
     // The configuration in the manual needs Neovim 0.11.
     ("nvim", "nvim --clean --headless \"+if(!has('nvim-0.11'))|cquit|endif\" +quit", "nvim>=0.11"),
     ("actionlint", "command -v actionlint", "actionlint"),
 ];
 
-/// The directory with links to the installed programs. It goes on `PATH` instead of their own `bin` directories, whose
-/// other programs would shadow the system's.
+/// The directory with links to the installed programs. The packages' own `bin` directories are kept off `PATH`, because
+/// they contain other programs that would shadow the system's.
 pub(super) fn bin() -> PathBuf {
     install_path("tools/bin")
 }
@@ -68,7 +67,7 @@ fn install_path(name: &str) -> PathBuf {
     shell::target().join(name)
 }
 
-/// Runs `install` unless it has succeeded with the same `list` of packages.
+/// Runs `install`, unless it has already succeeded and the package list in the file `list` is unchanged.
 fn unless_installed(directory: &Path, list: &str, install: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
     let (list, stamp) = (shell::read(&shell::root().join(list))?, directory.join("installed"));
     if shell::read(&stamp).is_ok_and(|installed| installed == list) {
@@ -119,7 +118,7 @@ fn conda_programs() -> Result<(), String> {
     Ok(())
 }
 
-/// Debian's package is only unpacked, because installing it would start a Prometheus server.
+/// Unpacks `promtool` from Debian's package. Installing the package would start a Prometheus server.
 fn promtool() -> Result<(), String> {
     if programs::succeeds("command -v promtool") {
         return Ok(());

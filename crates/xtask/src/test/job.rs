@@ -1,7 +1,7 @@
 //! Runs one process under a supervisor, and times the tests in it.
 //!
 //! A job is one test, a group of tests that share a process, or a check such as clippy. Its output goes to a file in
-//! `target/test-logs`: a pipe would stay open in a process that a test leaks.
+//! `target/test-logs` rather than a pipe, because a process that a test leaks would keep the pipe open.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -21,16 +21,14 @@ use crate::{shell, supervisor};
 /// How often to check whether the job has exited, and whether its log announces the next test.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A job that runs longer is considered hung. The timeout does not apply to the soak tier or to jobs with idle
-/// priority.
+/// How long a job may run before it counts as hung. Soak jobs and jobs with idle priority have no timeout.
 const TIMEOUT: Duration = Duration::from_mins(30);
 
-/// A process to run.
 #[derive(Debug)]
 pub(super) struct Job {
     pub(super) name: String,
     pub(super) tier: Tier,
-    /// From [`supervisor::command`].
+    /// Must come from [`supervisor::command`].
     pub(super) command: Command,
     pub(super) expected: Expected,
     /// The locks that the job holds while it runs; see [`super::pool`].
@@ -44,16 +42,15 @@ pub(super) struct Job {
 #[derive(Debug)]
 pub(super) enum Expected {
     Success,
-    /// It prints nothing. Compilers are run without denying warnings, so that dependent crates are still checked.
+    /// The job prints nothing. Compiler warnings fail it without being denied, so dependent crates are still checked.
     Silence,
-    /// It runs exactly these tests of a suite, in this order.
+    /// The job runs exactly these tests of a suite, in this order.
     Tests {
         suite: String,
         names: Vec<String>,
     },
 }
 
-/// The result of a job.
 #[derive(Debug)]
 pub(super) struct Outcome {
     /// One entry for each test, or a single entry for a check.

@@ -15,7 +15,7 @@ pub(super) struct SharedKafka {
     /// `single` or `cluster`.
     size: String,
     environment: Environment,
-    /// The `shared-kafka` process, and the `NAME=VALUE` line that it printed, with which tests find the cluster.
+    /// The `shared-kafka` process and the `NAME=VALUE` line that it printed. Tests find the cluster by that variable.
     started: OnceLock<Result<(Child, String), String>>,
 }
 

@@ -29,12 +29,12 @@ pub(crate) const WRAPPER: &str = "XTASK_RUSTC_WRAPPER";
 const CRATE_VARIABLES: [&str; 7] =
     ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_CRATE_", "CARGO_BIN_", "CARGO_PRIMARY_", "CARGO_TARGET_TMPDIR", "OUT_DIR"];
 
-/// The crate that is documented without its features, as it is in a project that uses none.
+/// The crate that rustdoc checks with no features enabled, as it is built in a project that uses none.
 const WITHOUT_FEATURES: &str = "topology_runtime";
 
 /// One invocation of the compiler.
 struct Unit {
-    /// Whether it belongs to the workspace. The benchmarks also depend on generated crates of an example.
+    /// Whether the crate is a workspace member. The others are generated crates of an example, used by the benchmarks.
     is_member: bool,
     arguments: Vec<String>,
     variables: BTreeMap<String, String>,
@@ -70,7 +70,7 @@ fn plan() -> Result<Vec<Unit>, String> {
     shell::step_with_output("plan lints", &mut cargo)?.lines().map(Unit::parse).collect()
 }
 
-/// Acts as cargo's rustc wrapper. For a workspace member, cargo puts the workspace wrapper before the compiler's command line.
+/// Acts as Cargo's rustc wrapper. For a workspace member, `args` starts with the workspace wrapper, which is xtask too.
 pub(crate) fn wrap(args: &[&str]) -> Result<(), String> {
     let is_member = args.first().is_some_and(|first| Path::new(first) == shell::this_program());
     let [rustc, arguments @ ..] = &args[usize::from(is_member)..] else {
@@ -87,7 +87,7 @@ pub(crate) fn wrap(args: &[&str]) -> Result<(), String> {
         println!("{}", json!([is_member, arguments, variables.collect::<BTreeMap<_, _>>()]));
         return Ok(());
     }
-    // Cargo needs the executable of a build script now, so it is linted while it is compiled.
+    // Compile everything else. Our build scripts must be built for Cargo to continue, so clippy compiles them.
     let mut compiler = Command::new(if is_ours { "clippy-driver" } else { rustc });
     let status = compiler.args(arguments).args(is_ours.then_some("--deny=warnings")).status();
     let status = status.map_err(|error| format!("{compiler:?} did not start: {error}"))?;
@@ -101,12 +101,11 @@ impl Unit {
         Ok(Self { is_member, arguments, variables })
     }
 
-    /// Whether it compiles the crate with this root file, and not that crate's tests.
+    /// Whether this unit compiles the crate with the root file `root`, rather than that crate's tests.
     fn builds(&self, root: &Path) -> bool {
         !self.has("--test") && self.arguments.iter().any(|argument| shell::root().join(argument) == root)
     }
 
-    /// The tool and the root file of the crate.
     fn job_name(&self, tool: &str) -> String {
         let root = self.arguments.iter().map(Path::new).find(|path| path.extension().is_some_and(|end| end == "rs"));
         let root = root.map(|root| root.strip_prefix(shell::root()).unwrap_or(root).display().to_string());
@@ -128,7 +127,7 @@ impl Unit {
         Some(format!("lib{}{suffix}.rmeta", self.variables["CARGO_CRATE_NAME"]))
     }
 
-    /// Warnings are not denied, so that the crates that depend on this one are still linted.
+    /// The clippy command for this unit. Warnings are not denied, so that dependent crates are still linted.
     fn clippy(&self, linted: &BTreeSet<String>) -> Command {
         let mut command = self.command(if self.is_member { "clippy-driver" } else { "rustc" }, &[], linted);
         command.arg("--emit=metadata").arg("--out-dir").arg(metadata_directory());
@@ -140,15 +139,14 @@ impl Unit {
         let mut omitted = vec!["-C", "-l"];
         omitted.extend((name == WITHOUT_FEATURES).then_some("--cfg"));
         let mut command = self.command("rustdoc", &omitted, linted);
-        // In a shared directory, rustdoc would rewrite the search index of all crates for each of them.
+        // Each crate gets its own directory. In a shared one, every run would rewrite the search index of all crates.
         command.arg("--document-private-items").arg("--out-dir").arg(shell::target().join("lint-docs").join(name));
-        // As `cargo doc` does: every item of a binary is private.
+        // Like `cargo doc`, allow links to private items in a binary, where every item is private.
         command.args(self.has("bin").then_some("--allow=rustdoc::private-intra-doc-links"));
         command
     }
 
-    /// The unit's command line for `program`, without the output options and the `omitted` options, each of which takes
-    /// a value.
+    /// The unit's command line for `program`, minus the output options and the `omitted` options with their values.
     fn command(&self, program: &str, omitted: &[&str], linted: &BTreeSet<String>) -> Command {
         let mut command = supervisor::command(Priority::Idle, program);
         command.envs(&self.variables).arg("-L").arg(format!("dependency={}", metadata_directory().display()));
@@ -166,7 +164,8 @@ impl Unit {
     }
 }
 
-/// Rewrites `NAME=LIBRARY`, the value of `--extern`, to name the library's metadata. `linted` are the files that clippy writes.
+/// Rewrites an `--extern` value, `NAME=LIBRARY`, to point at the library's metadata. For the files in `linted`, that is
+/// the metadata that clippy wrote.
 fn as_metadata(argument: &str, linted: &BTreeSet<String>) -> Option<String> {
     let (name, library) = argument.split_once('=')?;
     let library = Path::new(library);

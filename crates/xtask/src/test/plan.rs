@@ -14,7 +14,7 @@ use crate::supervisor::{self, Priority};
 /// The name of the job that installs what the tiers `interop` and `soak` need.
 const INSTALL: &str = "install";
 
-/// The lock of the tests that run Cargo. They form the critical path, so all other jobs have a lower priority.
+/// The lock held by tests that run Cargo. These tests are the critical path, so other tests get a lower priority.
 pub(super) const CARGO: &str = "cargo";
 
 /// The environment variables that scale tests up in the soak tier: more random seeds, longer runs and more process
@@ -28,7 +28,7 @@ const SOAK: [(&str, &str); 6] = [
     ("TOPOLOGY_REGISTRY_KILLS", "200"),
 ];
 
-/// The seeds of each simulation in the other tiers.
+/// The simulation seeds outside the soak tier.
 const FEW_SEEDS: [(&str, &str); 1] = [("TOPOLOGY_SIMULATION", "0..2")];
 
 /// Why a tier runs a test.
@@ -36,9 +36,9 @@ const FEW_SEEDS: [(&str, &str); 1] = [("TOPOLOGY_SIMULATION", "0..2")];
 enum Variant {
     /// The test belongs to the tier.
     Own,
-    /// With the implementation of `host` that macOS uses.
+    /// The test runs again with the implementation of `host` that macOS uses.
     PortableHost,
-    /// With more random seeds or process kills, for the soak tier.
+    /// The test runs again in the soak tier, with more random seeds or process kills.
     Scaled,
 }
 
@@ -119,7 +119,7 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     } else {
         command.args(suite.tests.iter().filter(|other| !names.contains(other)).flat_map(|other| ["--skip", other]));
     }
-    // Without the variable, insta runs cargo to find the snapshots.
+    // Without `INSTA_WORKSPACE_ROOT`, insta would run Cargo to find the snapshots.
     command.current_dir(shell::root().join(&suite.directory)).env("INSTA_WORKSPACE_ROOT", shell::root());
     command.envs((variant == Variant::PortableHost).then_some(("TOPOLOGY_TEST_PORTABLE_HOST", "1")));
     let name = format!("{}{}", suite.name, variant.suffix());
@@ -129,7 +129,6 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     job
 }
 
-/// The variables of a tier's tests.
 fn environment(tier: Tier) -> Result<Environment, String> {
     let mut environment = programs::environment(tier)?;
     environment.extend(with_overrides(&SOAK).into_iter().filter(|_| tier == Tier::Soak));

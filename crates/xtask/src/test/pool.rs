@@ -14,7 +14,7 @@ pub(super) const CPU: &str = "cpu";
 /// The lock of jobs with idle priority. It also allows one holder for each core, and its holders use no slot.
 pub(super) const IDLE: &str = "idle";
 
-/// A job with an exclusive lock takes two slots, because Cargo, JVMs and browsers are mostly CPU-bound.
+/// The slots for each core. A job with an exclusive lock takes two, because Cargo, JVMs and browsers are CPU-bound.
 const SLOTS_PER_CORE: usize = 3;
 
 /// Runs all jobs in the order of `waiting`, as soon as their locks allow, and passes each outcome to `on_end`.

@@ -10,10 +10,9 @@ use super::install;
 use super::tiers::Tier;
 use crate::shell;
 
-/// Environment variables.
 pub(super) type Environment = Vec<(&'static str, OsString)>;
 
-/// The first tier that needs a program, a shell command that succeeds if it is installed, and its Debian package.
+/// Each required program: the first tier that needs it, a shell command that detects it, and its Debian package.
 const PROGRAMS: [(Tier, &str, &str); 19] = [
     (Tier::Default, "${CC:-cc} --version", "gcc"),
     (Tier::Default, "make --version", "make"),
@@ -63,7 +62,7 @@ const BLOCKED: [&str; 19] = [
     "systemd-analyze",
 ];
 
-/// Fails with the names of the missing packages.
+/// Fails if programs that a tier needs are missing, and names their packages.
 pub(super) fn require(tier: Tier) -> Result<(), String> {
     let (missing, mut problems) = (missing_packages(tier), Vec::new());
     if !missing.is_empty() {

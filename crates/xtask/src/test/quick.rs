@@ -11,8 +11,7 @@ use crate::workspace::{self, Package};
 /// The time budget for rebuilding and testing one crate after an edit.
 const BUDGET: Duration = Duration::from_mins(1);
 
-/// The integration suites with snapshot tests: the crate under test, the suite's name, and the name prefixes of those
-/// tests.
+/// The integration suites with snapshot tests: the crate under test, the suite, and the tests' name prefixes.
 const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
     ("codegen", "codegen/it", &[""]),
     (
@@ -22,7 +21,7 @@ const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
     ),
 ];
 
-/// Runs the unit and snapshot tests of one crate, named by its directory or its package, or of all.
+/// Runs the unit and snapshot tests of all crates, or `only` of the crate with this directory or package name.
 pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
     let mut packages = workspace::packages()?;
     packages.retain(|package| package.unit_tests().is_some());
@@ -79,7 +78,7 @@ fn run_suites(
     super::run_jobs(jobs, report)
 }
 
-/// The cargo command that builds one suite, and none of the crates that depend on its package.
+/// The Cargo arguments that build one suite without building the crates that depend on its package.
 fn build_command<'a>(packages: &'a [Package], suite: &'a str) -> Result<Vec<&'a str>, String> {
     for package in packages {
         if let Some(target) = package.unit_tests().filter(|_| package.short_name() == suite) {

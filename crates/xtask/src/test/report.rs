@@ -15,7 +15,6 @@ const SLOWEST: usize = 20;
 /// A job that takes longer than this is reported when it finishes.
 const SLOW_JOB: Duration = Duration::from_secs(20);
 
-/// The result of one test or check.
 #[derive(Debug)]
 pub(super) struct Timing {
     pub(super) tier: Tier,
@@ -36,7 +35,7 @@ pub(super) struct Report {
     budget: Option<Duration>,
     timings: Vec<Timing>,
     path: PathBuf,
-    /// Appended to as jobs finish, so that an interrupted run also records its times.
+    /// The file at `path`. Each job is appended as it finishes, so that an interrupted run also records its times.
     times: File,
 }
 
@@ -53,7 +52,7 @@ impl Report {
         Ok(Self { started, cpu_before, budget, timings: Vec::new(), path, times })
     }
 
-    /// Records the outcome of a job. `remaining` jobs have not ended yet.
+    /// Records the outcome of a job. `remaining` is the number of unfinished jobs.
     pub(super) fn add(&mut self, job: &str, outcome: Outcome, remaining: usize) {
         let (wall, elapsed) = (outcome.timings.iter().map(|test| test.wall).sum::<Duration>(), self.started.elapsed());
         if let Some(output) = outcome.failure {

@@ -15,23 +15,23 @@ pub(super) const WORKSPACE: [&str; 1] = ["--workspace"];
 /// A test binary.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Suite {
-    /// `runtime` for the unit tests of that directory, `tests/end_to_end` for an integration test target.
+    /// The suite's name, such as `runtime` for a crate's unit tests, or `tests/end_to_end` for an integration test.
     pub(super) name: String,
     /// The directory of its package, relative to the workspace.
     pub(super) directory: String,
     pub(super) executable: PathBuf,
-    /// In the order in which its harness runs them.
+    /// The test names, in the order in which the harness runs them.
     pub(super) tests: Vec<String>,
     pub(super) ignored: Vec<String>,
 }
 
 impl Suite {
-    /// Builds every suite, and the programs that tests run. Clippy checks the benchmarks, which no test runs.
+    /// Builds every suite, and the programs that tests run. Benchmarks are left to clippy, because no test runs them.
     pub(super) fn build_all() -> Result<Vec<Self>, String> {
         Self::build(&[&["build", "--tests", "--bin", "topology", "--bin", "shared-kafka"], &WORKSPACE[..]].concat())
     }
 
-    /// Runs a cargo command that builds, and returns the test binaries among its artifacts.
+    /// Runs a Cargo build command, and returns the test binaries that it produced.
     pub(super) fn build(command: &[&str]) -> Result<Vec<Self>, String> {
         let mut cargo = shell::cargo();
         cargo.args(command).arg("--message-format=json-render-diagnostics");

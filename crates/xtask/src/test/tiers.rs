@@ -62,13 +62,13 @@ impl<'a> Test<'a> {
         self.options.contains(flag)
     }
 
-    /// The values of its options `KEY=VALUE`.
+    /// The values of the test's `KEY=VALUE` options with this key.
     pub(super) fn values(&self, key: &'static str) -> impl Iterator<Item = &'a str> {
         self.options.iter().filter_map(move |option| option.strip_prefix(key)?.strip_prefix('='))
     }
 }
 
-/// The parsed file.
+/// The rules of `tests/tiers.txt`.
 #[derive(Debug)]
 pub(super) struct Rules(Vec<Rule>);
 
@@ -116,7 +116,7 @@ impl Rules {
         Ok(Self(rules))
     }
 
-    /// The tests of these suites, in order. Fails if one of them is in no tier or in several.
+    /// Assigns a tier to every test of these suites. Fails if a test is ignored, or is in several tiers.
     pub(super) fn assign<'a>(&'a self, suites: &'a [Suite]) -> Result<Vec<Test<'a>>, String> {
         let (mut tests, mut violations) = (Vec::new(), Vec::new());
         for suite in suites {
@@ -137,7 +137,7 @@ impl Rules {
         if violations.is_empty() { Ok(tests) } else { Err(violations.join("\n")) }
     }
 
-    /// Fails if a pattern matches no test of the workspace: a test that was renamed would change its tier unnoticed.
+    /// Fails if a pattern matches no test, so that a renamed test cannot change its tier unnoticed.
     pub(super) fn check_patterns(&self, suites: &[Suite]) -> Result<(), String> {
         let is_used =
             |rule: &Rule| suites.iter().any(|suite| suite.tests.iter().any(|test| rule.applies_to(suite, test)));

@@ -11,7 +11,7 @@ use topology::source::Sources;
 use super::Backend;
 use crate::failure::Failure;
 
-/// Each ACL of a manifest, with its reasons and their lines.
+/// Each ACL of a manifest, with the reasons for it. A reason includes its line in the manifest.
 type DeclaredAcls = BTreeMap<Acl, Vec<String>>;
 
 impl Backend {
@@ -20,7 +20,7 @@ impl Backend {
         let loaded = self.loaded();
         let manifest = loaded.context.topology().zip(loaded.project.as_ref());
         let declared = manifest.map(|(topology, project)| reasons(topology, &project.sources));
-        // The declared principals select between the two names that Confluent Cloud has for a service account.
+        // Confluent Cloud has two names for a service account. Passing the declared ACLs selects the manifest's name.
         let acls = declared.iter().flat_map(BTreeMap::keys).map(|acl| (acl.clone(), String::new())).collect();
         let desired =
             Desired { access: Some(DesiredAccess { acls, ..DesiredAccess::default() }), ..Desired::default() };

@@ -24,7 +24,7 @@ use crate::plan::compare::blocked;
 use crate::replicas::{self, ReplicaOperation};
 use crate::{interrupt, monitor};
 
-/// How long a request waits for a reassignment before it continues in the background.
+/// How long a request waits for a reassignment. After that, the reassignment continues in the background.
 const REASSIGNMENT_WAIT: Duration = Duration::from_secs(3);
 
 const IN_PROGRESS: &str = "The reassignment is in progress. The Brokers page shows its progress and can cancel it. \
@@ -38,7 +38,7 @@ pub enum Mode {
     Execute,
 }
 
-/// Tracks the running actions. Each holds the lock for reading.
+/// Tracks the running actions. Each action holds a read lock while it runs.
 #[derive(Clone, Debug, Default)]
 pub struct ActionTracker(Arc<RwLock<()>>);
 
@@ -50,8 +50,8 @@ impl ActionTracker {
 }
 
 impl Backend {
-    /// Reloads the manifest, because the guards of an action must not rely on an outdated one. Then runs the action,
-    /// and tracks it unless it is a dry run.
+    /// Runs an action, and tracks it unless it is a dry run. The manifest is reloaded first, so that the action's
+    /// guards do not use an outdated version.
     pub fn run_action<T>(&self, mode: Mode, action: impl FnOnce() -> T) -> Result<T, Failure> {
         self.reload()
             .map_err(|failure| Failure::findings(format!("cannot use the manifest: {}", failure.sentence())))?;
@@ -59,7 +59,7 @@ impl Backend {
         Ok(action())
     }
 
-    /// Encodes a record without producing it. Returns it as consumers would decode it, and any warnings.
+    /// Encodes a record without producing it. Returns the record as consumers would decode it, and any warnings.
     pub fn preview_record(&self, request: &ProduceRequest) -> Result<(Value, Vec<String>), Failure> {
         self.run_action(Mode::DryRun, || monitor::preview_record(&self.for_topic(&request.topic)?.context, request))?
     }
@@ -69,7 +69,7 @@ impl Backend {
         self.run_action(Mode::Execute, || monitor::produce_record(&self.for_topic(&request.topic)?.context, request))?
     }
 
-    /// The console lists the topics of all environments on the cluster, but writes only to those of its own.
+    /// Fails for a topic of another environment: the console lists such topics, but must not write to them.
     fn for_topic(&self, topic: &str) -> Result<Arc<Loaded>, Failure> {
         let loaded = self.loaded();
         loaded.context.require_own_topic(topic)?;
@@ -99,7 +99,7 @@ impl Backend {
         observer: &dyn Observer,
     ) -> Result<DlqReplay, Failure> {
         let (loaded, dry_run) = (self.loaded(), mode == Mode::DryRun);
-        // A blank selection fails to parse; an empty list would select every dead letter.
+        // `split(' ')` makes a blank selection fail to parse. As an empty list, it would select every dead letter.
         let places = records.iter().flat_map(|places| places.split(' '));
         let records: Vec<Place> = places.map(|place| parse("record", place)).collect::<Result<_, _>>()?;
         let _exclusive = (!dry_run).then(|| lock(&self.replay));

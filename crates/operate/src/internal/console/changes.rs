@@ -20,7 +20,7 @@ use crate::plan::{PlanReport, PlanRequest};
 /// How long the list of applies is reused while the end offset of the history topic is unknown.
 const UNKNOWN_OFFSET_TTL: Duration = Duration::from_mins(5);
 
-/// The applies up to an offset of the history topic.
+/// The recorded applies, cached with the end offset of the history topic.
 pub(super) struct CachedApplies {
     /// `None` if the topic does not exist, or its leader did not respond.
     end_offset: Option<i64>,
@@ -102,7 +102,7 @@ impl Backend {
         Ok(PlanRequest::new(topology, environment, &project.sources, &project.root, self.config.stores))
     }
 
-    /// The manifest as it is on disk now. A plan for an earlier version would be wrong, so errors are not skipped.
+    /// Reloads the manifest, and fails if it has errors, because a plan for the previous version would be wrong.
     fn latest(&self) -> Result<Arc<Loaded>, Failure> {
         let reloaded = self.reload();
         reloaded.map_err(|failure| Failure::findings(format!("cannot reload the manifest: {}", failure.sentence())))?;

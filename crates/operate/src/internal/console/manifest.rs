@@ -17,7 +17,7 @@ pub struct Loaded {
     pub context: ClusterContext,
     pub environment: Option<Environment>,
     pub(super) project: Option<Project>,
-    /// The path of `--manifest`.
+    /// The path passed with `--manifest`.
     manifest: Option<PathBuf>,
 }
 

@@ -1,4 +1,4 @@
-//! Tracks a reassignment that continues after the response to its request.
+//! Tracks a reassignment that continues in the background after its HTTP request has returned.
 
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
@@ -11,17 +11,17 @@ const FAILURE_TTL: Duration = Duration::from_hours(1);
 /// The last reassignment that a user confirmed.
 #[derive(Debug, Default)]
 pub(super) enum Reassignment {
-    /// There was none, or it succeeded, or it was cancelled.
+    /// No reassignment was started, or the last one succeeded or was cancelled.
     #[default]
     Idle,
-    /// A thread waits for it, and will send the result.
+    /// A thread is waiting for the reassignment, and will send the result.
     Running(Receiver<Result<String, Failure>>),
-    /// It failed at this time.
+    /// The reassignment failed. The instant is when the failure was noticed.
     Failed(Instant, Failure),
 }
 
 impl Reassignment {
-    /// The reason of a recent failure.
+    /// The error message, if the reassignment failed within `FAILURE_TTL`.
     pub(super) fn failure(&mut self) -> Option<String> {
         if let Self::Running(result) = self
             && let Ok(result) = result.try_recv()

@@ -19,7 +19,7 @@ use crate::internal::connect;
 use crate::internal::local::{Endpoints, REGISTRY, embedded};
 use crate::local::failed;
 
-/// How long running brokers may take to discover each other, and the interval between checks.
+/// How long running brokers may take to discover each other.
 const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -54,8 +54,8 @@ pub struct Infrastructure {
     pub endpoints: Endpoints,
 }
 
-/// Prepares the cluster, and specifies its processes and the registry's. `progress` receives the steps of preparing
-/// Apache Kafka.
+/// Prepares the cluster, and builds the process specifications of the brokers and the registry. `progress` reports the
+/// preparation of Apache Kafka.
 pub async fn prepare(
     (topology, environment): (&Topology, &Environment),
     folder: &EnvironmentFolder,
@@ -95,8 +95,8 @@ pub async fn prepare(
     Ok(Infrastructure { processes, endpoints })
 }
 
-/// The readiness probe of brokers, labelled with their comma-separated addresses. It succeeds once they report a
-/// controller and as many brokers as there are addresses.
+/// A readiness probe that succeeds once the cluster reports a controller and one broker for each address. The
+/// comma-separated `addresses` are also the probe's label.
 pub(super) fn probe(addresses: &str) -> Probe {
     let servers: Vec<String> = addresses.split(',').map(str::to_owned).collect();
     let count = servers.len();

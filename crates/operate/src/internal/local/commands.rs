@@ -1,4 +1,4 @@
-//! Finds the programs of services with `command`, and derives the variables that generated code would have compiled in.
+//! Finds the programs of services with `command`, and sets the variables that replace generated code for them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -34,12 +34,12 @@ pub fn check(project: &Project, topology: &Topology, reporter: impl Reporter) ->
     Err(Failure::environment("not every service can be started; nothing was started or changed"))
 }
 
-/// The working directory of a command.
 pub(super) fn directory(root: &Path, command: &Command) -> PathBuf {
     root.join(&command.directory).components().collect()
 }
 
-/// The executable of a command. Links are not resolved, because a Python virtual environment depends on its link.
+/// The executable of a command. Symbolic links are not resolved, because Python finds its virtual environment by the
+/// link's path.
 pub(super) fn program(root: &Path, command: &Command) -> Option<PathBuf> {
     let name = command.words.value.first()?;
     let is_executable = |path: &PathBuf| path.is_file() && access(path, Access::EXEC_OK).is_ok();
@@ -50,7 +50,7 @@ pub(super) fn program(root: &Path, command: &Command) -> Option<PathBuf> {
     std::env::split_paths(&path).filter_map(|folder| std::path::absolute(folder.join(name)).ok()).find(is_executable)
 }
 
-/// Adds the remaining settings of a service to its variables, and the `client` variables with its group and topics.
+/// Completes a service's `variables` with its missing settings, and with `client`, which names its group and topics.
 pub(super) fn complete(
     service: &Service,
     client: Vec<(String, String)>,

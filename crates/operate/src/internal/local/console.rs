@@ -17,7 +17,7 @@ pub const PROCESS: &str = "console";
 /// The default port.
 pub const PORT: u16 = 8090;
 
-/// The environment variable with the access token. An argument would be visible to every user of the machine.
+/// The environment variable with the access token. A command-line argument would be visible to every local user.
 pub const TOKEN: &str = "TOPOLOGY_CONSOLE_TOKEN";
 
 /// Requests the default port.
@@ -45,14 +45,14 @@ pub fn process(
         .map(str::to_owned)
         .to_vec();
     spec.args.extend(allows_writes.then(|| "--allow-writes".to_owned()));
-    // Like `up`, the console ignores the addresses that the shell has exported for other commands.
+    // Like `up`, the console must ignore any addresses that are exported in the user's shell.
     let env = [("NO_COLOR", "1"), ("TOPOLOGY_BOOTSTRAP_SERVERS", ""), ("TOPOLOGY_SCHEMA_REGISTRY_URL", "")];
     spec.env = env.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     // A static file is cheap to probe, whereas a page would query the cluster.
     spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}/console.css") };
     spec.ports = vec![Port { label: "http".to_owned(), number: port }];
     spec.depends_on = infrastructure.iter().map(|process| process.name.clone()).collect();
-    // A changed manifest restarts the console, because the console reads its addresses only once.
+    // The fingerprint covers the manifest so that an edit restarts the console, which reads its addresses only once.
     let mut hasher = DefaultHasher::new();
     for (_, source) in project.sources.iter() {
         source.text.hash(&mut hasher);

@@ -1,5 +1,4 @@
-//! Builds the process specification of the embedded cluster: another process of this executable, which acts as all
-//! brokers.
+//! Builds the process specification of the embedded cluster, in which one process of this executable runs all brokers.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +11,10 @@ use topology::ir::EmbeddedCluster;
 use crate::failure::Failure;
 use crate::internal::local::cluster::{current_executable, probe};
 
-/// The name of the process, which no service can have.
+/// The name of the process. It is reserved, so no service has the same name.
 const PROCESS: &str = "cluster";
 
-/// The preferred port of the first broker; the others follow.
+/// The preferred port of the first broker. The other brokers prefer the following ports.
 pub const FIRST_PORT: u16 = 19092;
 
 /// Requests one port for each broker.
@@ -23,7 +22,6 @@ pub(super) fn port_requests(cluster: &EmbeddedCluster) -> Vec<PortRequest> {
     names(cluster).zip(FIRST_PORT..).map(|(name, port)| PortRequest::preferred(name, port)).collect()
 }
 
-/// The bootstrap servers.
 pub(super) fn addresses(cluster: &EmbeddedCluster, ports: &PortPlan) -> Vec<String> {
     planned(cluster, ports).iter().map(|port| format!("127.0.0.1:{}", port.number)).collect()
 }

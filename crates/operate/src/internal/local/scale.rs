@@ -1,4 +1,4 @@
-//! Specifies the instances of a running service for another instance count.
+//! Builds the process specifications for scaling a running service to a new instance count.
 
 use launch::ProcessSpec;
 use launch::ports::{Mode, PortRequest};
@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::internal::project::Project;
 use crate::local::{failed, number_of};
 
-/// The `count` instances of a service: existing ones first, then copies.
+/// The specifications of `count` instances of service `name`: the existing instances, then copies of the first.
 pub fn instances(
     project: &Project,
     state: &State,

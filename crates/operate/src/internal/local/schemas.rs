@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use topology::Topology;
 use topology::ir::{Service, Side};
 
-/// The digest of each subject, including the subjects that it references.
+/// The digest of each subject, which also covers the subjects that it references.
 pub(super) struct SchemaDigests<'t> {
     topology: &'t Topology,
     subjects: BTreeMap<String, u64>,
@@ -16,7 +16,7 @@ pub(super) struct SchemaDigests<'t> {
 impl<'t> SchemaDigests<'t> {
     pub(super) fn new(topology: &'t Topology) -> Self {
         let mut subjects = BTreeMap::new();
-        // Each subject comes after the subjects that it references.
+        // Subjects come in dependency order, so the digests of their references are already known.
         for subject in topology.subjects().into_iter().chain(topology.external_subjects()) {
             let mut hasher = DefaultHasher::new();
             subject.text.hash(&mut hasher);

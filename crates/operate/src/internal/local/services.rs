@@ -28,16 +28,15 @@ pub struct Instance {
     program: Program,
     number: u32,
     is_producer: bool,
-    /// A digest of the schemas of the service's topics. A generated executable changes with these schemas, but a
-    /// `command` does not.
+    /// A digest of the schemas of the service's topics. It makes a schema change restart a `command`, whose executable,
+    /// unlike a generated one, stays the same.
     schemas: u64,
 }
 
-/// The program that an instance runs.
 #[derive(Clone, Debug)]
 enum Program {
-    /// The name of the executable that Cargo builds. It differs from the service's name if another package has that
-    /// name.
+    /// The name of the executable that Cargo builds. It differs from the service's name if another package already uses
+    /// the service's name.
     Built(String),
     Command(Command),
 }
@@ -51,7 +50,7 @@ impl Instance {
         }
     }
 
-    /// Whether it serves the metrics of the runtime.
+    /// Whether the instance serves the runtime's metrics.
     pub fn has_metrics(&self) -> bool {
         matches!(self.program, Program::Built(_))
     }
@@ -101,8 +100,8 @@ pub struct SharedInputs<'a> {
     pub infrastructure: Vec<String>,
 }
 
-/// The variables that carry the settings of each service in an environment, by service. `client_variables` adds those
-/// of a service with `command`.
+/// The environment variables that carry each service's settings, by service name. `client_variables` returns the
+/// additional variables of a service with `command`.
 pub fn settings(
     topology: &Topology,
     environment: &Environment,
@@ -160,7 +159,8 @@ pub fn shared_variables(
     Ok(variables)
 }
 
-/// Fails if a generated service would not start with its settings. Services inherit the variables of the first `up`.
+/// Fails if the settings of a generated service would prevent it from starting. Variables are looked up in the running
+/// supervisor, if any, because services inherit its environment.
 pub fn require_settings(project: &Project, topology: &Topology, environment: &Environment) -> Result<(), Failure> {
     let Some(state) = running::state(project)? else {
         return require_values(topology.generated_services(), environment, &connect::lookup);
@@ -208,7 +208,6 @@ fn spec(
     Ok(spec)
 }
 
-/// A specification with the program, the arguments and the working directory of an instance.
 fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessSpec, Failure> {
     let SharedInputs { root, executables, .. } = shared;
     let new = |program: &PathBuf| ProcessSpec::new(&instance.name, Kind::Service, program);
@@ -230,8 +229,8 @@ fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessS
     }
 }
 
-/// Sets what distinguishes an instance from the others of its service: its number, starting at 1, and its port with the
-/// readiness path.
+/// Sets the values that differ between the instances of a service: the instance `number` (starting at 1), the port and
+/// the readiness probe.
 fn set_identity(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
     spec.env.insert("TOPOLOGY_INSTANCE".to_owned(), (number - 1).to_string());
     if let Some((port, path)) = http {
@@ -256,8 +255,8 @@ fn probed_path(spec: &ProcessSpec) -> Option<&str> {
     address.find('/').map(|start| &address[start..])
 }
 
-/// A hash of the executable, the arguments, the files that they name, and the environment variables. They are hashed
-/// because the variables may hold passwords, and fingerprints are written to disk.
+/// A hash of the executable, the arguments, the files that the arguments name, and the environment variables. Only a
+/// hash is safe, because fingerprints are written to disk and the variables may hold passwords.
 fn fingerprint(spec: &ProcessSpec) -> Result<String, Failure> {
     let program = &spec.program;
     let lost = |error: std::io::Error| {

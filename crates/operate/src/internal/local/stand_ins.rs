@@ -1,4 +1,4 @@
-//! Plans stand-ins for external topics on a cluster that `up` runs itself, where no other team would create them.
+//! Plans stand-ins for external topics. On a cluster that `up` runs, no other team would create these topics.
 //!
 //! Only missing topics and subjects are created, and the manifest does not own them.
 

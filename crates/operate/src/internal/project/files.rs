@@ -27,7 +27,7 @@ impl ProjectFiles for OnDisk<'_> {
                 None => kind.is_dir(),
                 Some(Ok(target)) if directory.starts_with(&target) => return None,
                 Some(Ok(target)) => target.is_dir(),
-                // Treated as a directory, so that listing it reports the error and its files are not silently skipped.
+                // Count a refused link as a directory if it may be one, so that listing it reports the error.
                 Some(Err(_)) => path.metadata().map_or(path.extension().is_none(), |target| target.is_dir()),
             };
             Some(DirectoryEntry { name: name.to_string_lossy().into_owned(), is_directory })
@@ -41,7 +41,7 @@ pub fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     Files::NAMED.read(path)
 }
 
-/// Fails if one of these paths has a symbolic link that is refused. Call it before the first of them is written.
+/// Fails if any of these paths has a refused symbolic link. Call this before writing the first file.
 pub fn check_paths(files: Files<'_>, paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Result<(), Failure> {
     paths.into_iter().try_for_each(|path| files.resolve(path).map(drop)).map_err(|error| refused(&error))
 }

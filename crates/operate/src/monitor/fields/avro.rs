@@ -21,7 +21,7 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    /// Adds the fields of the records in a type. `owner` is the index of the field that has the type.
+    /// Adds the fields of every record within the type `of`. `owner` is the index of the field that has this type.
     fn expand(&mut self, of: &Type, path: &str, owner: Option<usize>) {
         let types = self.types;
         match of {

@@ -1,6 +1,6 @@
-//! Lists the properties of a JSON Schema, through references and combinations.
+//! Lists the properties of a JSON Schema, following references and combinators such as `allOf`.
 //!
-//! A property that several subschemas describe has a row for each. The conditions of `if` and `not` are not listed.
+//! A property that several subschemas describe gets one row for each. The conditions of `if` and `not` are not listed.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +12,7 @@ use super::{MAX_DEPTH, RECURSIVE, field, note, push};
 
 /// The maximum number of subschemas that are merged for one value.
 const MAX_PARTS: usize = 200;
-/// The maximum number of subschemas that are visited in total. Nested arrays add no rows, so the limit on rows does not
-/// bound them.
+/// The maximum number of subschemas visited in total. `MAX_FIELDS` is not enough, because nested arrays add no rows.
 const MAX_VISITS: usize = 100_000;
 
 const CONSTRAINTS: [&str; 12] = [
@@ -43,7 +42,7 @@ pub(super) fn list(document: &Document, schema: &mut SchemaFields) {
 #[derive(Clone, Copy)]
 struct Part<'d> {
     node: Node<'d>,
-    /// Whether it applies to every value, and not only to one alternative.
+    /// Whether the subschema always applies, as opposed to being one alternative.
     is_certain: bool,
 }
 
@@ -56,7 +55,7 @@ struct Walk<'a, 'd> {
 }
 
 impl<'d> Walk<'_, 'd> {
-    /// A schema, and those that it references or combines, each once.
+    /// A schema and all the subschemas that it references or combines, without duplicates.
     fn parts(&mut self, node: Node<'d>) -> Vec<Part<'d>> {
         let mut parts: Vec<Part<'d>> = Vec::new();
         let mut open = vec![Part { node, is_certain: true }];
@@ -81,7 +80,7 @@ impl<'d> Walk<'_, 'd> {
         parts
     }
 
-    /// Adds the properties of a value. `owner` is the index of its own row.
+    /// Adds the properties of a value. `owner` is the index of the value's own row.
     fn expand(&mut self, parts: &[Part<'d>], path: &str, owner: Option<usize>) {
         if self.depth > MAX_DEPTH {
             self.schema.is_truncated = true;
@@ -106,7 +105,7 @@ impl<'d> Walk<'_, 'd> {
         self.depth -= 1;
     }
 
-    /// Adds the properties of one part. Any of its `siblings` can require them.
+    /// Adds the properties of one part. The `required` lists of its `siblings` count too, if they always apply.
     fn properties(&mut self, part: Part<'d>, siblings: &[Part<'d>], path: &str) {
         let binding = siblings.iter().filter(|other| other.is_certain || other.node.is_same(part.node));
         let required = binding.filter_map(|other| other.node.get("required")?.as_array()).flatten();
@@ -164,14 +163,14 @@ impl<'d> Walk<'_, 'd> {
     }
 }
 
-/// Whether every part that always applies allows values of a type.
+/// Whether type `name` is allowed by every part that always applies.
 fn allows_type(parts: &[Part<'_>], name: &str) -> bool {
     let covers = |other: &str| other == name || (other, name) == ("number", "integer");
     let mut types = parts.iter().filter(|part| part.is_certain).filter_map(|part| part.node.get("type"));
     types.all(|types| one_or_many(types).iter().filter_map(Json::as_str).any(covers))
 }
 
-/// The values of `enum` and `const` that every part which always applies allows.
+/// The values of `enum` and `const`, except those ruled out by a part that always applies.
 fn symbols(parts: &[Part<'_>]) -> Vec<String> {
     let lists = |part: &Part<'_>| -> Vec<Vec<String>> {
         let lists = [part.node.get("enum").and_then(Json::as_array), part.node.get("const").map(std::slice::from_ref)];

@@ -1,13 +1,13 @@
 //! Lists the fields of the messages of a Protobuf file.
 //!
-//! Comments are the documentation. Most registries store a file without them.
+//! A field's documentation is taken from its comments, although most registries strip comments.
 
 use monitoring::SchemaFields;
 use schema::protobuf::{Cardinality, Document, FieldDescriptor, Kind, MessageDescriptor};
 
 use super::{RECURSIVE, field, note, push};
 
-/// Well-known types, such as `Timestamp`, are not expanded.
+/// The package prefix of the well-known types, such as `Timestamp`, which are not expanded.
 const WELL_KNOWN: &str = "google.protobuf.";
 
 pub(super) fn list(document: &Document, schema: &mut SchemaFields) {
@@ -18,7 +18,7 @@ pub(super) fn list(document: &Document, schema: &mut SchemaFields) {
         walk.schema.doc = comment(document, message.parent_file().name(), message.path()).unwrap_or_default();
         return walk.expand(message, "", None);
     }
-    // A record can contain any message of the file, so each is a top-level row.
+    // A record can contain any message of the file, so each message gets a top-level row.
     walk.schema.name = format!("{} messages", messages.len());
     for message in &messages {
         let mut row = field("", message.name(), "message".to_owned());
@@ -31,7 +31,6 @@ pub(super) fn list(document: &Document, schema: &mut SchemaFields) {
 struct Walk<'a> {
     document: &'a Document,
     schema: &'a mut SchemaFields,
-    /// The messages that are being expanded.
     ancestors: Vec<MessageDescriptor>,
 }
 
@@ -110,7 +109,7 @@ fn kind_name(kind: &Kind) -> String {
     name.to_owned()
 }
 
-/// The `//` lines above a declaration, or else the comment after it on its line.
+/// The `//` lines above a declaration, or else its trailing comment.
 fn comment(document: &Document, file: &str, path: &[i32]) -> Option<String> {
     let (place, source) = (document.place(file, path)?, document.source());
     let text = match place.file.checked_sub(1) {

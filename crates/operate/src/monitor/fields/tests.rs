@@ -1,4 +1,4 @@
-//! The field lists of recursive and very large schemas.
+//! Tests the field lists of each schema format, including recursive and very large schemas.
 
 use monitoring::SchemaFields;
 use schema::{Document, Format, Source, Strictness};

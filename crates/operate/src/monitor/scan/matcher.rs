@@ -1,4 +1,4 @@
-//! Tests records against a key and a filter, and decodes no more of them than the test needs.
+//! Tests records against a key and a filter, decoding only as much as the test needs.
 
 use monitoring::messages::is_key;
 use records::Record;
@@ -9,13 +9,11 @@ use records::frame::Frame;
 use crate::failure::Failure;
 use crate::monitor::decoding::RecordDecoder;
 
-/// The conditions of a scan.
 pub(super) struct Matcher {
     key: Option<String>,
     filter: Option<Filter>,
 }
 
-/// The result of testing a record.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Match {
     Yes,
@@ -46,7 +44,7 @@ impl Matcher {
         self.filter.as_ref().map(Filter::parts).unwrap_or_default()
     }
 
-    /// Tests a record, and removes the fields that it has from `missing_fields`.
+    /// Tests a record. Fields that occur in the record are removed from `missing_fields`.
     pub(super) fn test(
         &self,
         record: &Record,
@@ -61,7 +59,7 @@ impl Matcher {
         let lacks_schema = record.value.as_deref().and_then(Frame::of).is_some()
             && document.get("value_schema").is_none()
             && decoder.registry_problem().is_some();
-        // A null that the topic forbids counts as unreadable, but has no content that the filter could miss.
+        // A forbidden null is reported as unreadable, but it hides no content that the filter might match.
         let is_hidden =
             |side: &str, bytes: &Option<Vec<u8>>| bytes.is_some() && document["unreadable"].get(side).is_some();
         Ok(if filter.admits(&document) {
@@ -94,7 +92,7 @@ fn test_key(input: &str, record: &Record, decoder: &mut RecordDecoder<'_>) -> Re
     })
 }
 
-/// Whether the bytes are the typed number, as Kafka's `IntegerSerializer` or `LongSerializer` writes it.
+/// Whether `bytes` are the number in `input`, as Kafka's `IntegerSerializer` or `LongSerializer` encodes it.
 fn is_integer(bytes: &[u8], input: &str) -> bool {
     input.parse::<i32>().is_ok_and(|number| bytes == number.to_be_bytes())
         || input.parse::<i64>().is_ok_and(|number| bytes == number.to_be_bytes())

@@ -1,7 +1,7 @@
 //! Selects one page of records from the matches of all partitions.
 //!
-//! The page holds the first matches of each partition in the direction of the scan, without gaps. Timestamps decide
-//! only which partition loses its last match, so paging skips no record even if timestamps are out of order.
+//! The page holds the first matches of each partition in scan order, without gaps. When it overflows, timestamps only
+//! decide which partition drops its last match, so paging skips no record even if timestamps are out of order.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,11 +23,11 @@ pub(super) enum Direction {
 pub(super) struct Page {
     direction: Direction,
     max_records: usize,
-    /// A single record may exceed this.
+    /// The size limit of the page. A page with a single record may exceed it.
     max_bytes: usize,
-    /// The matches of each partition, by the rank of their offsets. No partition is empty.
+    /// The matches of each partition, keyed by the `Direction::rank` of their offsets. No inner map is empty.
     partitions: BTreeMap<i32, BTreeMap<i64, Entry>>,
-    /// For each partition, the first offset whose match did not fit.
+    /// For each partition, the offset of the first match that did not fit on the page.
     overflow: BTreeMap<i32, i64>,
     records: usize,
     bytes: usize,
@@ -59,18 +59,17 @@ impl Page {
         Self { direction, max_records, max_bytes, partitions, overflow, records: 0, bytes: 0 }
     }
 
-    /// The first offset of a partition whose match did not fit.
     pub(super) fn overflow(&self, partition: i32) -> Option<i64> {
         self.overflow.get(&partition).copied()
     }
 
-    /// Whether a record comes after a match that did not fit.
+    /// Whether a record is at or past the first match of its partition that did not fit on the page.
     pub(super) fn is_beyond(&self, Record { place, .. }: &Record) -> bool {
         self.overflow(place.partition)
             .is_some_and(|offset| self.direction.rank(place.offset) >= self.direction.rank(offset))
     }
 
-    /// The time rank that a record must precede to enter the page; `None` while there is room.
+    /// The time rank below which a record can still enter a full page; `None` while the page has room.
     pub(super) fn threshold(&self) -> Option<i64> {
         let is_full = self.records >= self.max_records || !self.overflow.is_empty();
         self.last().filter(|_| is_full).map(|(rank, _)| rank)
@@ -91,7 +90,7 @@ impl Page {
     pub(super) fn records(&mut self, decoder: &mut RecordDecoder<'_>) -> Result<Vec<Arc<Value>>, Failure> {
         let mut ranked = Vec::new();
         for entries in self.partitions.values_mut() {
-            // Within a partition, offsets determine the order.
+            // The running maximum keeps a partition in offset order, even if its timestamps are out of order.
             let mut rank = i64::MIN;
             for Entry { record, decoded } in entries.values_mut() {
                 rank = rank.max(self.direction.time_rank(record));

@@ -23,14 +23,13 @@ pub(super) struct TopicProgress {
     partitions: BTreeMap<i32, PartitionProgress>,
     page: Page,
     missing_fields: Vec<Part>,
-    /// The fields of the report that need no computation.
+    /// The part of the report that is updated as the scan proceeds. `report` computes the rest.
     summary: TopicReport,
 }
 
 struct PartitionProgress {
-    /// The offsets that were requested.
     requested: Range<i64>,
-    /// The offsets that no round has been assigned.
+    /// The offsets that have not been assigned to a round yet.
     remaining: Range<i64>,
     /// The offsets that the current round has not reached.
     window: Range<i64>,
@@ -54,7 +53,7 @@ impl TopicProgress {
         &self.summary.topic
     }
 
-    /// Looks up the offsets to scan.
+    /// Looks up the offsets to scan, and records any failure in the report.
     pub(super) fn look_up(&mut self, context: &ClusterContext, request: &ScanRequest, from: Option<Point>) {
         if let Err(failure) = self.try_look_up(context, request, from) {
             self.fail(&failure);
@@ -120,7 +119,7 @@ impl TopicProgress {
         decoder: &mut RecordDecoder<'_>,
     ) -> Result<(), Failure> {
         let partition = self.partitions.get_mut(&record.place.partition);
-        // After a log truncation, the consumer starts again from the earliest offset.
+        // Ignore records outside the window: after a log truncation, the consumer restarts from the earliest offset.
         let Some(partition) = partition.filter(|partition| partition.window.contains(&record.place.offset)) else {
             return Ok(());
         };
@@ -137,7 +136,7 @@ impl TopicProgress {
         Ok(())
     }
 
-    /// Finishes the partitions that cannot improve the page.
+    /// Marks partitions as finished if they cannot improve the page.
     pub(super) fn end_round(&mut self) {
         let threshold = self.page.threshold();
         for (number, partition) in &mut self.partitions {
@@ -161,7 +160,7 @@ impl TopicProgress {
         })
     }
 
-    /// The offsets that follow the page.
+    /// The cursor of the next page: the offsets that remain in each partition.
     fn cursor(&self) -> String {
         let ranges = self.partitions.iter().filter_map(|(number, partition)| {
             let rest = match (self.page.overflow(*number), self.direction) {
