@@ -44,7 +44,6 @@ impl std::fmt::Debug for Access {
 }
 
 impl Access {
-    /// Whether a request is authorized.
     pub(crate) fn is_authorized(&self, headers: &HeaderMap) -> bool {
         if self.token.is_none() {
             return has_loopback_host(headers);
@@ -79,7 +78,6 @@ impl Access {
     }
 }
 
-/// Compares in constant time.
 pub(crate) fn constant_time_eq(one: &str, other: &str) -> bool {
     one.as_bytes().ct_eq(other.as_bytes()).into()
 }

@@ -16,7 +16,7 @@ pub(crate) const ANONYMOUS: &str = "User:ANONYMOUS";
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct AclReport {
-    /// What the cluster returned.
+    /// The result of listing the cluster's ACLs.
     pub cluster: ClusterAcls,
     /// The ACLs that the manifest derives, each with its reasons; `None` without a manifest.
     pub declared: Option<BTreeMap<Acl, Vec<String>>>,
@@ -32,7 +32,7 @@ pub enum ClusterAcls {
         acls: BTreeSet<Acl>,
         /// Whether `allow.everyone.if.no.acl.found=true` could not be ruled out.
         may_allow_everyone: bool,
-        /// The principal that listed them, if it is known.
+        /// The principal that listed the ACLs, if it is known.
         principal: Option<String>,
     },
     /// The cluster has no authorizer, so every client has full access.
@@ -41,13 +41,13 @@ pub enum ClusterAcls {
     Unreadable(String),
 }
 
-/// One ACL, and where it occurs.
+/// An ACL, and whether it is in the manifest, on the cluster or both.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(crate) struct AclEntry<'a> {
     #[serde(flatten)]
     pub(crate) acl: &'a Acl,
     pub(crate) status: AclStatus,
-    /// Why the manifest derives it.
+    /// Why the manifest needs this ACL.
     pub(crate) reasons: &'a [String],
 }
 
@@ -63,7 +63,7 @@ pub(crate) enum AclStatus {
     Applied,
     /// On the cluster; there is no manifest to compare with.
     Present,
-    /// In the manifest; there are no ACLs of the cluster to compare with.
+    /// In the manifest; the cluster's ACLs are unknown.
     Declared,
 }
 
@@ -73,12 +73,11 @@ impl AclReport {
         Self { cluster, declared }
     }
 
-    /// Whether the cluster's ACLs are known.
     pub(crate) fn is_listed(&self) -> bool {
         matches!(self.cluster, ClusterAcls::Listed { .. })
     }
 
-    /// The console's principal, if it has listed the ACLs although neither an ACL nor a broker default allows that.
+    /// The console's principal if it must be a super user: it listed the ACLs, yet no ACL or default allows that.
     pub(crate) fn super_user(&self) -> Option<&str> {
         let ClusterAcls::Listed { acls, may_allow_everyone, principal } = &self.cluster else { return None };
         let listing = Right::of(Resource::Cluster, Resource::CLUSTER_NAME, Operation::Describe);
@@ -88,7 +87,7 @@ impl AclReport {
         principal.as_deref().filter(|principal| !is_open && !is_allowed(principal))
     }
 
-    /// Every ACL of either source once, ordered by principal and resource.
+    /// The ACLs of the cluster and the manifest, without duplicates, ordered by principal and resource.
     pub(crate) fn entries(&self) -> Vec<AclEntry<'_>> {
         let listed = if let ClusterAcls::Listed { acls, .. } = &self.cluster { Some(acls) } else { None };
         let declared = self.declared.iter().flatten().map(|(acl, reasons)| {
@@ -109,7 +108,7 @@ impl AclReport {
 }
 
 impl AclEntry<'_> {
-    /// Whether decisions depend on it. They follow the cluster's ACLs, or the manifest's if the former are not known.
+    /// Whether this ACL counts in access decisions. The cluster's ACLs count or, if unknown, the manifest's.
     pub(crate) fn is_evaluated(&self) -> bool {
         self.status != AclStatus::Missing
     }

@@ -54,7 +54,7 @@ pub enum Action {
     Replay {
         /// The service.
         service: String,
-        /// The original records, such as `orders:3:1234`, separated by spaces. Default: all that were not replayed.
+        /// The source records, such as `orders:3:1234`, separated by spaces. Default: all not yet replayed.
         letter: Option<String>,
     },
     /// Runs a preferred leader election.
@@ -68,7 +68,7 @@ pub enum Action {
         topic: Option<String>,
         /// The ids of the target brokers, such as `1,2,3`. Default: all brokers.
         brokers: Option<String>,
-        /// The replication throttle per broker and second, such as `50MB`. Default: unlimited.
+        /// The replication throttle in bytes per second for each broker, such as `50MB`. Default: unlimited.
         throttle: Option<String>,
     },
     /// Cancels ongoing partition reassignments.
@@ -89,12 +89,12 @@ pub(crate) struct ActionForm {
     pub(crate) throttle: String,
     /// The CSRF token.
     pub(crate) token: String,
-    /// The id of the preview that is confirmed.
+    /// The id of the preview that this form confirms.
     pub(crate) preview: String,
 }
 
 impl ActionForm {
-    /// The action with the name `what`, or `None` if the name is unknown.
+    /// Builds the action named `what`, or returns `None` if the name is unknown.
     pub(crate) fn action(&self, what: &str) -> Option<Action> {
         let Self { name, to, letter, brokers, throttle, .. } = self.clone();
         let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());

@@ -8,14 +8,14 @@ use crate::poller::PolledState;
 use crate::system::Comparison;
 use crate::ui::units;
 
-/// One problem.
+/// A problem that needs attention.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Reason {
-    /// A phrase that describes it.
+    /// The description of the problem.
     pub(crate) what: String,
     /// The page with the details.
     pub(crate) page: &'static str,
-    /// The group or process on that page, if it is about one.
+    /// The affected group or process, if any.
     #[serde(skip)]
     pub(crate) subject: Option<String>,
 }
@@ -77,7 +77,7 @@ pub(crate) fn reasons(polled: &PolledState) -> Vec<Reason> {
     reasons
 }
 
-/// What differs from the manifest, and what cannot be compared with it.
+/// Reports differences between the cluster and the manifest, and errors in comparing them.
 fn differences(comparison: &Comparison, mut add: impl FnMut(&'static str, String)) {
     if let Some(why) = &comparison.registry_problem {
         add("/schemas", format!("the schemas cannot be compared with the manifest: {why}"));

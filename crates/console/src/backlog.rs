@@ -4,7 +4,7 @@
 
 use crate::offset_history::Point;
 
-/// Beyond this limit, adjacent arrivals are merged, which slightly understates the age of the earlier records.
+/// The limit of arrivals per partition. Beyond it, adjacent arrivals are merged, which slightly understates ages.
 const MAX_ARRIVALS: usize = 32;
 
 /// The age of a group's oldest unconsumed record.
@@ -23,7 +23,7 @@ pub(crate) struct Backlog {
     is_lower_bound: bool,
 }
 
-/// The offsets before `end` existed at the time `at`.
+/// Records that the poll at time `at` saw the end offset `end`.
 #[derive(Clone, Copy, Debug)]
 struct Arrival {
     at: u64,

@@ -13,16 +13,16 @@ use tokio::sync::watch;
 
 use crate::poller::lock;
 
-/// How many responses are retained, and how many ids. The form of an id without a response is refused.
+/// Only this many recent submissions retain their response. Repeating an older submission returns 409 Conflict.
 const MAX_RESPONSES: usize = 16;
 const MAX_IDS: usize = 10_000;
 
-/// The longest id that is accepted.
+/// A longer id is ignored, so its submission is not deduplicated.
 const MAX_ID_BYTES: usize = 64;
 
 type Response = (StatusCode, Html<String>);
 
-/// The ids that have been submitted, newest first.
+/// The submitted forms, newest first.
 #[derive(Debug, Default)]
 pub(crate) struct Confirmations(Mutex<VecDeque<Submission>>);
 
@@ -38,7 +38,7 @@ pub(crate) fn new_id() -> String {
 }
 
 impl Confirmations {
-    /// Runs `write` unless `id` has been submitted before. A request without an id, as a script sends it, always runs.
+    /// Runs `write` unless `id` was submitted before. A request without an id, such as from a script, always runs.
     pub(crate) async fn once(&self, id: &str, write: impl Future<Output = Response> + Send + 'static) -> Response {
         if id.is_empty() || id.len() > MAX_ID_BYTES {
             return write.await;
@@ -62,7 +62,7 @@ impl Confirmations {
             return known.response.clone();
         }
         let (sender, receiver) = watch::channel(None);
-        // A second click aborts the first request, so the write must not depend on it.
+        // A second click aborts the first request, so the write runs in its own task.
         tokio::spawn(async move { sender.send_replace(Some(write.await)) });
         submissions.push_front(Submission { id: id.to_owned(), response: Some(receiver.clone()) });
         submissions.truncate(MAX_IDS);

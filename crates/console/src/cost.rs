@@ -30,16 +30,16 @@ pub(crate) struct ScenarioForm {
     pub(crate) region: String,
 }
 
-/// The changes to estimate.
+/// The changes to the manifest whose cost is estimated.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Scenario {
-    /// The factor of each topic's `traffic.rate`.
+    /// The multiplier for each topic's `traffic.rate`.
     pub(crate) traffic: Option<f64>,
     /// The retention of every declared topic that deletes records.
     pub(crate) retention_days: Option<f64>,
     /// Internet egress per month.
     pub(crate) internet_gb: Option<f64>,
-    /// The region of the prices; by default, that of each provider's published prices.
+    /// The pricing region. Default: the region for which each provider publishes its prices.
     pub(crate) region: Option<String>,
 }
 
@@ -48,14 +48,14 @@ pub(crate) struct Scenario {
 pub(crate) struct CostReport {
     pub(crate) scenario: Scenario,
     pub(crate) load: Load,
-    /// One for each provider that has prices in the region.
+    /// One estimate for each provider that has prices in the region.
     pub(crate) estimates: Vec<Estimate>,
     /// The estimates of the same providers for the unchanged manifest, if the scenario changes the load.
     pub(crate) baseline: Option<Vec<Estimate>>,
 }
 
 impl ScenarioForm {
-    /// Checks the fields. The error names the first that is out of range.
+    /// Validates the fields. The error names the first invalid field.
     pub(crate) fn parse(&self, prices: &Prices) -> Result<Scenario, String> {
         let region = Some(self.region.trim()).filter(|region| !region.is_empty());
         if let Some(region) = region.filter(|region| prices.regions().all(|known| known != *region)) {

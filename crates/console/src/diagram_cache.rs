@@ -9,7 +9,7 @@ use topology::graph::{Graph, Overlay};
 
 use crate::poller::lock;
 
-/// The last diagram, with the input that it was rendered from.
+/// The last diagram, with the graph and the overlay that produced it.
 #[derive(Debug, Default)]
 pub(crate) struct DiagramCache(Mutex<Option<(Graph, Overlay, Arc<str>)>>);
 

@@ -15,7 +15,7 @@ use crate::history::Verdict;
 use crate::offset_history::{OffsetHistory, Point};
 use crate::poller::PolledState;
 
-/// The whole system. It borrows the polled state, which is expensive to copy for a large cluster.
+/// The state of the whole system. It borrows the polled state, which is expensive to copy for a large cluster.
 #[derive(Debug, Serialize)]
 pub(crate) struct SystemDocument<'a> {
     format_version: u32,
@@ -39,8 +39,8 @@ pub(crate) struct GroupDocument<'a> {
     behind_ms: u64,
 }
 
-/// A document with one named member. The member is serialized directly: for a large cluster, a [`Value`] would take
-/// tens of megabytes.
+/// A versioned document with one payload field. The payload is serialized directly, because for a large cluster a
+/// [`Value`] would take tens of megabytes.
 #[derive(Debug, Serialize)]
 pub(crate) struct Envelope<'a, T> {
     format_version: u32,

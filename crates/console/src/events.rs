@@ -8,14 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::DAY_MS;
 
-/// The most events that are stored. A crash loop or a rebalance storm displaces its own oldest events first.
+/// The limit over all subjects. The limit per subject keeps a crash loop from evicting the events of other subjects.
 const CAPACITY: usize = 5_000;
 const CAPACITY_PER_SUBJECT: usize = 100;
 
-/// Events of one kind about one subject count as one if they are this close, in milliseconds.
+/// Events of the same kind and subject that are less than this far apart are merged.
 const MERGE_MS: u64 = 10_000;
 
-/// What happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum EventKind {

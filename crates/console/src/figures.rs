@@ -6,15 +6,14 @@ use serde::Serialize;
 
 use crate::prometheus::SampleLine;
 
-/// The labels that a figure is grouped by. It is summed over all others.
+/// A figure is grouped by the first of these labels that a sample has, and summed over all other labels.
 const GROUPING_LABELS: [&str; 3] = ["topic", "stage", "changelog"];
 
-/// One metric.
+/// One metric, summed over partitions.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Figure {
-    /// Its help text.
     pub(crate) help: String,
-    /// Its value by topic, stage or changelog, or else under an empty name. A histogram is reduced to its mean.
+    /// The values by topic, stage or changelog, or by an empty name without such a label. A histogram becomes its mean.
     pub(crate) values: BTreeMap<String, f64>,
 }
 

@@ -18,8 +18,8 @@ const STALL_MS: u64 = 30_000;
 /// A group whose time lag is below this is not falling behind, whatever its lag in records.
 const LATE_MS: u64 = 10_000;
 
-/// How long the summed offsets of every poll are retained. Older history has a point every three minutes, which is all
-/// that a chart shows.
+/// How long the summed offsets of every poll are retained. Older history keeps one point every three minutes, which is
+/// the resolution of a chart.
 const RECENT_MS: u64 = 600_000;
 pub(crate) const SPARSE_MS: u64 = 180_000;
 pub(crate) const DAY_MS: u64 = 24 * 3_600_000;
@@ -87,7 +87,7 @@ struct Partition {
     number: i32,
     offsets: OffsetHistory,
     backlog: Backlog,
-    /// Whether this is a retry topic with a delay, whose lag counts neither as time lag nor as a stall.
+    /// Whether this is a delayed retry topic. Its lag is expected, so it never counts as time lag or as a stall.
     is_delayed: bool,
 }
 
@@ -140,7 +140,7 @@ impl History {
         self.day.last().is_some_and(|last| last.at + DAY_MS > at)
     }
 
-    /// The summed offsets, if the last poll that had any was at the time `at`.
+    /// The summed offsets of the poll at time `at`; `None` unless that poll added the latest point.
     pub(crate) fn at(&self, at: u64) -> Option<Point> {
         self.recent.last().filter(|last| last.at == at)
     }
@@ -192,8 +192,8 @@ impl History {
         Some(if oldest.is_lower_bound { oldest.max(self.age_from_totals(last)) } else { oldest })
     }
 
-    /// Estimates the age from the time when the summed end offsets passed the current summed committed offsets. This is
-    /// too low if only some partitions lag, but the sums reach back beyond a console restart and a rewind.
+    /// Estimates the time lag as the time since the summed end offsets passed the current summed committed offsets.
+    /// This is too low if only some partitions lag, but the sums' history survives a console restart and a rewind.
     fn age_from_totals(&self, last: Point) -> Age {
         let start = self.recent.first().map_or(last.at, |first| first.at);
         let earlier = self.day.points().take_while(|point| point.at < start);
@@ -212,7 +212,7 @@ impl History {
         Age { milliseconds: last.at - since, is_lower_bound }
     }
 
-    /// The rates of a topic and of the group on that topic; `None` before the second poll.
+    /// The produce rate of a topic and the group's consume rate on it; `None` before the second poll.
     pub(crate) fn rates(&self, topic: &str) -> Option<Rates> {
         let own = self.partitions.iter().filter(|partition| &*partition.topic == topic);
         let ends: Vec<(Point, Point)> =
@@ -229,7 +229,6 @@ impl History {
         self.partitions.iter().filter(|partition| !partition.is_delayed)
     }
 
-    /// Whether any partition has unconsumed records.
     fn has_unconsumed(&self) -> bool {
         self.partitions.iter().filter_map(|partition| partition.offsets.last()).any(Point::has_unconsumed)
     }
@@ -246,7 +245,7 @@ impl History {
     }
 }
 
-/// The next offset that a group will consume: its committed offset, or else its start offset if that is known.
+/// The next offset that a group will consume: its committed offset or, without one, the end offset minus the lag.
 fn position(partition: &PartitionLag) -> Option<i64> {
     partition.committed.or_else(|| partition.end?.checked_sub_unsigned(partition.lag?))
 }

@@ -33,7 +33,7 @@ impl<'a> HistoryLine<'a> {
         Self { version: VERSION, at, groups, series: BTreeMap::new(), events: Vec::new() }
     }
 
-    /// `None` for a truncated line, or one of a later format.
+    /// Parses a line. Returns `None` if it is truncated or has another format version.
     pub(crate) fn read(text: &'a str) -> Option<Self> {
         serde_json::from_str(text).ok().filter(|line: &Self| line.version == VERSION)
     }

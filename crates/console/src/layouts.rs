@@ -9,29 +9,29 @@ use tokio::time::timeout;
 
 use crate::poller::{BACKOFF_FACTOR, Poller, lock, run_detached};
 
-/// A layout is reused for this long.
+/// How long a cached layout is reused.
 const MAX_AGE: Duration = Duration::from_secs(5);
 
-/// The background refresh intervals: with a page open, with no page open, and the upper limit after slow responses.
+/// The minimum interval between background refreshes while a page is open.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 const IDLE_SAMPLE_INTERVAL: Duration = Duration::from_mins(1);
 const MAX_SAMPLE_INTERVAL: Duration = Duration::from_mins(5);
 
-/// The background refresh waits this many times as long as the last request took.
+/// The background refresh interval as a multiple of the duration of the last refresh.
 const SAMPLE_BACKOFF: u32 = 500;
 
-/// A page that can do without a layout waits this long for one.
+/// How long a page waits for a layout that it can render without.
 const LAYOUT_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// A shared layout, or why it is unavailable.
 pub(crate) type SharedLayout = Arc<Result<Layout, String>>;
 
-/// The latest layout of a system.
+/// The cache of the latest layout.
 #[derive(Debug)]
 pub(crate) struct Layouts {
     poller: Arc<Poller>,
     last: Mutex<Option<Entry>>,
-    /// One request reads the layout, and the others wait for its result.
+    /// Lets one request read the layout while the others wait for its result.
     refresh: Semaphore,
 }
 
@@ -43,7 +43,7 @@ struct Entry {
 }
 
 impl Layouts {
-    /// Creates the cache, and refreshes it in the background for the throughput charts until it is dropped.
+    /// Creates the cache and a task that refreshes it for the throughput charts. The task ends with the cache.
     pub(crate) fn start(poller: &Arc<Poller>) -> Arc<Self> {
         let layouts = Arc::new(Self { poller: Arc::clone(poller), last: Mutex::default(), refresh: Semaphore::new(1) });
         let weak = Arc::downgrade(&layouts);
@@ -77,7 +77,7 @@ impl Layouts {
         layout
     }
 
-    /// The latest layout, for a page that must be quick and may stay open for days. Its refresh backs off after slow responses.
+    /// Returns the latest layout without a long wait, for pages that stay open. Slow responses delay the next refresh.
     pub(crate) async fn latest(self: &Arc<Self>) -> Option<SharedLayout> {
         let is_due = self.last().is_none_or(|last| last.since.elapsed() >= MAX_AGE.max(last.took * BACKOFF_FACTOR));
         if is_due && self.refresh.available_permits() > 0 {

@@ -13,7 +13,7 @@ pub(crate) struct LineageTopic {
     pub(crate) role: TopicRole,
     /// Whether compaction removes earlier records of a key.
     pub(crate) is_compacted: bool,
-    /// Where records can get another key before they reach this topic.
+    /// The places upstream of this topic where a record's key can change.
     pub(crate) key_changes: BTreeSet<KeyChange>,
 }
 
@@ -29,14 +29,14 @@ pub(crate) enum TopicRole {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) struct KeyChange {
     pub(crate) service: String,
-    /// `None` for a consumer that produces records, whose code can choose any key.
+    /// The processor stage; `None` for a consumer that also produces, since its code can choose any key.
     pub(crate) stage: Option<String>,
 }
 
 /// The reachable topics, each with the key changes on the paths to it.
 type Reached = BTreeMap<TopicId, BTreeSet<KeyChange>>;
 
-/// The topic `start` and all topics downstream of it, or all declared topics if it is empty. Upstream topics come first.
+/// The topic `start` and its downstream topics, or all declared topics if `start` is empty. Upstream topics come first.
 pub(crate) fn lineage(topology: Option<&Topology>, start: &str) -> Vec<LineageTopic> {
     let only_start = || {
         let (topic, role, key_changes) = (start.to_owned(), TopicRole::Topic, BTreeSet::new());
@@ -98,7 +98,7 @@ fn outputs(service: &Service, reached: &Reached) -> Vec<(TopicId, BTreeSet<KeyCh
     outputs
 }
 
-/// The key changes of the inputs that are reached; `None` if none is.
+/// The union of the key changes of all reached inputs; `None` if no input is reached.
 fn union<'a>(inputs: impl Iterator<Item = Option<&'a BTreeSet<KeyChange>>>) -> Option<BTreeSet<KeyChange>> {
     inputs.flatten().cloned().reduce(|one, other| &one | &other)
 }
@@ -121,7 +121,7 @@ fn failure_topics(topology: &Topology, service: &Service, reached: &Reached) -> 
     topics.collect()
 }
 
-/// Sorts the reached topics topologically, from `start`. In a cycle, the order of the manifest decides.
+/// Sorts the reached topics topologically, beginning at `start`. Topics in a cycle keep their manifest order.
 fn upstream_first(topology: &Topology, reached: &Reached, start: &str) -> Vec<TopicId> {
     let mut inputs: BTreeMap<TopicId, BTreeSet<TopicId>> = reached.keys().map(|id| (*id, BTreeSet::new())).collect();
     for service in &topology.services {

@@ -25,12 +25,12 @@ const MAX_NODES: usize = 40;
 pub(crate) struct LiveGraph {
     pub(crate) graph: Graph,
     pub(crate) overlay: Overlay,
-    /// What exceeds [`MAX_NODES`], such as `12 brokers`, with the page that lists it.
+    /// The nodes omitted because of [`MAX_NODES`], such as `12 brokers`, with the page that lists them.
     pub(crate) omitted: Vec<(String, &'static str)>,
 }
 
 impl LiveGraph {
-    /// The declared topics and services.
+    /// Builds the graph of the declared topics and services.
     pub(crate) fn declared(topology: &Topology, polled: &PolledState, layout: Option<&Layout>) -> Self {
         let (mut graph, mut overlay) = (data_flow(topology), Overlay::default());
         graph.title = format!("{}: live view", topology.name);
@@ -64,7 +64,7 @@ impl LiveGraph {
         Self { graph, overlay, omitted: Vec::new() }
     }
 
-    /// The same with undeclared topics and groups, the brokers and the registry.
+    /// Like `declared`, but adds undeclared topics and groups, the brokers and the registry.
     pub(crate) fn full(topology: &Topology, polled: &PolledState, layout: Option<&Layout>) -> Self {
         let mut live = Self::declared(topology, polled, layout);
         let mut undeclared = live.undeclared_topics(polled, layout);
@@ -95,7 +95,7 @@ impl LiveGraph {
         nodes
     }
 
-    /// The groups that have members and belong to no service. This also adds their edges.
+    /// Returns nodes for the groups that have members but belong to no service, and adds their edges to the graph.
     fn undeclared_groups(
         &mut self,
         topology: &Topology,

@@ -20,7 +20,7 @@ use crate::layouts::SharedLayout;
 use crate::poller::PolledState;
 use crate::system::Comparison;
 
-/// An offset that every partition has.
+/// Selects the low or high watermark of a partition.
 type WaterMark = fn(&Partition) -> Option<i64>;
 
 const WATER_MARKS: [(&str, &str, WaterMark); 2] = [
@@ -30,7 +30,7 @@ const WATER_MARKS: [(&str, &str, WaterMark); 2] = [
 
 type Labels = Vec<(&'static str, String)>;
 
-/// The data of one scrape. Unknown values have no series, and make `kminion_exporter_up` 0.
+/// The data of one scrape. An unknown value is omitted, and sets `kminion_exporter_up` to 0.
 #[derive(Debug)]
 pub(crate) struct Metrics {
     layout: SharedLayout,
@@ -51,7 +51,7 @@ impl Metrics {
         Self { layout, sample, comparison, liveness: polled.liveness.clone(), verdicts }
     }
 
-    /// Encodes the metrics and passes them to `send` in chunks of a few kilobytes, until it returns an error.
+    /// Encodes the metrics and passes them to `send` in chunks of a few kilobytes. Stops if `send` returns an error.
     pub(crate) fn write(self, send: impl FnMut(String) -> fmt::Result) -> fmt::Result {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(self));

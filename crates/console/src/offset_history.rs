@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::iter;
 
-/// Three varints of at most ten bytes.
+/// The maximum size of an encoded delta: three varints of up to ten bytes each.
 const MAX_DELTA_BYTES: usize = 30;
 
 /// A group's offsets at one time, for one partition or summed over all partitions.
@@ -55,8 +55,7 @@ impl OffsetHistory {
             None => self.ends = Some((point, point)),
             Some((_, last)) => {
                 if self.deltas.capacity() - self.deltas.len() < MAX_DELTA_BYTES {
-                    // The history stops growing once it covers its time span, so doubling would waste up to half of it
-                    // permanently.
+                    // The buffer stops growing once it covers its time span, so doubling could waste half of it.
                     self.deltas.reserve_exact(MAX_DELTA_BYTES + self.deltas.len() / 4);
                 }
                 last.delta_to(point).into_iter().for_each(|number| write_varint(&mut self.deltas, number));
@@ -65,7 +64,6 @@ impl OffsetHistory {
         }
     }
 
-    /// Removes the points before `time`.
     pub(crate) fn remove_before(&mut self, time: u64) {
         while let Some((first, last)) = self.ends.filter(|(first, _)| first.at < time) {
             let delta = read_delta(&mut iter::from_fn(|| self.deltas.pop_front()));

@@ -20,45 +20,45 @@ use crate::system::{Comparison, System};
 use crate::throughput::Throughput;
 use crate::ui::units;
 
-/// The intervals of a poll.
+/// The bounds on the interval between two runs of a poll.
 #[derive(Clone, Copy, Debug)]
 struct PollIntervals {
     /// The minimum interval while a page is open.
     active: Duration,
     /// The minimum interval while no page is open.
     idle: Duration,
-    /// The maximum interval after slow responses.
+    /// The upper limit on the backoff after slow responses.
     max: Duration,
 }
 
-/// Processes and consumer groups.
+/// The intervals for polling processes and consumer groups.
 const SAMPLE: PollIntervals =
     PollIntervals { active: Duration::from_secs(2), idle: Duration::from_secs(10), max: Duration::from_secs(15) };
 
-/// The comparison with the manifest.
+/// The intervals for comparing the cluster with the manifest.
 const COMPARE: PollIntervals =
     PollIntervals { active: Duration::from_secs(10), idle: Duration::from_mins(1), max: Duration::from_mins(5) };
 
-/// Broker liveness. A failed broker must show within three seconds.
+/// The intervals for checking broker liveness. A broker failure must be visible within three seconds.
 const LIVENESS: PollIntervals =
     PollIntervals { active: Duration::from_secs(1), idle: Duration::from_secs(10), max: Duration::from_secs(1) };
 
-/// The metrics of service instances.
+/// The intervals for scraping the metrics of service instances.
 const SCRAPE: PollIntervals =
     PollIntervals { active: Duration::from_secs(5), idle: Duration::from_secs(15), max: Duration::from_secs(5) };
 
-/// The dead-letter count, which reads every dead-letter topic.
+/// The intervals for counting dead letters, which reads every dead-letter topic.
 const DEAD_LETTERS: PollIntervals =
     PollIntervals { active: Duration::from_secs(5), idle: Duration::from_hours(1), max: Duration::from_mins(2) };
 
-/// The run history, for the markers in charts.
+/// The intervals for reading the run history, which supplies the apply markers in charts.
 const APPLIES: PollIntervals =
     PollIntervals { active: Duration::from_secs(5), idle: Duration::from_mins(5), max: Duration::from_mins(5) };
 
 /// A page counts as open for this long after its last request.
 const PAGE_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A poll waits this many times as long as it took, so that it costs the brokers less than 1 % of their time.
+/// The pause after a poll as a multiple of its duration, so that polling takes about 1 % of the brokers' time.
 pub(crate) const BACKOFF_FACTOR: u32 = 100;
 
 /// The latest results. Large parts are shared, so that a long response can be written while polling continues.
@@ -73,18 +73,17 @@ pub(crate) struct PolledState {
     pub(crate) throughput: Throughput,
     /// The number of dead letters that have not been replayed, if it is known.
     pub(crate) dead_letters: Option<usize>,
-    /// Whether that number is too low, because a queue was not read to its end.
+    /// Whether `dead_letters` is a lower bound, because a queue was not read to its end.
     pub(crate) has_more_dead_letters: bool,
     groups: BTreeMap<String, TrackedGroup>,
     /// The end offsets of the topics that no group reads, in the last minute.
     unread: BTreeMap<String, OffsetHistory>,
-    /// The history of an unknown group.
+    /// What `history` returns for an unknown group.
     empty_history: History,
     /// When the history was last saved.
     saved_at: u64,
 }
 
-/// The history and the status of a group.
 #[derive(Debug, Default)]
 struct TrackedGroup {
     history: History,
@@ -120,12 +119,11 @@ impl PolledState {
         self.sample.groups.as_ref().ok()?.get(self.groups.get(group)?.index?)
     }
 
-    /// The lag history of a group.
     pub(crate) fn history(&self, group: &str) -> &History {
         self.groups.get(group).map_or(&self.empty_history, |tracked| &tracked.history)
     }
 
-    /// The status of a group; unknown if it is not in the latest sample.
+    /// Whether a group keeps up; `Unknown` if the group is not in the latest sample.
     pub(crate) fn verdict(&self, group: &str) -> Verdict {
         let tracked = self.groups.get(group).filter(|tracked| tracked.index.is_some() && self.sample.groups.is_ok());
         tracked.map_or(Verdict::Unknown, |tracked| tracked.verdict)
@@ -191,7 +189,7 @@ impl PolledState {
             tracked.history.add(at, status, &self.sample.delayed);
             tracked.verdict = tracked.history.verdict(status);
             tracked.index = Some(index);
-            // The lag of only some partitions would look like a drop.
+            // Skip an incomplete sample: in the chart, it would look like a drop in lag.
             let is_complete = status.problem.is_none() && status.partitions.iter().all(|found| found.end.is_some());
             if let Some(lag) = status.lag.filter(|_| is_complete) {
                 let age = tracked.history.age().map_or(0, |age| age.milliseconds);
@@ -199,7 +197,7 @@ impl PolledState {
                 self.series.record(Key::new(Metric::TimeLag, &status.group), at, units::float(age) / 1000.0);
             }
         }
-        // The groups of an unavailable coordinator reappear with it.
+        // Keep the history of a missing group, which reappears if only its coordinator was unavailable.
         self.groups.retain(|_, tracked| tracked.index.is_some() || tracked.history.has_recent_points(at));
         if at < self.saved_at + SPARSE_MS {
             return None;
@@ -207,7 +205,7 @@ impl PolledState {
         let points = self.groups.iter().filter_map(|(name, tracked)| Some((name, tracked.history.at(at)?)));
         let mut line = HistoryLine::new(at, points.map(|(name, point)| (name.as_str(), (point.committed, point.end))));
         let since = self.saved_at.max(at - 2 * SPARSE_MS);
-        // The lag follows from the offsets of the groups.
+        // Lag is not saved, because it can be recomputed from the saved offsets.
         for (key, value) in self.series.summaries(since).filter(|(key, _)| key.metric != Metric::Lag) {
             line.series.entry(key.metric).or_default().insert((*key.subject).into(), value);
         }
@@ -236,7 +234,7 @@ impl PolledState {
     }
 }
 
-/// In milliseconds since 1970.
+/// The current time in milliseconds since 1970.
 pub(crate) fn now() -> u64 {
     let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)
@@ -246,7 +244,6 @@ pub(crate) fn now() -> u64 {
 pub(crate) struct Poller {
     pub(crate) system: Box<dyn System>,
     polled: Mutex<PolledState>,
-    /// The time of the last request.
     last_request: Mutex<Instant>,
 }
 
@@ -324,7 +321,7 @@ impl Poller {
         took
     }
 
-    /// The polled state, for a request.
+    /// Locks the polled state for a request, and notes that a page is open.
     pub(crate) fn polled(&self) -> MutexGuard<'_, PolledState> {
         *lock(&self.last_request) = Instant::now();
         self.lock()
@@ -335,7 +332,7 @@ impl Poller {
         lock(&self.last_request).elapsed() < PAGE_IDLE_TIMEOUT
     }
 
-    /// The polled state, for a background task.
+    /// Locks the polled state for a background task, which does not count as an open page.
     pub(crate) fn lock(&self) -> MutexGuard<'_, PolledState> {
         lock(&self.polled)
     }
@@ -353,7 +350,7 @@ pub(crate) async fn run_detached<T: Send + 'static>(work: impl FnOnce() -> T + S
     finished.await.expect("the thread sends its result unless it panics")
 }
 
-/// Repeats `poll`, which returns how long the cluster took. That duration determines the next interval.
+/// Runs `poll` repeatedly on a thread. It returns the cluster's response time, which determines the next interval.
 fn repeat(poller: &Arc<Poller>, intervals: PollIntervals, poll: fn(&Poller) -> Duration) {
     let poller = Arc::downgrade(poller);
     thread::spawn(move || {

@@ -8,7 +8,7 @@ pub(crate) struct SampleLine<'a> {
 }
 
 impl<'a> SampleLine<'a> {
-    /// `None` for a comment or a malformed line.
+    /// Parses a line. Returns `None` for a comment or a malformed line.
     pub(crate) fn parse(line: &'a str) -> Option<Self> {
         let (series, value) = line.rsplit_once(' ').filter(|_| !line.starts_with('#'))?;
         let (name, labels) = series.split_once('{').unwrap_or((series, ""));

@@ -58,7 +58,7 @@ struct Console {
 type Shared = State<Arc<Console>>;
 type Routes = Router<Arc<Console>>;
 
-/// Every route that requires access. `token` protects its forms against cross-site requests.
+/// The routes that require authorization. `token` is the CSRF token for their forms.
 pub(crate) fn router(poller: Arc<Poller>, token: String) -> Router {
     let site = Arc::new(Site { name: poller.system.place(), allows_writes: poller.system.actor().is_some() });
     let routes = Routes::new()
@@ -112,7 +112,7 @@ impl FromRequestParts<Arc<Console>> for View {
             dead_letters: polled.dead_letters.unwrap_or(0),
             is_manifest_stale: polled.comparison.as_ref().is_ok_and(|found| found.manifest_problem.is_some()),
         };
-        // Links start with this path, and two leading slashes would make it a host name.
+        // Links are built from this path, and a browser would read `//name` as a host name.
         let path = format!("/{}", parts.uri.path().trim_start_matches(['/', '\\']));
         Ok(Self { site: Arc::clone(&console.site), alerts, path, query })
     }
@@ -122,7 +122,7 @@ fn not_found(view: &View) -> Response {
     (StatusCode::NOT_FOUND, ui::not_found(view)).into_response()
 }
 
-/// A JSON document with the result as its member, or with the error.
+/// Responds with the result in the JSON field `member`, or with the error and status 502.
 fn json_result(member: &str, result: Result<impl Serialize, String>) -> Response {
     match result {
         Ok(result) => json(StatusCode::OK, &document::envelope(member, result)),

@@ -1,7 +1,7 @@
 //! Runs topic scans in the background, so that a page can show their progress and cancel them.
 //!
-//! The URL of a page describes its scan completely. The id only lets later requests find the scan that is already
-//! running; an unknown id starts a new one. A scan that no page asks about any more stops by itself.
+//! A page's URL describes its scan completely. The scan id only lets later requests find the running scan; an unknown
+//! id starts a new one. A scan stops by itself when no page polls it any more.
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};
@@ -15,18 +15,18 @@ use serde_json::Value;
 
 use crate::poller::{Poller, lock};
 
-/// How many scans run at once. Each has its own consumers.
+/// The maximum number of concurrent scans. Each has its own consumers.
 const MAX_RUNNING: usize = 8;
 
-/// The limits on ended scans, whose results are retained for downloads.
+/// The maximum number of ended scans whose results are retained for downloads.
 const MAX_RETAINED: usize = 32;
 const MAX_RETAINED_BYTES: u64 = 24_000_000;
 const RETENTION: Duration = Duration::from_mins(10);
 
-/// A scan stops if no page has asked about it for this long. Browsers run the timers of hidden tabs once a minute.
+/// A scan stops if no page has polled it for this long. Browsers run the timers of hidden tabs only once a minute.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// If all slots are taken, a new scan replaces one that no page has asked about for this long.
+/// At `MAX_RUNNING`, a new scan cancels one that no page has polled for this long.
 const PREEMPTION_TIMEOUT: Duration = Duration::from_secs(5);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -35,7 +35,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Debug, Default)]
 pub(crate) struct Scans(Mutex<Vec<Arc<Scan>>>);
 
-/// One scan.
 #[derive(Debug)]
 pub(crate) struct Scan {
     request: ScanRequest,
@@ -64,7 +63,7 @@ pub(crate) struct Snapshot {
 pub(crate) enum ScanStatus {
     Running,
     Finished,
-    /// Stopped by the user, or because no page asked about it.
+    /// Stopped by the user, or because no page polled the scan.
     Cancelled,
     Failed,
 }
@@ -92,7 +91,7 @@ impl Scans {
     }
 }
 
-/// Drops old results, and ensures that another scan may run.
+/// Drops old results, and cancels an idle scan if that is needed to start another. Fails if no scan is idle.
 fn merge_if_full(scans: &mut Vec<Arc<Scan>>) -> Result<(), String> {
     let (mut count, mut bytes) = (0, 0);
     scans.reverse();
@@ -101,7 +100,7 @@ fn merge_if_full(scans: &mut Vec<Arc<Scan>>) -> Result<(), String> {
         count += 1;
         bytes += snapshot.records().filter_map(|record| record[DETAILS]["bytes"].as_u64()).sum::<u64>();
         let fits = count < MAX_RETAINED && bytes <= MAX_RETAINED_BYTES && requested.elapsed() < RETENTION;
-        // Its page may not have fetched the result yet.
+        // Keep a recently polled scan even over the limits: its page may not have fetched the result yet.
         fits || snapshot.status == ScanStatus::Running || requested.elapsed() < PREEMPTION_TIMEOUT
     });
     scans.reverse();
@@ -173,7 +172,7 @@ impl Snapshot {
         records
     }
 
-    /// Whether the result is every matching record of the requested range.
+    /// Whether the result contains every matching record in the requested range.
     pub(crate) fn is_complete(&self) -> bool {
         let mut topics = self.report.topics.iter();
         self.status == ScanStatus::Finished

@@ -29,7 +29,7 @@ use crate::series::{Key, Metric, Store};
 pub(crate) struct Instances(BTreeMap<String, Vec<Instance>>);
 
 impl Instances {
-    /// The instances of a service, by name.
+    /// The instances of a service, sorted by name.
     pub(crate) fn of(&self, service: &str) -> &[Instance] {
         self.0.get(service).map_or(&[], Vec::as_slice)
     }
@@ -38,7 +38,7 @@ impl Instances {
         self.0.is_empty()
     }
 
-    /// Adds a round of scrapes, and forgets the instances that it lacks.
+    /// Applies one round of scrapes, and drops the instances that are not in it.
     pub(crate) fn update(&mut self, mut scrapes: Vec<InstanceScrape>, events: &mut Events) {
         let previous = std::mem::take(&mut self.0).into_iter();
         let mut known: BTreeMap<(String, String), Instance> = previous
@@ -49,7 +49,7 @@ impl Instances {
             let (key, at_ms) = ((scrape.service.clone(), scrape.instance.clone()), scrape.at_ms);
             let mut instance = known.remove(&key).unwrap_or_else(|| Instance::new(key.1.clone()));
             let (service, name) = key;
-            // The restarts of `topology up` are marked from its state, which has their exact time.
+            // Restarts under `topology up` are skipped here: its process state gives their exact time.
             if instance.update(scrape) && instance.started_at.is_none() {
                 let text = format!("{service} restarted at {name}");
                 events.add(Event { at_ms, kind: EventKind::Restart, subject: service.clone(), text });

@@ -1,7 +1,7 @@
 //! A day of time series for the charts, in bounded memory.
 //!
-//! Each series is stored at three resolutions. A flat stretch takes two points, and a stretch without samples is a gap,
-//! never an interpolated line.
+//! Each series is stored at three resolutions. A run of equal values is stored as two points. A period without samples
+//! is a gap, and is never interpolated.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 /// The step and the span of each resolution, in seconds.
 const TIERS: [(u32, u32); 3] = [(5, 600), (30, 3600), (300, 86_400)];
 
-/// Live samples that are further apart than this many seconds have a gap between them.
+/// Polled samples that are more than this many seconds apart are separated by a gap.
 const LIVE_GAP: u32 = 90;
 
-/// The same for samples that are taken or saved only every few minutes.
+/// Like `LIVE_GAP`, for samples that are taken or saved only every few minutes.
 const SPARSE_GAP: u32 = 420;
 
 /// What a series measures.
@@ -37,7 +37,7 @@ pub(crate) enum Metric {
     ErrorRate,
     /// The median handler latency of a service, in seconds.
     LatencyP50,
-    /// The 99th percentile of that latency.
+    /// The 99th percentile of a service's handler latency, in seconds.
     LatencyP99,
     /// Records per second that reach a stage.
     StageRate,
@@ -88,7 +88,7 @@ pub(crate) enum Range {
 impl Range {
     pub(crate) const ALL: [Self; 4] = [Self::TenMinutes, Self::Hour, Self::SixHours, Self::Day];
 
-    /// Its name in the parameter `range`.
+    /// The value of the `range` query parameter.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::TenMinutes => "10m",
@@ -107,7 +107,7 @@ impl Range {
         }
     }
 
-    /// The finest resolution that covers it.
+    /// The index of the finest resolution that covers this range.
     fn tier(self) -> usize {
         TIERS.iter().position(|(_, span)| *span >= self.seconds()).unwrap_or(TIERS.len() - 1)
     }
@@ -134,12 +134,12 @@ struct Tier {
 }
 
 impl Store {
-    /// Adds a sample. One that is not finite, or older than the last one, is ignored.
+    /// Adds a sample, unless it is not finite or is older than the last sample.
     pub(crate) fn record(&mut self, key: Key, at_ms: u64, value: f64) {
         self.add(key, at_ms, value, LIVE_GAP);
     }
 
-    /// Adds a sample of a series that has one only every few minutes.
+    /// Adds a sample to a series that is sampled only every few minutes.
     pub(crate) fn record_sparse(&mut self, key: Key, at_ms: u64, value: f64) {
         self.add(key, at_ms, value, SPARSE_GAP);
     }
@@ -148,7 +148,7 @@ impl Store {
     pub(crate) fn interrupt(&mut self, key: &Key) {
         let Some(series) = self.0.get_mut(key).filter(|series| !series.latest.1.is_nan()) else { return };
         series.latest.1 = f32::NAN;
-        // A coarser resolution still has other samples for its step, and gets a gap only after a long pause.
+        // Only the finest resolution gets the gap now. Coarser ones get a gap only after a long pause.
         series.tiers[0].push((series.latest.0 + 1, f32::NAN));
     }
 
@@ -162,7 +162,7 @@ impl Store {
         (seconds(now_ms).saturating_sub(at) <= LIVE_GAP && !value.is_nan()).then_some(value.into())
     }
 
-    /// The points of a range, oldest first. The first one may precede the range, if its line leads into it.
+    /// The points in a range, oldest first, preceded by the last earlier point so that the line starts at the edge.
     pub(crate) fn points(&self, key: &Key, range: Range, now_ms: u64) -> Vec<Point> {
         let Some(series) = self.0.get(key) else { return Vec::new() };
         let points = &series.tiers[range.tier()].points;
@@ -173,13 +173,13 @@ impl Store {
         }
     }
 
-    /// Each series that has samples since a time, with their mean or their maximum.
+    /// The mean or maximum of each series since `since_ms`. Series without such samples are omitted.
     pub(crate) fn summaries(&self, since_ms: u64) -> impl Iterator<Item = (&Key, f32)> {
         self.0.iter().filter_map(move |(key, series)| {
             let points = series.tiers[0].points.iter().filter(|(_, value)| !value.is_nan());
             let (mut sum, mut weights, mut peak, mut previous) = (0.0, 0.0, f32::MIN, seconds(since_ms));
             for &(at, value) in points.filter(|(at, _)| *at > seconds(since_ms)) {
-                // The second point of a flat stretch stands for all of it.
+                // Weight each point by the time since the previous one, since equal values are merged.
                 let weight = f32::from(u16::try_from((at - previous).min(SPARSE_GAP)).unwrap_or(u16::MAX));
                 (sum, weights, peak, previous) = (sum + value * weight, weights + weight, peak.max(value), at);
             }
@@ -232,7 +232,7 @@ impl Tier {
             self.points.remove(length - 2);
         }
         if self.points.len() == self.points.capacity() {
-            // A tier stops growing once it covers its span, so doubling would waste up to half of it permanently.
+            // A tier stops growing once it covers its span, so doubling could waste half of it.
             self.points.reserve_exact(4 + length / 8);
         }
         self.points.push_back(point);

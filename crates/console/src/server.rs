@@ -17,7 +17,7 @@ use crate::poller::{Poller, run_detached};
 use crate::system::System;
 use crate::{assets, routes, ui};
 
-/// What a page may load: its own style, script and data, and nothing from elsewhere.
+/// The Content Security Policy: a page may load only the console's own styles, scripts and data.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; \
                       form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
@@ -56,7 +56,6 @@ async fn check_access(State(access): State<Access>, request: Request, next: Next
     }
 }
 
-/// The login form.
 #[derive(Deserialize)]
 struct Login {
     token: String,

@@ -26,7 +26,7 @@ pub trait System: Send + Sync + 'static {
     /// The display name of the system, such as that of its environment.
     fn place(&self) -> String;
 
-    /// What performs actions. Default: none, so the console is read-only.
+    /// The `Actor` that performs actions. Default: none, so the console is read-only.
     fn actor(&self) -> Option<&dyn Actor> {
         None
     }
@@ -34,12 +34,12 @@ pub trait System: Send + Sync + 'static {
     /// Samples the processes and the consumer groups.
     fn now(&self) -> Sample;
 
-    /// Which brokers respond. It is called every second, so it should be quick.
+    /// Checks which brokers respond. This is called every second, so it should be quick.
     fn pulse(&self) -> ClusterLiveness {
         ClusterLiveness::default()
     }
 
-    /// Saves a line of history, every few minutes. Default: nothing is saved.
+    /// Saves a line of history. This is called every few minutes. Default: nothing is saved.
     fn remember(&self, _line: &str) {}
 
     /// Reads the lines that were saved in the last day, oldest first. Default: there are none.
@@ -48,7 +48,7 @@ pub trait System: Send + Sync + 'static {
     /// Compares the cluster with the manifest.
     fn compare(&self) -> Result<Comparison, String>;
 
-    /// The plan of `topology apply`, including ACLs, users and quotas. Default: that of [`System::compare`].
+    /// The plan of `topology apply`, including ACLs, users and quotas. Default: the plan from [`System::compare`].
     fn plan(&self) -> Result<Plan, String> {
         self.compare().map(|comparison| comparison.plan)
     }
@@ -63,7 +63,7 @@ pub trait System: Send + Sync + 'static {
         Ok(provision::runs::Runs::default())
     }
 
-    /// The start times of the recorded runs, oldest first. It is cheap enough to call every minute. Default: none.
+    /// The start times of the recorded runs, oldest first. This is polled, so it should be cheap. Default: none.
     fn applies(&self) -> Result<Vec<monitoring::Apply>, String> {
         Ok(Vec::new())
     }
@@ -76,7 +76,7 @@ pub trait System: Send + Sync + 'static {
     /// Searches the records of a topic.
     fn records(&self, topic: &str, query: &RecordQuery) -> Result<SearchResult, String>;
 
-    /// Tails a topic until `each` breaks. It is called at least every second.
+    /// Tails a topic until `each` returns `Break`. `each` must be called at least once a second.
     fn follow(
         &self,
         topic: &str,
@@ -92,13 +92,13 @@ pub trait System: Send + Sync + 'static {
         Err("this system cannot group dead letters".to_owned())
     }
 
-    /// Scans topics. Calls `each` with the progress several times a second, and with the result, unless it breaks
-    /// first. Default: an error.
+    /// Scans topics. Calls `each` several times a second with the progress, and finally with the result. Stops early if
+    /// `each` returns `Break`. Default: an error.
     fn scan(&self, _request: &ScanRequest, _each: &mut dyn FnMut(ScanReport) -> ControlFlow<()>) -> Result<(), String> {
         Err("this system cannot scan topics".to_owned())
     }
 
-    /// The command that performs an action, even if the console is read-only. Default: that of the actor.
+    /// The command line for an action, which a read-only console also shows. Default: the actor's command.
     fn command_line(&self, action: &Action) -> Option<String> {
         self.actor().map(|actor| actor.command(action))
     }
@@ -109,12 +109,12 @@ pub trait System: Send + Sync + 'static {
     /// The versions of a subject, and how `new` differs from `old`. Default: the latest version and its predecessor.
     fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String>;
 
-    /// The fields of one version of a subject. Default: an error that says that they are not available.
+    /// The fields of one version of a subject. Default: an error.
     fn schema_fields(&self, _subject: &str, _version: u32) -> Result<monitoring::SchemaFields, String> {
         Err("this system does not parse schemas".to_owned())
     }
 
-    /// Adds the configuration to a topic for which [`System::compare`] has not read it. Default: an error.
+    /// Reads the configuration of a topic that [`System::compare`] returned without one. Default: an error.
     fn describe_topic(&self, _name: &str, _topic: ObservedTopic) -> Result<ObservedTopic, String> {
         Err("this console reads only the configuration of declared topics".to_owned())
     }
@@ -151,7 +151,7 @@ pub struct Comparison {
     pub desired: Desired,
     /// What the cluster and the registry have.
     pub observed: Observed,
-    /// The steps between the two.
+    /// The steps that would make the cluster match the manifest.
     pub plan: Plan,
     /// Why schemas are not compared, if the registry does not respond.
     pub registry_problem: Option<String>,

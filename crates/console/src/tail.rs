@@ -16,13 +16,13 @@ use serde_json::Value;
 use crate::poller::{Poller, lock, now};
 use crate::ui::units;
 
-/// The maximum size of a buffer, unless it has a single record.
+/// The maximum size of a buffer. A single larger record is still kept.
 const MAX_BYTES: usize = 16_000_000;
 
-/// A tail stops if no page has asked for it for this long.
+/// A tail stops if no page has polled it for this long.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// How many tails run at once.
+/// The maximum number of concurrent tails.
 const MAX_TAILS: usize = 16;
 
 /// How long the first request waits for the records that already exist.
@@ -37,7 +37,7 @@ pub(crate) struct Tails(Mutex<Vec<Arc<Mutex<Tail>>>>);
 #[derive(Debug)]
 pub(crate) struct TailSnapshot {
     pub(crate) result: SearchResult,
-    /// When its consumer started, in milliseconds since 1970. If this changes, a page may have missed records.
+    /// When the tail's consumer started, in milliseconds since 1970. If this changes, a page may have missed records.
     pub(crate) started_at: u64,
 }
 
@@ -51,10 +51,10 @@ struct Tail {
     started_at: u64,
     /// Whether the records that existed at the start have arrived.
     is_started: bool,
-    /// Whether the consumer has run for one interval.
+    /// Whether the consumer has sent its first `TailEvent::Nothing`.
     has_ticked: bool,
     has_gaps: bool,
-    /// How the tail has ended.
+    /// The result of the consumer, once it has stopped.
     result: Option<Result<(), String>>,
     requested: Instant,
 }
@@ -122,14 +122,14 @@ impl Tail {
         match event {
             TailEvent::Record { record, bytes } if self.is_selected(&record) => self.insert(record, bytes),
             TailEvent::Record { .. } => {}
-            // On a busy cluster the first records can take more than one interval.
+            // Without any record, wait for a second tick: on a busy cluster, the first records can be slow.
             TailEvent::Nothing => (self.is_started, self.has_ticked) = (self.has_ticked || self.count > 0, true),
             TailEvent::Skipped => self.has_gaps = true,
         }
         if self.requested.elapsed() < IDLE_TIMEOUT { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     }
 
-    /// A key that cannot be decoded might be the selected one, so its record is shown.
+    /// Whether a record matches the key and partition filters. An undecodable key might match, so it is included.
     fn is_selected(&self, record: &Value) -> bool {
         let ScanRequest { key, partitions, .. } = &self.request;
         (key.is_empty()
@@ -140,7 +140,7 @@ impl Tail {
     }
 
     fn insert(&mut self, record: Value, bytes: usize) {
-        // At the start, partitions arrive one after another rather than by time.
+        // The initial records arrive partition by partition, so they are sorted by timestamp.
         let is_newer = |(_, other): &(usize, Arc<Value>)| other["timestamp"].as_str() > record["timestamp"].as_str();
         let index = if self.is_started { 0 } else { self.records.partition_point(is_newer) };
         self.records.insert(index, (bytes, Arc::new(record)));

@@ -1,7 +1,7 @@
 //! The produce rate of every topic, derived from its end offsets and its size.
 //!
-//! Kafka's protocol has no byte counters. The byte rate is therefore the record rate times the size by which a record
-//! last grew the log, measured over an interval in which retention deleted nothing.
+//! Kafka's protocol has no byte counters, so the byte rate is the record rate times the average record size. That size
+//! is the log's growth per record in the latest interval in which retention deleted nothing.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,10 @@ use crate::ui::units::float;
 /// A rate is measured over at least this many milliseconds.
 const MIN_INTERVAL_MS: u64 = 4_000;
 
-/// The rate in tables is the average over one to two times this many milliseconds.
+/// Rates in tables are averaged over a window between this long and twice this long.
 const AVERAGE_MS: u64 = 30_000;
 
-/// The replica layout supplies a topic's end offsets if the group poll has not for this many milliseconds.
+/// If the group poll has not read a topic's end offsets for this long, they are taken from the replica layout.
 const POLL_TIMEOUT_MS: u64 = 45_000;
 
 /// A rate is unknown if its last sample is older than this many milliseconds.
@@ -32,10 +32,10 @@ pub(crate) struct Throughput(BTreeMap<Box<str>, Topic>);
 struct Topic {
     /// The time of the last sample, and the sum of the end offsets.
     sample: Option<(u64, u64)>,
-    /// When the group poll last had all end offsets.
+    /// When the group poll last read the end offsets of all partitions.
     polled_at: u64,
     log: Option<Log>,
-    /// The sample from which the average is taken, and the one that will replace it.
+    /// The sample at the start of the averaging window, and the sample that will be the next start.
     average_from: Option<[(u64, u64); 2]>,
     bytes_per_record: Option<f64>,
 }
@@ -56,7 +56,7 @@ impl Throughput {
         rate(topic.average_from?[0], topic.sample.filter(|(at, _)| at + STALE_MS > now_ms)?)
     }
 
-    /// Takes the end offsets that the group poll has read. A topic is skipped unless all its partitions are among them.
+    /// Records the end offsets from the group poll. A topic is skipped unless the poll covered all its partitions.
     pub(crate) fn record_offsets(&mut self, store: &mut Store, at: u64, sample: &Sample, observed: &Observed) {
         let partitions = sample.groups.iter().flatten().flat_map(|group| &group.partitions);
         let mut ends: Vec<(&str, i32, i64)> =
@@ -77,7 +77,7 @@ impl Throughput {
         }
     }
 
-    /// Takes the sizes of all topics, and the end offsets of those that the group poll does not cover.
+    /// Records the sizes of all topics, and the end offsets of the topics that the group poll does not cover.
     pub(crate) fn record_layout(&mut self, store: &mut Store, at: u64, layout: &Layout) {
         self.0.retain(|name, topic| layout.topics.contains_key(&**name) || topic.polled_at + POLL_TIMEOUT_MS > at);
         // The sizes of a broker that does not respond are missing from the sums.
@@ -102,7 +102,7 @@ impl Throughput {
 }
 
 impl Topic {
-    /// Takes the sum of the end offsets, and returns the new rate if there is one.
+    /// Records the sum of the end offsets, and returns the rate since the previous sample, if it can be computed.
     fn advance(&mut self, at: u64, end: u64) -> Option<f64> {
         if self.sample.is_some_and(|(last, _)| (last..last + MIN_INTERVAL_MS).contains(&at)) {
             return None;
@@ -127,7 +127,7 @@ impl Topic {
         self.log = log;
     }
 
-    /// Adds a rate to the charts. A topic gets its series with its first record, because most topics of a large cluster are idle.
+    /// Adds a rate to the charts. A series starts at its first non-zero rate, since most topics are idle.
     fn record(&self, name: &str, rate: f64, store: &mut Store, add: impl Fn(&mut Store, Key, f64)) {
         let key = Key::new(Metric::RecordsIn, name);
         if rate == 0.0 && !store.contains(&key) {
@@ -141,7 +141,7 @@ impl Topic {
 }
 
 impl Log {
-    /// `None` unless every leader has responded.
+    /// Sums the partitions; `None` unless every leader has responded.
     fn of(partitions: &[Partition]) -> Option<Self> {
         partitions.iter().try_fold(Self::default(), |sum, partition| {
             Some(Self {

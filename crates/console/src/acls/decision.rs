@@ -21,9 +21,9 @@ pub(crate) enum Decision<'a> {
     AllowedExcept(Vec<&'a str>),
     /// Allowed from these hosts only.
     AllowedFrom(Vec<&'a str>),
-    /// A DENY applies, and no host is left.
+    /// DENY rules cover all hosts, or every host that an ALLOW names.
     Denied,
-    /// No ACL allows it.
+    /// No ACL allows the operation.
     NotAllowed,
 }
 
@@ -32,11 +32,11 @@ pub(crate) enum Decision<'a> {
 pub(crate) struct PrincipalAccess<'a> {
     pub(crate) principal: &'a str,
     pub(crate) operations: BTreeMap<Operation, Decision<'a>>,
-    /// The matching ACLs that name this principal. Those of `User:*` apply too.
+    /// The ACLs for the resource that name this principal. The ACLs of `User:*` also apply, but are not listed here.
     pub(crate) acls: Vec<AclEntry<'a>>,
 }
 
-/// The access of every principal that an ACL of this resource names.
+/// Evaluates the access of each principal that has an ACL matching the resource.
 pub(crate) fn access<'a>(entries: &[AclEntry<'a>], resource: Resource, name: &str) -> Vec<PrincipalAccess<'a>> {
     let mut by_principal: BTreeMap<&str, Vec<AclEntry<'_>>> = BTreeMap::new();
     let mut right = Right::of(resource, name, Operation::All);
@@ -55,7 +55,7 @@ pub(crate) fn access<'a>(entries: &[AclEntry<'a>], resource: Resource, name: &st
     by_principal.into_iter().map(evaluate).collect()
 }
 
-/// Decides one operation. For a prefixed pattern, a DENY of any name with that prefix counts.
+/// Evaluates one operation. If `right` is a prefixed pattern, a DENY on any name with that prefix applies.
 pub(crate) fn decide<'e, 'a: 'e>(
     entries: impl IntoIterator<Item = &'e AclEntry<'a>>,
     principal: &str,

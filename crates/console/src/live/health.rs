@@ -69,14 +69,14 @@ pub(super) fn service(entry: &mut NodeOverlay, service: &Service, polled: &Polle
     is_down.then_some(Mark::Absent)
 }
 
-/// A consumer group that belongs to no service.
+/// Fills in the node of a consumer group that belongs to no service.
 pub(super) fn group(entry: &mut NodeOverlay, status: &GroupStatus, polled: &PolledState) {
     entry.link = Some(ui::path("/groups", &status.group));
     entry.detail = Some(format!("group · {}", units::plural(status.members, "member")));
     lag(entry, status, polled);
 }
 
-/// A broker or the registry.
+/// Fills in the node of a broker or the registry.
 pub(super) fn server(entry: &mut NodeOverlay, page: &str, problem: Option<&str>) -> Option<Mark> {
     entry.link = Some(page.to_owned());
     entry.health = Health::Healthy;

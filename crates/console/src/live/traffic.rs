@@ -8,7 +8,7 @@ use super::health;
 use crate::poller::PolledState;
 use crate::ui::units;
 
-/// An edge into a topic. Kafka does not track rates by producer, so several producers share their total.
+/// Fills in an edge into a topic. Kafka has no rates per producer, so each edge shows the topic's total rate.
 pub(super) fn produced(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, producers: usize) -> String {
     let mut groups = polled.sample.groups.iter().flatten();
     let rate = groups.find_map(|status| polled.history(&status.group).rates(topic)).map(|rates| rates.written);
@@ -21,12 +21,12 @@ pub(super) fn produced(entry: &mut EdgeOverlay, polled: &PolledState, topic: &st
     format!("{rate} total")
 }
 
-/// An edge from a topic to a consumer group.
+/// Fills in an edge from a topic to a consumer group.
 pub(super) fn consumed(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, group: &str) -> String {
     let Some(status) = polled.status(group) else { return String::new() };
     let rate = polled.history(group).rates(topic).map(|rates| rates.handled);
     let partitions = status.partitions.iter().filter(|partition| partition.topic == topic);
-    // A transaction marker takes an offset that no group commits.
+    // A lag of 1 is ignored, because a transaction marker takes an offset that no group commits.
     let lag: u64 = partitions.filter_map(|partition| partition.lag).filter(|lag| *lag > 1).sum();
     entry.amount = rate.as_deref().map(readable_rate).unwrap_or_default();
     if lag > 0 {

@@ -28,7 +28,7 @@ const PARAMETERS: [(&str, Resource); 6] = [
     ("user", Resource::User),
 ];
 
-/// The most topics that the lookup field suggests.
+/// The maximum number of topics that the lookup field suggests.
 const MAX_SUGGESTIONS: usize = 200;
 
 /// The resource that the URL selects, if any.

@@ -1,4 +1,4 @@
-//! The brokers, the balance of leaders and replicas among them, and the partitions that lack replicas.
+//! The brokers page: the balance of leaders and replicas, and the offline and under-replicated partitions.
 
 use std::collections::BTreeMap;
 
@@ -12,13 +12,13 @@ use super::size::Size;
 use super::{partitions, reassignments};
 use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
-/// With fewer partitions per broker, a deviation from an even share means nothing.
+/// Skew is shown only if there are at least this many partitions per broker; with fewer, it is meaningless.
 const MIN_PARTITIONS_FOR_SKEW: usize = 10;
 
-/// A deviation from an even share is shown from this many percent.
+/// The smallest deviation from an even distribution that is shown.
 const SKEW_PERCENT: i64 = 10;
 
-/// A broker that is in the cluster metadata, or that only the replica lists name.
+/// A broker from the cluster metadata, or one that appears only in replica lists.
 #[derive(Default)]
 struct Row<'a> {
     id: i32,
@@ -113,7 +113,7 @@ fn table(view: &View, liveness: &ClusterLiveness, layout: &Layout, rows: Vec<Row
         .render(view, rows)
 }
 
-/// A count, and its deviation from an even share if that is significant.
+/// Renders a broker's count, with its deviation from an even distribution if that is significant.
 fn share(count: usize, total: usize, brokers: usize) -> Markup {
     let is_meaningful = brokers > 1 && total >= brokers * MIN_PARTITIONS_FOR_SKEW;
     let percent = is_meaningful.then(|| i64::try_from(count * brokers * 100 / total).unwrap_or(i64::MAX) - 100);

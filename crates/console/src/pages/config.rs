@@ -10,7 +10,7 @@ use provision::setting::same_value;
 
 use crate::ui::{self, Table, Tone, View, units};
 
-/// The defaults that are listed although neither the topic nor the manifest overrides them.
+/// The settings that are listed even if neither the topic nor the manifest overrides them.
 const ALWAYS_LISTED: [&str; 7] = [
     "cleanup.policy",
     "compression.type",
@@ -30,7 +30,7 @@ struct Setting<'a> {
     value: Option<String>,
     default: Option<&'a str>,
     declared: Option<String>,
-    /// Whether `apply` leaves it as it is.
+    /// Whether `apply` leaves this setting unchanged.
     is_unmanaged: bool,
 }
 

@@ -26,7 +26,7 @@ pub(crate) fn page(view: &View, topology: Option<&Topology>, queues: &Result<Vec
     Page::new(view, Section::DeadLetters, title).render(content)
 }
 
-/// What a read-only console shows instead of the preview of a replay.
+/// The page with the equivalent command, which a read-only console shows instead of a replay preview.
 pub(crate) fn command(view: &View, service: &str, command: &str) -> Html<String> {
     let body = html! {
         p { "This console is read-only. Run this command, or restart the console with " code { "--allow-writes" } "." }
@@ -37,7 +37,7 @@ pub(crate) fn command(view: &View, service: &str, command: &str) -> Html<String>
         .render(card("Equivalent command", body))
 }
 
-/// Why a selection cannot be replayed.
+/// The page that explains why the selected dead letters cannot be replayed.
 pub(crate) fn no_selection(view: &View, why: &str) -> Html<String> {
     let back = html! { (why) " " a href={ "/dead-letters?service=" (encode(view.get("service"))) } { "Back to the dead letters" } };
     Page::new(view, Section::DeadLetters, "Replay dead letters").render(empty("Nothing to replay", back))

@@ -26,7 +26,7 @@ pub(crate) struct Changes {
     pub(crate) runs: Result<Runs, String>,
 }
 
-/// The partial plan of `last_comparison` is shown if the full plan fails.
+/// Renders the page. If the full plan failed, it shows the partial plan of `last_comparison`.
 pub(crate) fn drift(view: &View, changes: &Changes, last_comparison: Option<&Comparison>) -> Html<String> {
     let Changes { plan, drift, runs } = changes;
     let plan_card = html! {
@@ -60,7 +60,7 @@ pub(crate) fn without_manifest(view: &View, runs: &Result<Runs, String>) -> Html
         .render(html! { (ui::empty("There is no manifest.", hint)) (runs::history(view, runs)) })
 }
 
-/// A message in which pairs of backticks mark code.
+/// Renders a message, turning text between backticks into `<code>`.
 pub(crate) fn with_code(message: &str) -> Markup {
     if !message.matches('`').count().is_multiple_of(2) {
         return html! { (message) };

@@ -49,7 +49,7 @@ pub(crate) fn graph(view: &View, polled: &PolledState, live: &LiveGraph, diagram
     })
 }
 
-/// The same information as the diagram, worst health first.
+/// The diagram's content as a table, with the least healthy nodes first.
 fn table(view: &View, live: &LiveGraph) -> Markup {
     let nodes: BTreeMap<&str, &Node> = live.graph.nodes().map(|node| (node.id.as_str(), node)).collect();
     let mut inputs: BTreeMap<&str, Vec<(&Node, &Edge)>> = BTreeMap::new();

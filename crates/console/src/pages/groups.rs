@@ -14,7 +14,7 @@ use crate::history::Verdict;
 use crate::poller::PolledState;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
 
-/// The most topics that a row names.
+/// The maximum number of topics listed in a row.
 const MAX_TOPICS: usize = 3;
 
 pub(crate) fn groups(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
@@ -86,7 +86,6 @@ pub(super) fn time_lag(polled: &PolledState, group: &str) -> String {
     }
 }
 
-/// The service that a group belongs to.
 pub(super) fn owner<'a>(topology: Option<&'a Topology>, group: &str) -> Option<&'a Service> {
     topology?.services.iter().find(|service| service.group().map(GroupId::as_str) == Some(group))
 }
@@ -94,7 +93,7 @@ pub(super) fn owner<'a>(topology: Option<&'a Topology>, group: &str) -> Option<&
 /// The button that resets a group's offsets. If the group belongs to a service, the action targets the service, so that
 /// the service can be restarted.
 pub(super) fn reset_link(view: &View, topology: Option<&Topology>, group: &str) -> Markup {
-    // Without a prefix, a service's name can also be a group id. Use the name only if it is unambiguous.
+    // Without a group prefix, a service name can also be a group id. Use the service name only if it is unambiguous.
     let is_unambiguous = |name: &&str| topology.is_some_and(|topology| topology.own_group_for(name).is_none());
     let service = owner(topology, group).map(|service| service.name.as_str()).filter(is_unambiguous);
     ui::action_link(view, "Reset offsets", "move", service.unwrap_or(group))

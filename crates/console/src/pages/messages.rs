@@ -20,7 +20,7 @@ use crate::ui::{self, Tone, View, badge, empty, notice, units};
 /// The page sizes. The first is the default.
 pub(crate) const LIMITS: [usize; 3] = [50, 200, 500];
 
-/// Servers reject longer URLs.
+/// The longest cursor that is put into a link, because servers reject longer URLs.
 const MAX_CURSOR_BYTES: usize = 60_000;
 
 /// The tab with the result of a scan.
@@ -144,7 +144,7 @@ fn extent(view: &View, report: &TopicReport) -> String {
     }
 }
 
-/// The reasons why a matching record might be absent.
+/// Notices that explain why the result might lack a matching record.
 fn gaps(report: &TopicReport) -> Markup {
     html! {
         @if let Some(why) = &report.error {

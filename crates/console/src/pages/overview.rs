@@ -20,7 +20,7 @@ use crate::ui::{self, Page, Section, Tile, Tone, View, units};
 /// The overview omits the diagram and the service table if a system has more topics and services than this.
 const MAX_NODES: usize = 60;
 
-/// The most problems of one kind that are listed. The page that they link to has all.
+/// The maximum number of problems listed per kind. The linked page shows all of them.
 const MAX_REASONS: usize = 10;
 
 /// The name of the registry's endpoint in `topology up`. The endpoint list skips it, because the registry has its own
@@ -145,7 +145,7 @@ fn total_lag(polled: &PolledState) -> Tile {
     if is_partial { tile.detail("or more: some is unknown") } else { tile }
 }
 
-/// The busiest topics, by name so that each keeps its colour.
+/// Charts the busiest topics, sorted by name so that each keeps its colour.
 fn throughput(rates: &[(&str, f64)]) -> Chart<'static> {
     let mut names: Vec<&str> = rates.iter().take(MAX_SERIES).map(|(name, _)| *name).collect();
     names.sort_unstable();
@@ -155,7 +155,7 @@ fn throughput(rates: &[(&str, f64)]) -> Chart<'static> {
     names.into_iter().fold(chart, |chart, name| chart.series(name, Key::new(Metric::RecordsIn, name)))
 }
 
-/// The groups with the highest lag, by name.
+/// Charts the groups with the highest lag, sorted by name.
 fn lag(polled: &PolledState) -> Chart<'static> {
     let mut groups: Vec<_> = polled.sample.groups.iter().flatten().collect();
     let title = if groups.len() > MAX_SERIES { "Consumer lag of the groups furthest behind" } else { "Consumer lag" };

@@ -1,7 +1,7 @@
 //! The list of the registry's subjects.
 //!
-//! * `subject`: the frame of a subject's page, and its source.
-//! * `fields` and `diff`: its other two tabs.
+//! * `subject`: the header of a subject's page, and the Source tab.
+//! * `fields` and `diff`: the Fields and Diff tabs.
 
 mod subject;
 mod fields;

@@ -1,4 +1,4 @@
-//! The global search over topics, services, groups, subjects and pages. The search field shows the same list as it is typed.
+//! The global search over topics, services, groups, subjects and pages. The search field shows its results live.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::ui::{self, Page, Section, View, units};
 
 const MAX_RESULTS: usize = 20;
 
-/// Something that has a page.
+/// The kind of a search result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Service,
@@ -23,7 +23,7 @@ enum Kind {
 }
 
 impl Kind {
-    /// Its label, and the URL of the one with this name.
+    /// Returns the label of this kind, and the URL of the result called `name`.
     fn describe(self, name: &str) -> (&'static str, String) {
         match self {
             Self::Service => ("Service", ui::path("/services", name)),
@@ -81,7 +81,7 @@ fn names<'a>(topology: Option<&'a Topology>, polled: &'a PolledState) -> impl It
         .chain(pages.map(|(path, title, _)| (Kind::Page(path), title)))
 }
 
-/// The names that contain the query: an exact match first, then those that start with it, then the shortest.
+/// The names that contain the query. Names that start with it come first, and shorter names before longer ones.
 fn matches<'a>(names: impl Iterator<Item = (Kind, &'a str)>, query: &str) -> Vec<(Kind, &'a str)> {
     let query = query.to_lowercase();
     let ranked = names.filter_map(|(kind, name)| Some((name.to_lowercase().find(&query)? > 0, name.len(), kind, name)));

@@ -27,7 +27,6 @@ pub(crate) use self::output::{Log, log_card};
 pub(crate) use self::snapshot::Snapshot;
 use crate::ui::{self, Page, Section, View};
 
-/// A tab of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tab {
     Overview,
@@ -39,7 +38,7 @@ pub(crate) enum Tab {
 }
 
 impl Tab {
-    /// The tab of a request. A link with only `stage` leads to the state, and one with only `id` to the entity.
+    /// The selected tab. Without a `tab` parameter, `stage` selects the State tab and `id` the Events tab.
     pub(crate) fn selected(view: &View, service: &Service) -> Self {
         let is_implied = |tab: &Self| match tab {
             Self::State => !view.get("stage").is_empty(),
@@ -81,7 +80,7 @@ impl Tab {
     }
 }
 
-/// What was read for one request, in addition to the polled data. Each tab needs only a part.
+/// The data that is fetched per request rather than polled. Each tab needs only some of the fields.
 #[derive(Debug, Default)]
 pub(crate) struct Fetched {
     pub(crate) logs: Vec<Log>,
@@ -104,7 +103,7 @@ pub(crate) fn service(view: &View, snapshot: &Snapshot<'_>, fetched: &Fetched) -
         .badge(ui::badge(ui::Tone::Neutral, service.noun()))
         .description(description)
         .tabs(Tab::of(service).map(|tab| (tab.title(), tab.href(snapshot.name()))), tab.title());
-    // Queries and replays load the service, so their tabs do not refresh.
+    // Tabs that query state or replay events put load on the service, so they do not refresh automatically.
     match tab {
         Tab::Overview => page.with_charts().live().render(overview::overview(view, snapshot, &fetched.logs)),
         Tab::Entity => page.render(entity::entity(view, snapshot, fetched)),

@@ -128,7 +128,6 @@ pub(super) fn processes<'a>(view: &'a View, processes: impl IntoIterator<Item = 
     table.render(view, processes)
 }
 
-/// The badge of a process.
 pub(super) fn phase(ProcessStatus { record, .. }: &ProcessStatus) -> Markup {
     let tone = match record.phase {
         Phase::Ready => Tone::Good,
@@ -140,7 +139,7 @@ pub(super) fn phase(ProcessStatus { record, .. }: &ProcessStatus) -> Markup {
     ui::badge(tone, record.phase.as_str())
 }
 
-/// The notice for a console that does not know where a service runs.
+/// The notice shown when the console has no address for any instance of a service.
 pub(super) fn no_addresses(service: &str) -> Markup {
     let text = html! {
         strong { "No instance addresses are known. " }

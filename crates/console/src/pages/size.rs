@@ -23,7 +23,7 @@ impl Size {
         })
     }
 
-    /// `None` if the layout has no such topic.
+    /// The size of a topic; `None` if the layout has no such topic.
     pub(super) fn of_topic(layout: &Layout, topic: &str) -> Option<Self> {
         Some(Self::of(layout, layout.topics.get(topic)?))
     }

@@ -9,7 +9,7 @@ use crate::ui::units::duration;
 const WIDTH: u64 = 160;
 const HEIGHT: u64 = 28;
 
-/// The last ten minutes.
+/// Draws a group's lag over the last ten minutes.
 pub(super) fn recent(history: &History) -> Markup {
     lag(history.recent(), WINDOW_MS)
 }

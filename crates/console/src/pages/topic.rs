@@ -1,4 +1,4 @@
-//! The frame of a topic's tabs, and its overview tab.
+//! The header and tabs of a topic's page, and its Overview tab.
 
 use maud::{Markup, html};
 use provision::{GroupStatus, Layout};
@@ -13,7 +13,6 @@ use crate::series::{Key, Metric};
 use crate::ui::chart::{Chart, Unit};
 use crate::ui::{self, Page, Section, Table, Tile, View, units};
 
-/// A tab of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tab {
     Messages,
@@ -23,7 +22,7 @@ pub(crate) enum Tab {
 }
 
 impl Tab {
-    /// Its title, and its path below that of the topic.
+    /// The tab's title, and its path relative to the topic's URL.
     fn entry(self) -> (&'static str, &'static str) {
         match self {
             Self::Messages => ("Messages", ""),

@@ -23,13 +23,13 @@ pub(super) struct Users<'a> {
     pub(super) readers: Vec<&'a str>,
 }
 
-/// How a topic relates to the manifest, in the order of the list.
+/// How a topic relates to the manifest. The topic list is sorted in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Origin {
     Missing,
     Declared,
     External,
-    /// External, and this principal may not describe it.
+    /// An external topic that the console's principal may not describe.
     Hidden,
     Undeclared,
     /// A changelog, repartition, retry or dead-letter topic.
@@ -39,7 +39,7 @@ pub(super) enum Origin {
 }
 
 impl Origin {
-    /// `declared` tells whether the manifest names the topic itself, as opposed to deriving it for a service.
+    /// Classifies a topic. `declared` returns whether the manifest declares it, rather than deriving it for a service.
     pub(super) fn of(comparison: &Comparison, name: &str, declared: impl FnOnce(&str) -> bool) -> Self {
         let Comparison { desired, observed, .. } = comparison;
         let is_desired = name.parse().is_ok_and(|name: TopicName| desired.topics.contains_key(&name));
@@ -128,7 +128,7 @@ fn table(
         .value("Replicas", |row| Some(row.topic?.replication_factor), units::count)
         .value("Records in", move |row| polled.throughput.rate(row.name, now_ms), units::rate)
         .value("Size", |row| Size::of_topic(layout?, row.name), |size| size.to_string());
-    // The poll reads the configuration only of the topics of a manifest.
+    // The poll reads configurations only for the manifest's topics, so retention is unknown without a manifest.
     if topology.is_some() {
         table = table
             .text(

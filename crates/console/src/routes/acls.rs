@@ -1,4 +1,4 @@
-//! ACLs. They are read from the cluster for each request.
+//! The ACL routes, which read the cluster's ACLs on every request.
 
 use axum::extract::State;
 use axum::response::{Html, Response};
@@ -18,7 +18,7 @@ pub(super) fn router() -> Routes {
 
 #[derive(Serialize)]
 struct AclDocument<'a> {
-    /// `listed`, `no_authorizer` or `unreadable`. Unless it is `listed`, the rest describes the manifest only.
+    /// `listed`, `no_authorizer` or `unreadable`. Unless it is `listed`, the other fields describe only the manifest.
     cluster: &'static str,
     cluster_problem: Option<&'a str>,
     may_allow_everyone: Option<bool>,

@@ -1,4 +1,4 @@
-//! Actions: a preview for GET, and the action itself for the POST that confirms it.
+//! The action routes: GET previews an action, and POST confirms and performs it.
 
 use std::sync::Arc;
 
@@ -26,7 +26,6 @@ pub(super) fn router(site: &Site) -> Routes {
     Routes::new().route("/actions/{what}", handler)
 }
 
-/// What an action would do.
 async fn proposed(
     State(console): Shared,
     view: View,
@@ -73,7 +72,7 @@ async fn done(
     console.confirmations.once(&form.preview, write).await.into_response()
 }
 
-/// The response to a POST that does not come from a form of this console.
+/// The CSRF check: returns a 403 response unless the POST comes from a form of this console.
 pub(super) fn refusal(console: &Console, headers: &HeaderMap, token: &str) -> Option<Response> {
     let why = "Nothing was done: the request did not come from a page of this console, or the page was opened before \
                the console restarted. Reload the page and confirm again.\n";

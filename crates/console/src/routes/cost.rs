@@ -1,4 +1,4 @@
-//! The cost estimate. It needs only the manifest.
+//! The cost estimate routes, which need only the manifest.
 
 use std::sync::LazyLock;
 

@@ -40,8 +40,8 @@ async fn replay(State(console): Shared, view: View) -> Response {
     dead_letters::command(&view, &service, &command.unwrap_or_default()).into_response()
 }
 
-/// The original locations of the selected dead letters, separated by spaces; `None` for the whole queue. A group is
-/// resolved here, so that the confirmation does not include dead letters that arrive after the preview.
+/// The original locations of the selected dead letters, separated by spaces; `None` for the whole queue. An error group
+/// is expanded here, so that the replay excludes dead letters that arrive after the preview.
 async fn selection(console: &Console, view: &View) -> Result<Option<String>, String> {
     if view.get("service").is_empty() {
         return Err("No service is selected.".to_owned());

@@ -1,4 +1,4 @@
-//! The plan, the drift and the run history. They are read from the cluster for each request.
+//! The routes for the plan, drift and run history, which read the cluster on every request.
 
 use axum::extract::{Path, State};
 use axum::http::StatusCode;

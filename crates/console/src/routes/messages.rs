@@ -96,7 +96,6 @@ async fn records_document(State(console): Shared, view: View, Path(name): Path<S
     }
 }
 
-/// A scan as JSON.
 #[derive(Serialize)]
 struct ScanDocument<'a> {
     format_version: u32,
@@ -136,7 +135,7 @@ fn respond(
     })
 }
 
-/// A file to save. CSV has no place for metadata, so the file name says whether records are missing.
+/// Responds with a download. CSV has no metadata, so the file name ends in `-partial` if records may be missing.
 fn attachment(view: &View, name: &str, document: &ScanDocument<'_>) -> Response {
     let (extension, body) = if view.get("format") == "csv" {
         let text = csv::records(document.records.iter().copied());
@@ -188,7 +187,7 @@ fn partitions(view: &View) -> Result<Vec<i32>, String> {
 }
 
 impl Console {
-    /// Finds or starts the scan of a request, and waits for it at most for `wait`.
+    /// Starts a scan and waits up to `wait`, or finds the existing scan and waits only if `wait` is `Duration::MAX`.
     async fn scan(
         &self,
         view: &View,

@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use super::{Routes, Shared};
 use crate::metrics::Metrics;
 
-/// The number of chunks of a response that wait for a slow client.
+/// The maximum number of response chunks buffered for a slow client.
 const MAX_PENDING_CHUNKS: usize = 16;
 
 pub(super) fn router() -> Routes {

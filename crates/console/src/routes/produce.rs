@@ -1,4 +1,4 @@
-//! Producing a record: the form for GET, and a preview or the write itself for POST.
+//! The routes that produce a record: GET shows the form, and POST previews or produces the record.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Services, processors, aggregates and the processes of `topology up`.
 //!
-//! A name in a path is that of a service or of a process. The two differ only for replicas and for infrastructure.
+//! `{name}` in a path is a service name or a process name. The two differ only for replicas and infrastructure.
 
 use std::sync::Arc;
 
@@ -86,7 +86,7 @@ async fn fetch(console: &Arc<Console>, view: &View, topology: &Topology, service
     }
 }
 
-/// The state stores of a processor, and the rows of the requested one or else of the first that can be queried.
+/// Reads a processor's state stores, and the rows of the requested store or, by default, of the first queryable one.
 fn stores(system: &dyn System, service: &str, mut request: StateRequest) -> Fetched {
     let stores = system.kept(service, &StateRequest::default());
     if request.stage.is_empty() {

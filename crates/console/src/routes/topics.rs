@@ -48,7 +48,7 @@ async fn config(State(console): Shared, view: View, Path(name): Path<String>) ->
     page.live().render(pages::config::config(&view, &described, declared))
 }
 
-/// A topic with its configuration. The poll reads that only for the topics of the manifest.
+/// Returns a topic with its configuration. Only declared topics have it polled, so others need a query.
 async fn described(console: &Console, name: &str) -> Described {
     let comparison = console.poller.polled().comparison.clone()?;
     let Some(topic) = comparison.observed.topics.get(name).cloned() else { return Ok(None) };

@@ -46,8 +46,8 @@ impl Counter {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Counts {
     values: BTreeMap<(Counter, String), f64>,
-    /// The cumulative buckets of the handler histogram over all topics. The key is the bits of the upper bound, which
-    /// sort like the bound because it is positive.
+    /// The cumulative buckets of the handler histogram, summed over all topics. The key is `f64::to_bits` of the upper
+    /// bound, which preserves the order of positive numbers.
     buckets: BTreeMap<u64, f64>,
 }
 

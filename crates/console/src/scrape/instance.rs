@@ -10,20 +10,19 @@ use monitoring::{InstanceReport, InstanceScrape};
 use super::exposition::{Counts, Exposition};
 use crate::ui::units::float;
 
-/// The time over which pages average rates, in milliseconds.
+/// The window over which rates are averaged.
 const WINDOW_MS: u64 = 60_000;
 
-/// An instance of a service.
 #[derive(Debug)]
 pub(crate) struct Instance {
     /// The name of the process under `topology up`, or else the address.
     pub(crate) name: String,
     pub(crate) address: String,
-    /// When `topology up` started it; `None` for a configured address.
+    /// When `topology up` started the instance; `None` for an instance at a configured address.
     pub(crate) started_at: Option<u64>,
     /// The last response, or why the last scrape failed.
     pub(crate) report: Result<InstanceReport, String>,
-    /// When it last responded, and its metrics then.
+    /// The time and the metrics of the last successful scrape.
     pub(super) last: Option<(u64, Exposition)>,
     intervals: VecDeque<Interval>,
 }
@@ -36,7 +35,7 @@ struct Interval {
     increase: Counts,
 }
 
-/// The time that a rate describes.
+/// The period over which a rate is averaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Period {
     LastScrape,
@@ -72,12 +71,12 @@ impl Instance {
         has_restarted
     }
 
-    /// The current metrics; `None` while it is unreachable.
+    /// The current metrics; `None` while the instance is unreachable.
     pub(crate) fn metrics(&self) -> Option<&Exposition> {
         self.last.as_ref().filter(|_| self.report.is_ok()).map(|(_, metrics)| metrics)
     }
 
-    /// When it last responded, in milliseconds since 1970.
+    /// The time of the last successful scrape, in milliseconds since 1970.
     pub(crate) fn responded_at(&self) -> Option<u64> {
         self.last.as_ref().map(|(at_ms, _)| *at_ms)
     }
@@ -86,7 +85,7 @@ impl Instance {
         self.metrics().is_some_and(|metrics| metrics.is_ready)
     }
 
-    /// The increase of each counter per second; `None` until it has responded twice in a row.
+    /// The increase of each counter per second; `None` until two consecutive scrapes have succeeded.
     pub(crate) fn rates(&self, period: Period) -> Option<Counts> {
         let count = if period == Period::LastScrape { 1 } else { self.intervals.len() };
         let intervals = self.intervals.iter().rev().take(count);

@@ -27,7 +27,7 @@ pub(crate) struct Summary {
     /// The rate of every counter.
     #[serde(skip)]
     pub(crate) rates: Counts,
-    /// Every counter, since each instance started.
+    /// The total of every counter since each instance started.
     #[serde(skip)]
     pub(crate) totals: Counts,
 }
@@ -42,7 +42,7 @@ pub(crate) struct StageSummary {
     pub(crate) watermark_seconds: Option<f64>,
     pub(crate) watermark_delay_seconds: Option<f64>,
     pub(crate) late_rate: Option<f64>,
-    /// Since each instance started.
+    /// The number of late records since each instance started.
     pub(crate) late_records: Option<f64>,
     pub(crate) keys: Option<f64>,
 }
@@ -118,7 +118,7 @@ fn changelogs(topology: &Topology, service: &Service) -> BTreeMap<String, StageI
     topics.map(|topic| (topic.name.to_string(), topic.role.stage())).collect()
 }
 
-/// When the lowest watermark of a stage was read, and that watermark, both in seconds since 1970.
+/// Returns the scrape time and the value of a stage's lowest watermark, both in seconds since 1970.
 fn watermark(instances: &[Instance], stage: &str) -> Option<(f64, f64)> {
     let lowest = |instance: &Instance| {
         let Exposition { watermarks, .. } = instance.metrics()?;

@@ -5,7 +5,7 @@
 
 use maud::{Markup, Render, html};
 
-/// How good a status is. The text always says it too, so that colour is never the only signal.
+/// The severity of a status, shown as a colour. The text must state it too, so that colour is never the only signal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Tone {
     #[default]
@@ -28,12 +28,11 @@ impl Tone {
     }
 }
 
-/// A short status.
 pub(crate) fn badge(tone: Tone, text: impl Render) -> Markup {
     html! { span class={ "badge " (tone.class()) } { (text) } }
 }
 
-/// A message across the page.
+/// A full-width message.
 pub(crate) fn notice(tone: Tone, content: impl Render) -> Markup {
     html! { div class={ "notice " (tone.class()) } { (content) } }
 }
@@ -43,7 +42,7 @@ pub(crate) fn unavailable(what: &str, why: &str) -> Markup {
     notice(Tone::Bad, html! { strong { (what) " unavailable: " } (why) })
 }
 
-/// What a page shows instead of an empty list: what is absent, and how to get it.
+/// The placeholder for an empty list. `title` says what is missing, and `hint` how to get it.
 pub(crate) fn empty(title: &str, hint: impl Render) -> Markup {
     html! { div .empty { p { strong { (title) } } p { (hint) } } }
 }
@@ -92,7 +91,6 @@ impl Tile {
     }
 }
 
-/// A row of tiles.
 pub(crate) fn tiles(tiles: impl IntoIterator<Item = Tile>) -> Markup {
     html! {
         dl .tiles {

@@ -14,11 +14,11 @@ use crate::series::{self, Key, Metric, Point};
 /// The number of line colours in the style sheet. Further series are omitted.
 pub(crate) const MAX_SERIES: usize = 6;
 
-/// The most events that a chart marks, and that the event list shows.
+/// The maximum number of event markers in a chart.
 const MAX_MARKERS: usize = 60;
 const MAX_LISTED: usize = 10;
 
-/// How the values of a chart are written.
+/// The unit in which a chart's values are formatted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unit {
     Count,
@@ -47,7 +47,7 @@ impl Unit {
     }
 }
 
-/// A chart under construction.
+/// A builder for a chart.
 #[derive(Debug)]
 pub(crate) struct Chart<'a> {
     title: String,

@@ -5,19 +5,18 @@ use serde_json::Value;
 
 use super::units;
 
-/// The most characters of one string that are shown.
+/// The maximum number of characters shown of a string.
 const MAX_CHARACTERS: usize = 4_000;
 
 /// The approximate number of bytes of markup after which further members are omitted.
 const BUDGET: usize = 40_000;
 
-/// The markup around one member, in bytes.
+/// The estimated size of the markup around one member, in bytes.
 const MEMBER_COST: usize = 80;
 
-/// Deeper levels start folded.
+/// The number of levels that are initially expanded.
 const OPEN_LEVELS: usize = 3;
 
-/// The tree of a value.
 pub(crate) fn tree(value: &Value) -> Markup {
     let mut budget = BUDGET;
     html! { div .json { (node(None, value, 0, &mut budget)) } }

@@ -5,7 +5,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::View;
 
-/// Everything except the unreserved characters of a URL.
+/// The characters to percent-encode: all except ASCII letters, digits, `-`, `_` and `.`.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// Percent-encodes a path segment or a query value.

@@ -25,7 +25,7 @@ pub(crate) enum Section {
 }
 
 impl Section {
-    /// The entries under their headings.
+    /// The sidebar's entries, grouped by heading.
     pub(crate) const MENU: [(&str, &[Self]); 4] = [
         ("", &[Self::Overview, Self::Graph]),
         ("System", &[Self::Services, Self::Processors, Self::DeadLetters]),
@@ -33,7 +33,7 @@ impl Section {
         ("Manifest", &[Self::Drift, Self::Cost]),
     ];
 
-    /// Its path, its title, and its icon as an SVG path in a square of 16.
+    /// The section's URL path, its title, and its icon as an SVG path in a 16×16 box.
     pub(crate) fn entry(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Overview => ("/", "Overview", "M2 2h5v7H2zM9 2h5v3H9zM9 7h5v7H9zM2 11h5v3H2z"),
@@ -62,7 +62,7 @@ impl Section {
     }
 }
 
-/// A page under construction.
+/// A builder for a page.
 #[derive(Debug)]
 pub(crate) struct Page<'a> {
     view: &'a View,
@@ -78,7 +78,7 @@ pub(crate) struct Page<'a> {
 }
 
 impl<'a> Page<'a> {
-    /// A page of a section. If the title differs from that of the section, a breadcrumb leads back to it.
+    /// Starts a page in a section. If `title` is not the section's title, a breadcrumb links back to the section.
     pub(crate) fn new(view: &'a View, section: impl Into<Option<Section>>, title: impl Into<String>) -> Self {
         Self {
             view,
@@ -121,7 +121,7 @@ impl<'a> Page<'a> {
         Self { has_charts: true, ..self }
     }
 
-    /// Makes the browser fetch the page every second and patch what has changed. Give list items that move an `id`.
+    /// Makes the browser refetch the page every second and patch the DOM. List items that can move need an `id`.
     pub(crate) fn live(self) -> Self {
         Self { is_live: true, ..self }
     }

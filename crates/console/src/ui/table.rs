@@ -32,14 +32,14 @@ struct Column<'a, R> {
 }
 
 impl<R> Column<'_, R> {
-    /// Its name in the parameter `sort`.
+    /// The column's name in the `sort` query parameter.
     fn slug(&self) -> String {
         self.title.to_lowercase().replace(' ', "-")
     }
 }
 
 impl<'a, R> Table<'a, R> {
-    /// `label` names the table for screen readers and must be unique on its page; `noun` is what one row is.
+    /// `label` names the table for screen readers and must be unique on its page. `noun` names one row.
     pub(crate) fn new(label: impl Into<String>, noun: &'a str) -> Self {
         Self { label: label.into(), noun, prefix: "", columns: Vec::new(), matcher: None, controls: html! {} }
     }
@@ -80,7 +80,7 @@ impl<'a, R> Table<'a, R> {
         self
     }
 
-    /// Adds a filter field, which selects the rows whose `text` contains its value in any case.
+    /// Adds a filter field that selects the rows whose `text` contains the input, ignoring case.
     pub(crate) fn searchable<T: AsRef<str>>(self, text: impl Fn(&R) -> T + 'a) -> Self {
         let matcher = move |row: &R, search: &str| text(row).as_ref().to_lowercase().contains(search);
         Self { matcher: Some(Box::new(matcher)), ..self }

@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 pub(crate) use provision::render::size as bytes;
 
-/// What stands for a value that is not known.
+/// The placeholder for an unknown value.
 pub(crate) const UNKNOWN: &str = "–";
 
 /// The last millisecond of the year 9999, where RFC 3339 ends.
@@ -79,7 +79,7 @@ pub(crate) fn seconds(seconds: f64) -> String {
     }
 }
 
-/// A quantile of the handler latency. The last bucket of the histogram has no upper bound, and starts at one minute.
+/// Formats a latency quantile. One minute or more gets `≥`, because the histogram's last bucket starts there.
 pub(crate) fn latency(value: f64) -> String {
     format!("{}{}", if value >= 60.0 { "≥ " } else { "" }, seconds(value))
 }

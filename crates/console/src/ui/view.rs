@@ -16,7 +16,7 @@ pub(crate) struct Site {
     pub(crate) allows_writes: bool,
 }
 
-/// What every page shows of the system's problems.
+/// The problem counts and warnings that every page shows.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Alerts {
     pub(crate) problems: usize,

@@ -10,7 +10,7 @@ use crate::acls::decision::{self, Decision, PrincipalAccess};
 use crate::acls::{ANONYMOUS, AclEntry, AclReport, AclStatus, ClusterAcls};
 use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
-/// The most principals that a summary names.
+/// The maximum number of principals named in a summary.
 const MAX_NAMES: usize = 6;
 
 pub(super) fn page(
@@ -148,7 +148,7 @@ fn explanation(entry: &AclEntry<'_>) -> Markup {
     }
 }
 
-/// The ACLs on the cluster resource that give access to every topic.
+/// A notice about ACLs on the cluster resource that give access to every topic.
 fn through_cluster(entries: &[AclEntry<'_>]) -> Markup {
     let rows = decision::access(entries, Resource::Cluster, Resource::CLUSTER_NAME);
     let effects = [

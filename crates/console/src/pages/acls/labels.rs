@@ -1,4 +1,4 @@
-//! Writes the parts of an ACL, with the names that `kafka-acls` uses.
+//! Renders the parts of an ACL with the names that `kafka-acls` uses.
 
 use maud::{Markup, html};
 use topology::access::{Acl, Operation, Pattern, Resource};
@@ -7,14 +7,14 @@ use super::PARAMETERS;
 use crate::acls::AclStatus;
 use crate::ui::{self, Tone};
 
-/// A resource type, a pattern type and a name.
+/// A resource type, a name and a pattern type.
 pub(super) type ResourcePattern<'a> = (Resource, &'a str, Pattern);
 
 pub(super) fn pattern_of(acl: &Acl) -> ResourcePattern<'_> {
     (acl.right.resource, &acl.right.name, acl.right.pattern)
 }
 
-/// The name of a pattern. It links to the access of a single resource, or else to the ACLs with that name.
+/// Renders a pattern. A literal name links to that resource's access page, and a prefix to a search of the ACLs.
 pub(super) fn pattern((resource, name, pattern): ResourcePattern<'_>) -> Markup {
     let parameter = PARAMETERS.into_iter().find(|(_, known)| *known == resource).map_or("search", |(key, _)| key);
     let link = |parameter: &str| format!("/acls?{parameter}={}", ui::encode(name));
@@ -77,7 +77,7 @@ pub(super) fn status(status: AclStatus) -> Markup {
     ui::badge(tone, name)
 }
 
-/// Why the manifest derives an ACL.
+/// Renders the reasons why the manifest needs an ACL.
 pub(super) fn reasons(reasons: &[String]) -> Markup {
     crate::pages::drift::with_code(&reasons.join("; "))
 }

@@ -10,7 +10,7 @@ use crate::acls::decision::{Decision, decide, overrides};
 use crate::acls::{AclEntry, AclStatus};
 use crate::ui::{self, Table, Tone, View, units};
 
-/// The most names in a cell.
+/// The maximum number of names in a cell.
 const MAX_NAMES: usize = 4;
 
 /// The ACLs that share a principal or a resource pattern.
@@ -41,7 +41,7 @@ impl<'a, K> Bucket<'a, K> {
         self.entries.iter().map(|entry| entry.status).min()
     }
 
-    /// Counts the differences from the manifest, and the DENY rules that it has or that override its ALLOW rules.
+    /// Counts missing and undeclared ACLs, and DENY rules that are in this bucket or override its ALLOW rules.
     fn status(&self, all: &[AclEntry<'_>]) -> Markup {
         let count = |status| self.entries.iter().filter(|entry| entry.status == status).count();
         let (missing, undeclared) = (count(AclStatus::Missing), count(AclStatus::Undeclared));
@@ -96,7 +96,7 @@ pub(super) fn resources<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
         .render(view, buckets(entries, labels::pattern_of))
 }
 
-/// One row for each ACL. `entries` must have all ACLs that apply to their principals.
+/// Renders one row per ACL. For each principal, `entries` must include every ACL that applies to that principal.
 pub(super) fn bindings<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
     let name = |status| labels::status_style(status).0;
     let selected = view.get("status");
@@ -128,7 +128,7 @@ pub(super) fn bindings<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
         .render(view, entries.iter().copied().filter(|entry| selected.is_empty() || name(entry.status) == selected))
 }
 
-/// A remark if other ACLs override an ALLOW, or make up for a missing one.
+/// A remark if a DENY overrides this ALLOW, or if this ALLOW is missing but a broader ACL covers it.
 fn effect(entry: &AclEntry<'_>, entries: &[AclEntry<'_>]) -> Markup {
     if entry.acl.is_denial {
         return html! {};

@@ -11,7 +11,7 @@ use crate::cost::{CostReport, PARTS};
 use crate::pages::drift::with_code;
 use crate::ui::{self, Table, View, units};
 
-/// The most topics that an assumption names.
+/// The maximum number of topics listed for one assumption.
 const MAX_TOPICS: usize = 15;
 
 pub(super) fn caveats(CostReport { scenario, load, estimates, .. }: &CostReport) -> Markup {

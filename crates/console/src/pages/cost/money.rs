@@ -26,7 +26,7 @@ pub(super) fn unit_price(price: Amount) -> String {
     }
 }
 
-/// A signed difference; `None` if a line that differs has no price.
+/// Formats a signed difference. `None` means that a line item that differs has no price.
 pub(super) fn difference(dollars: Option<f64>) -> String {
     match dollars {
         None => "no price".to_owned(),
@@ -36,7 +36,7 @@ pub(super) fn difference(dollars: Option<f64>) -> String {
     }
 }
 
-/// A quantity that is never rounded to zero.
+/// Formats a quantity so that a small positive value never appears as zero.
 pub(super) fn quantity(value: f64) -> String {
     match value {
         f64::MIN_POSITIVE..0.0001 => "under 0.0001".to_owned(),

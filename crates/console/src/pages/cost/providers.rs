@@ -50,7 +50,7 @@ pub(super) fn comparison(view: &View, report: &CostReport) -> Markup {
     ui::card_with("Per month, by provider", legend, body)
 }
 
-/// The lower bound of each category, followed by a grey segment up to the upper bound of the total.
+/// A stacked bar: the lower bound of each category, then a grey segment up to the upper bound of the total.
 fn bar(estimate: &Estimate, longest: f64) -> Markup {
     let percent = |dollars: f64| format!("{:.2}%", dollars / longest * 100.0);
     let start = |index: usize| PARTS[..index].iter().map(|(part, _)| estimate.part(*part).least).sum::<f64>().abs();

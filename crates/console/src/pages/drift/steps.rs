@@ -1,6 +1,6 @@
 //! The steps of a plan or a run as a table.
 //!
-//! Each row is built from the lines that `topology plan` prints for its step, so that both describe every kind of change alike.
+//! Rows are parsed from the output of `topology plan`, so that the console and the CLI use the same words.
 
 use maud::{Markup, html};
 use provision::plan::Step;
@@ -11,7 +11,7 @@ use super::with_code;
 use crate::pages::config::in_units;
 use crate::ui::{self, Table, Tone, View};
 
-/// A step in the words of `topology plan`.
+/// A step as `topology plan` prints it.
 struct StepText {
     /// `+`, `~` or `-`.
     sign: String,

@@ -1,4 +1,4 @@
-//! The records of one key across the lineage on one timeline, and what was searched in each topic.
+//! Follows a key: its records from all downstream topics on one timeline, and what was searched in each topic.
 
 use axum::response::Html;
 use maud::{Markup, html};
@@ -11,7 +11,7 @@ use crate::lineage::{LineageTopic, TopicRole};
 use crate::scans::{ScanStatus, Snapshot};
 use crate::ui::{self, Page, Section, Tone, View, badge, card, empty, encode, json, notice, units};
 
-/// The page. There is no scan until there are a key and a topic to search.
+/// Renders the page. `scan` is `None` until there is both a key and a topic to search.
 pub(crate) fn page(
     view: &View,
     topology: Option<&Topology>,
@@ -134,7 +134,7 @@ fn searched(report: Option<&TopicReport>) -> Markup {
     }
 }
 
-/// Why a topic can lack a record that derives from the key.
+/// Explains why a topic might show no record for the key even though one reached it.
 fn limits(topic: &LineageTopic, report: Option<&TopicReport>) -> Markup {
     html! {
         @for change in &topic.key_changes {

@@ -9,7 +9,6 @@ use super::record;
 use crate::confirmations;
 use crate::ui::{Page, Section, Tone, View, card, json, notice, topic_link};
 
-/// The fields of the form.
 #[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct ProduceForm {
@@ -21,7 +20,7 @@ pub(crate) struct ProduceForm {
     /// Empty for a preview.
     pub(crate) confirm: String,
     pub(crate) token: String,
-    /// The id of the preview that is confirmed.
+    /// The id of the preview that this form confirms.
     pub(crate) preview: String,
 }
 
@@ -81,7 +80,7 @@ fn editor(form: &ProduceForm) -> Markup {
             input type="hidden" name="token" value=(form.token);
             label .field-filter { span { "Key" } input name="key" value=(form.key) placeholder="null" autocomplete="off"; }
             label .field-key { span { "Partition" } input name="partition" value=(form.partition) placeholder="chosen by the key" autocomplete="off"; }
-            // A browser drops the first line break of a text area.
+            // A browser drops a leading line break in a `textarea`, so an extra one preserves the value's own.
             label .field-wide {
                 span { "Value: JSON, or plain text for a string topic. In a topic with several types, write {\"Type\": {…}}." }
                 textarea name="value" rows="12" spellcheck="false" { "\n" (form.value) }

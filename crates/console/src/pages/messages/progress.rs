@@ -1,14 +1,14 @@
-//! The state of a scan: how far it is, how to cancel it, and what its result lacks.
+//! The status of a scan: its progress, the link that cancels it, and warnings about an incomplete result.
 
 use maud::{Markup, html};
 
 use crate::scans::{ScanStatus, Snapshot};
 use crate::ui::{Tone, View, notice, unavailable, units};
 
-/// A finished scan that is older than this many seconds shows its age.
+/// A finished scan shows its age once it is this old.
 const STALE_SECONDS: u64 = 30;
 
-/// The state of a scan above its `content`. While it runs, `data-poll` is the URL of its progress.
+/// Renders the status of a scan above `content`. While the scan runs, `data-poll` holds the URL to poll for progress.
 pub(crate) fn region(view: &View, scan: &Snapshot, content: &Markup) -> Markup {
     let poll = (scan.status == ScanStatus::Running).then(|| view.with(&[("scan", &scan.id)]));
     html! {
@@ -67,7 +67,7 @@ fn status(view: &View, scan: &Snapshot) -> Markup {
     }
 }
 
-/// Why there are no records. A syntax error in a filter has further lines that point at it.
+/// Renders a scan error. Lines after the first, which point at a syntax error in a filter, are preformatted.
 pub(crate) fn scan_error(why: &str) -> Markup {
     let (first, rest) = why.split_once('\n').unwrap_or((why, ""));
     html! { (unavailable("Records", first)) @if !rest.is_empty() { pre .record-error { (rest) } } }

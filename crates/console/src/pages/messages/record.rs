@@ -6,13 +6,13 @@ use serde_json::Value;
 
 use crate::ui::{self, Tone, badge, encode, json, units};
 
-/// How many bytes of a key or a value the line shows.
+/// The length of a key, value or error on the collapsed line: characters for a string, bytes for other JSON.
 const PREVIEW_BYTES: usize = 300;
 
-/// A larger record is not embedded in the page for copying.
+/// The largest record or value that is embedded in the page for the copy buttons.
 const MAX_COPY_BYTES: usize = 20_000;
 
-/// How a record is first shown.
+/// Whether a record is initially collapsed or expanded.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fold {
     Collapsed,
@@ -29,7 +29,7 @@ pub(crate) fn list<'a>(records: impl IntoIterator<Item = &'a Value>, fold: Fold)
     }
 }
 
-/// A list item. `control` precedes the line, and `location` is its second column.
+/// Renders a record as a list item. `control`, such as a checkbox, precedes it; `location` is its second column.
 pub(crate) fn row(record: &Value, control: &Markup, location: &Markup, fold: Fold) -> Markup {
     let id = format!("record:{}:{}:{}", json::text(&record["topic"]), record["partition"], record["offset"]);
     html! {
@@ -54,7 +54,7 @@ pub(crate) fn position(record: &Value) -> Markup {
     html! { (record["partition"]) ":" (record["offset"]) }
 }
 
-/// An RFC 3339 timestamp.
+/// Renders an RFC 3339 timestamp as a `<time>` element.
 pub(crate) fn time(timestamp: &Value) -> Markup {
     html! {
         @match timestamp.as_str() {
@@ -111,7 +111,7 @@ fn schema(id: u64, version: &Value) -> Markup {
 fn labels(record: &Value) -> Markup {
     html! {
         @if record["dead_letter"]["replayed"] == true { (badge(Tone::Good, "Replayed")) " " }
-        // The dead-letter page has the error as a heading.
+        // The dead-letter page already shows the error as a heading, so it is not repeated there.
         @if let (Some(error), Value::Null) = (record["headers"]["topology-error"].as_str(), &record["dead_letter"]) {
             span .bad { (error.chars().take(PREVIEW_BYTES).collect::<String>()) } " "
         }
@@ -144,7 +144,7 @@ fn is_omitted(record: &Value) -> bool {
     record[DETAILS]["is_value_omitted"] == true
 }
 
-/// A key or a value; or why it cannot be decoded, with its bytes.
+/// Renders the key or the value. If it cannot be decoded, renders the reason and its bytes instead.
 fn part(record: &Value, side: &str) -> Markup {
     let unreadable = &record["unreadable"][side];
     html! {
@@ -167,7 +167,7 @@ fn part(record: &Value, side: &str) -> Markup {
     }
 }
 
-/// Why a dead letter failed, and its original record.
+/// The error of a dead letter, with a link to its original record.
 fn failure(record: &Value) -> Markup {
     let letter = &record["dead_letter"];
     html! {

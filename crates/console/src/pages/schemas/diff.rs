@@ -98,7 +98,7 @@ fn changes(differences: &Value) -> Markup {
 fn rows(unified: &str, old_lines: usize) -> Vec<Row<'_>> {
     let mut rows = Vec::new();
     let (mut old, mut new) = (1, 1);
-    // The first row of this change that has no added line yet.
+    // The index of the first row in the current change that has no added line yet.
     let mut unpaired = 0;
     for line in unified.lines() {
         match line.split_at_checked(1) {
@@ -153,7 +153,7 @@ fn cells(row: &Row<'_>) -> Markup {
     }
 }
 
-/// Splits a line into the words that it shares with `other` at its start, the rest, and those shared at its end.
+/// Splits a line into the prefix that it shares with `other`, the changed words, and the shared suffix.
 fn split<'a>(line: &'a str, other: &str) -> [&'a str; 3] {
     let is_boundary = |character: char| !character.is_alphanumeric();
     let shared = |(one, other): (&str, &str)| (one == other).then_some(one.len());

@@ -1,4 +1,4 @@
-//! The frame of a subject's page, with its tabs and its version selector, and the tab with the source.
+//! The header of a subject's page, with its tabs and version selector, and the Source tab.
 
 use axum::response::Html;
 use maud::{Markup, html};
@@ -9,7 +9,7 @@ use crate::pages::topics;
 use crate::system::{Version, Versions};
 use crate::ui::{self, Page, Section, Tone, View, units};
 
-/// The most lines of a schema that a page shows.
+/// The maximum number of schema lines on a page.
 pub(super) const MAX_LINES: usize = 5_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(crate) enum Tab {
 }
 
 impl Tab {
-    /// `old` and `new` select the diff without a `tab` parameter.
+    /// The selected tab. Without a `tab` parameter, an `old` or `new` parameter selects the diff.
     pub(crate) fn of(view: &View) -> Self {
         match view.get("tab") {
             "source" => Self::Source,

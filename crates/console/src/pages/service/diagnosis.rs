@@ -1,4 +1,4 @@
-//! Explains why a service is behind or failing. It lists the evidence that was observed, and guesses nothing.
+//! Explains why a service is behind or failing. It lists only observed evidence, and does not guess at causes.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +13,13 @@ use crate::poller::now;
 use crate::scrape::Counter;
 use crate::ui::{self, Tone, json, units};
 
-/// How far back restarts and rebalances count, in milliseconds.
+/// The window in which restarts and rebalances are counted.
 const RECENT_MS: u64 = 600_000;
 
-/// This many rebalances in that time are more than a start or a deployment explains.
+/// The number of rebalances within `RECENT_MS` that is reported. A start or a deployment can explain fewer.
 const MANY_REBALANCES: usize = 4;
 
-/// The most instances that one kind of finding names, and the most log lines that are quoted.
+/// The maximum number of instances named per kind of finding, and of quoted log lines.
 const MAX_LISTED: usize = 3;
 
 /// The diagnosis; empty for a service without problems.
@@ -33,7 +33,7 @@ pub(super) fn diagnosis(snapshot: &Snapshot<'_>, logs: &[Log]) -> Markup {
         errors.map(|line| json::clipped(line)).collect::<Vec<_>>()
     };
     let mut errors: Vec<String> = logs.iter().flat_map(lines).collect();
-    // Log lines start with their time.
+    // Log lines start with a timestamp, so this sorts them chronologically.
     errors.sort();
     let errors = &errors[errors.len().saturating_sub(MAX_LISTED)..];
     let body = html! {
@@ -130,7 +130,7 @@ fn disruptions(snapshot: &Snapshot<'_>) -> impl Iterator<Item = String> {
     findings.into_iter().flatten()
 }
 
-/// Where the lag is, and how the produce rate of that topic compares with the consume rate.
+/// Findings about the topic with the most lag: its produce and consume rates, and a partition with most of the lag.
 fn backlog(snapshot: &Snapshot<'_>) -> Vec<String> {
     let Some(group) = snapshot.group else { return Vec::new() };
     let due = || group.partitions.iter().filter(|partition| !snapshot.polled.sample.delayed.contains(&partition.topic));
@@ -152,7 +152,7 @@ fn backlog(snapshot: &Snapshot<'_>) -> Vec<String> {
     findings
 }
 
-/// The latency, if handlers are running at least half of the time.
+/// A finding about the handler's latency, if handlers are busy at least half of the time.
 fn latency(snapshot: &Snapshot<'_>) -> Option<String> {
     let summary = &snapshot.summary;
     let is_busy = summary.rates.sum(Counter::HandlerSeconds, |_| true) >= 0.5 && snapshot.verdict() != Verdict::Stopped;
@@ -161,7 +161,7 @@ fn latency(snapshot: &Snapshot<'_>) -> Option<String> {
     Some(format!("Its handler is busy: one attempt takes about {median} at the median, and {tail} at p99."))
 }
 
-/// The first findings about instances, and the number of the others.
+/// Keeps the first `MAX_LISTED` findings, and replaces the rest with their count.
 fn abridged(mut findings: impl Iterator<Item = String>) -> Vec<String> {
     let mut listed: Vec<String> = findings.by_ref().take(MAX_LISTED).collect();
     let others = findings.count();

@@ -31,7 +31,7 @@ pub(super) fn diagram(snapshot: &Snapshot<'_>) -> Markup {
         }
         for input in &stage.inputs {
             let from = &nodes[input.value.0].id;
-            // A stage counts what it receives from all its inputs together.
+            // A stage reports one rate for all its inputs, so an edge gets a rate only if it is the sole input.
             let rate = snapshot.figure(figures.rate.filter(|_| stage.inputs.len() == 1), units::rate);
             overlay.edge(from, to).amount = rate.unwrap_or_default();
             let (from, to, kind) = (from.clone(), to.clone(), EdgeKind::Records);

@@ -20,7 +20,7 @@ pub(super) fn watermark_tile(snapshot: &Snapshot<'_>) -> Option<Tile> {
     )
 }
 
-/// One chart for each figure that some stage has had, with a line for each such stage.
+/// One chart for each stage metric that has data, with one line per stage.
 pub(super) fn charts(snapshot: &Snapshot<'_>) -> Vec<Chart<'static>> {
     let kinds = [
         ("Watermark delay by stage", Unit::Seconds, Metric::WatermarkDelay),
@@ -40,7 +40,7 @@ pub(super) fn charts(snapshot: &Snapshot<'_>) -> Vec<Chart<'static>> {
     kinds.into_iter().filter_map(chart).collect()
 }
 
-/// The table of stages; empty for other services.
+/// The table of stages; empty unless the service is a processor.
 pub(super) fn stages(view: &View, snapshot: &Snapshot<'_>) -> Markup {
     let cell = |value, format| html! { (snapshot.figure(value, format).as_deref().unwrap_or(units::UNKNOWN)) };
     let state = Tab::State.href(snapshot.name());
@@ -63,7 +63,7 @@ pub(super) fn stages(view: &View, snapshot: &Snapshot<'_>) -> Markup {
     html! { @if !snapshot.summary.stages.is_empty() { (ui::card("Stages", table.render(view, &snapshot.summary.stages))) } }
 }
 
-/// The input partition that holds back the lowest watermark of a stage. A partition without a watermark is lowest.
+/// The input partition that holds back a stage's lowest watermark. A missing watermark counts as the lowest.
 fn holder<'a>(snapshot: &Snapshot<'a>, stage: &StageSummary) -> Option<&'a str> {
     let holders = snapshot.reachable().flat_map(|(_, metrics)| {
         let own = metrics.held_by.iter().filter(|((name, _), _)| *name == stage.stage);

@@ -6,7 +6,7 @@ use super::Snapshot;
 use crate::pages::services::no_addresses;
 use crate::ui::{self, View, json, units};
 
-/// The most lines of raw metrics that are shown.
+/// The maximum number of raw metric lines shown.
 const MAX_METRIC_LINES: usize = 2_000;
 
 /// The end of the log of a process.

@@ -20,7 +20,7 @@ pub(crate) struct Snapshot<'a> {
     pub(crate) service: &'a Service,
     pub(crate) polled: &'a PolledState,
     pub(crate) group: Option<&'a GroupStatus>,
-    /// Its processes under `topology up`, whether they run or not.
+    /// The service's processes under `topology up`, including those that are not running.
     pub(crate) processes: Vec<&'a ProcessStatus>,
     /// The instances that are scraped.
     pub(crate) instances: &'a [Instance],
@@ -82,7 +82,7 @@ impl<'a> Snapshot<'a> {
         ui::badge(tone, text)
     }
 
-    /// How many instances are ready, and how many there are; `None` if none is known.
+    /// The number of ready instances and the total; `None` if no instance is known.
     pub(super) fn ready_count(&self) -> Option<(usize, usize)> {
         if self.processes.is_empty() || self.instances.iter().any(|instance| instance.started_at.is_none()) {
             let ready = self.instances.iter().filter(|instance| instance.is_ready()).count();
@@ -92,7 +92,7 @@ impl<'a> Snapshot<'a> {
         Some((ready, self.processes.len()))
     }
 
-    /// The same as text: `2 / 3`.
+    /// Formats `ready_count` as `2 / 3`.
     pub(crate) fn readiness(&self) -> Option<String> {
         self.ready_count().map(|(ready, all)| format!("{ready} / {all}"))
     }
@@ -117,7 +117,7 @@ impl<'a> Snapshot<'a> {
         Some(if is_lower_bound { format!("over {time}") } else { time })
     }
 
-    /// Formats a sum or a maximum over the instances, as a lower bound if one of them is missing.
+    /// Formats a sum or a maximum over the instances, with `≥` if the metrics of an instance are missing.
     pub(crate) fn figure(&self, value: Option<f64>, format: fn(f64) -> String) -> Option<String> {
         value.map(|value| format!("{}{}", if self.summary.is_partial { "≥ " } else { "" }, format(value)))
     }
@@ -131,7 +131,7 @@ impl<'a> Snapshot<'a> {
         self.instances.iter().filter_map(|instance| Some((instance, instance.metrics()?)))
     }
 
-    /// The subjects of the chart markers that concern the service.
+    /// The event subjects whose markers appear on the service's charts: its name and its group id.
     pub(super) fn subjects(&self) -> Vec<&'a str> {
         [self.name()].into_iter().chain(self.service.group().map(topology::name::GroupId::as_str)).collect()
     }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{Fetched, Snapshot, Tab};
 use crate::ui::{self, Table, Tone, View, json, units};
 
-/// A value with more characters than this is folded.
+/// A value with more characters than this is collapsed.
 const INLINE_CHARACTERS: usize = 110;
 
 /// The state store of a stage, over all partitions.
@@ -75,7 +75,7 @@ fn stores(response: &Value) -> Vec<Store<'_>> {
         .collect()
 }
 
-/// The rows of a response. The keys of an aggregate lead to their events.
+/// Renders the rows of a query response. For an aggregate, each key links to that entity's events.
 pub(super) fn rows(view: &View, snapshot: &Snapshot<'_>, response: &Value) -> Markup {
     let rows = items(response, "rows");
     let mut table = Table::<&Value>::new("Rows", "matching row")
@@ -106,7 +106,7 @@ pub(super) fn rows(view: &View, snapshot: &Snapshot<'_>, response: &Value) -> Ma
     }
 }
 
-/// A value on one line, which unfolds to a tree if it is long.
+/// Renders a value on one line. A long value expands to a tree.
 pub(super) fn value(value: &Value) -> Markup {
     let text = value.to_string();
     html! {
