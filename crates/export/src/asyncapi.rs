@@ -69,7 +69,7 @@ fn document(topology: &Topology, version: &str) -> Value {
     document
 }
 
-/// The servers and security schemes of those external clusters on which every topic exists under its channel's name.
+/// The servers and security schemes. An external cluster is included only if it has every topic under the same name.
 fn servers(topology: &Topology) -> (Map<String, Value>, Map<String, Value>) {
     let (mut servers, mut logins) = (Map::new(), Map::new());
     for environment in &topology.environments {
@@ -105,7 +105,7 @@ fn server(environment: &Environment, cluster: &ExternalCluster, address: &str) -
     if let Registry::External { url, .. } = &environment.registry {
         let template = Template::new(url.value.as_str(), url.location);
         if template.variables().next().is_some() {
-            // Server variables do not apply to bindings.
+            // A binding cannot use server variables, so the URL goes into the description.
             let url = substituted(&template, |name| format!("<{name}>"));
             server["description"] = format!("The schema registry is at `{url}`, from environment variables.").into();
             return server;
@@ -206,8 +206,8 @@ pub(crate) fn strategy(strategy: SubjectNameStrategy) -> &'static str {
     }
 }
 
-/// The schema of keys. The bindings require `key` to match either a schema or a reference, but not both. A bare `$ref`
-/// matches both, so it is wrapped in `allOf`.
+/// The schema of a topic's keys. The bindings require `key` to be either a schema or a reference, and a bare `$ref`
+/// validates as both, so it is wrapped in `allOf`.
 fn key(topology: &Topology, payload: Payload) -> Value {
     let schemas = topology.schemas_of(payload);
     let references: Vec<Value> = schemas.iter().map(|id| reference(topology, *id)).collect();

@@ -63,7 +63,7 @@ impl Role {
     }
 }
 
-/// The variables that tell a service without generated code its group, its topics and its librdkafka properties.
+/// The variables that pass the group id, the topics and the librdkafka properties to a service without generated code.
 pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String, String)> {
     let config = |properties: Vec<Property>| object(properties).to_string();
     let mut variables = vec![("SERVICE", service.name.to_string())];
@@ -117,7 +117,7 @@ impl ClientSettings<'_> {
         self.role.is_none_or(|wanted| wanted == role) && role.is_needed_by(self.service)
     }
 
-    /// The connection properties that all clients name alike.
+    /// The connection properties, whose names are the same in all clients.
     fn connection(&self) -> Vec<Property> {
         let protocol = match login::security(self.environment).map(|security| security.protocol) {
             None | Some(SecurityProtocol::Plaintext) => "PLAINTEXT",
@@ -149,7 +149,7 @@ impl ClientSettings<'_> {
     }
 }
 
-/// The consumer properties, which librdkafka and Java name alike. Empty for a producer.
+/// The consumer properties, whose names are the same in librdkafka and Java. Empty for a producer.
 fn consumer(service: &Service) -> Vec<Property> {
     let Some(reading) = service.reading() else { return Vec::new() };
     owned(&[
@@ -168,7 +168,7 @@ fn librdkafka_producer(topology: &Topology, service: &Service) -> Vec<Property> 
     properties
 }
 
-/// The largest `max.message.bytes` of the output topics, if clients would not allow it by default.
+/// The largest `max.message.bytes` of the output topics, if it exceeds the clients' default limit.
 fn largest_record(topology: &Topology, service: &Service) -> Option<u32> {
     /// The default and the maximum of librdkafka's `message.max.bytes`.
     const CLIENT_LIMITS: (u32, u32) = (1_000_000, 1_000_000_000);

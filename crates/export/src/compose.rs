@@ -75,7 +75,7 @@ pub fn export(deployment: Deployment<'_>, build: &BuildContext) -> Result<Export
     export_over(deployment, build, Upgrade::default())
 }
 
-/// Like [`export`], with the steps from a previous export among the warnings.
+/// Like [`export`], but the warnings include the upgrade steps from a previous export.
 pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Upgrade<'_>) -> Result<Exported, Error> {
     let Deployment { topology, environment, resources, image, credentials, console } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
@@ -136,13 +136,12 @@ fn literal(text: &str) -> String {
     text.replace('$', "$$")
 }
 
-/// The labels of a container that runs a script. Compose recreates a container whose labels change, but not one whose
-/// `configs` do.
+/// A label with a script's hash. Compose recreates a container if its labels change, but not if its `configs` do.
 fn script_labels(content: &str) -> Json {
     json!({ "topology.content-hash": format!("{:08x}", name::hash(content)) })
 }
 
-/// A reference to a variable that Compose requires.
+/// A variable reference that makes Compose fail if the variable is unset.
 fn required(variable: &str) -> String {
     format!("${{{variable}:?set it in the environment or in .env}}")
 }
@@ -153,7 +152,7 @@ impl System<'_> {
         service::free_name(self.topology, name)
     }
 
-    /// Publishes a port on the host's loopback interface. If another container has its number, Docker chooses one.
+    /// Publishes a port on the host's loopback interface. If that host port is already published, Docker picks another.
     fn publish(&mut self, port: u32) -> String {
         if self.published.insert(port) { format!("127.0.0.1:{port}:{port}") } else { format!("127.0.0.1::{port}") }
     }

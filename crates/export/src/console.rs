@@ -40,7 +40,7 @@ pub(crate) fn client(topology: &Topology) -> Client<'static> {
     Client { name, principal: principal.expect("letters, digits and `-` are allowed"), service: None }
 }
 
-/// The variables, which replace the addresses and credentials of the manifest.
+/// The console's variables, which override the manifest's addresses and credentials.
 pub(crate) fn variables(
     topology: &Topology,
     environment: &Environment,
@@ -60,14 +60,14 @@ pub(crate) fn scraped(topology: &Topology) -> impl Iterator<Item = (&Service, u1
     generated.filter_map(|service| Some((service, service::http_port(service)?)))
 }
 
-/// The variable that lists where the instances of the services are; `None` if there are none.
+/// The variable that lists the addresses of the service instances; `None` if there are none.
 pub(crate) fn addresses<'t>(instances: impl IntoIterator<Item = (&'t Service, String, u16)>) -> Option<Variable> {
     let entry = |(service, host, port): (&Service, String, u16)| format!("{}=http://{host}:{port}", service.name);
     let entries: Vec<String> = instances.into_iter().map(entry).collect();
     (!entries.is_empty()).then(|| Variable::text("CONSOLE_SERVICES", entries.join(",")))
 }
 
-/// The variables with which a console in a container reaches the services. `host` names all instances of a service.
+/// The variables with which a console in a container reaches the services. `host` resolves to all instances of one.
 pub(crate) fn service_variables(
     topology: &Topology,
     credentials: Credentials,
@@ -78,7 +78,7 @@ pub(crate) fn service_variables(
     addresses(scraped(topology).map(|(service, port)| (service, host(service), port))).into_iter().chain(token)
 }
 
-/// The ACLs with which it can read the topology's own topics, and change nothing.
+/// The console's ACLs, which let it read the topology's own topics and change nothing.
 pub(crate) fn acls(topology: &Topology, resources: &Resources) -> Vec<DeclaredAcl> {
     use Operation::{Describe, DescribeConfigs, Read};
     let (principal, mut acls) = (client(topology).principal, Vec::new());
@@ -96,14 +96,14 @@ pub(crate) fn acls(topology: &Topology, resources: &Resources) -> Vec<DeclaredAc
     for topic in topology.existing_topics().filter(|topic| topic.external.is_some()) {
         allow(Resource::Topic, topic.name.as_str(), Pattern::Literal, &[Describe, DescribeConfigs]);
     }
-    // The prefix covers the group that records which dead letters were replayed.
+    // A prefixed ACL also covers the group that tracks which dead letters were replayed.
     for group in topology.services.iter().filter_map(Service::group) {
         allow(Resource::Group, group.as_str(), Pattern::Prefixed, &[Describe]);
     }
     acls
 }
 
-/// The note for a console to which the manifest grants nothing, although it manages ACLs.
+/// A warning if the manifest manages ACLs but grants the console none.
 pub(crate) fn acl_note(topology: &Topology) -> Option<String> {
     let principal = client(topology).principal;
     let has_acls = access::declared(topology).iter().any(|known| known.acl.principal == principal.as_str());

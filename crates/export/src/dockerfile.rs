@@ -42,15 +42,15 @@ pub fn context(topology: &Topology, root: &Path) -> BuildContext {
     }
 }
 
-/// The build context of the console's image, which has these files of the project in `root`.
+/// The build context of the console's image, which includes `sources` from the project in `root`.
 ///
-/// Fails for a path that does not fit on a line of a Dockerfile.
+/// Fails for a path that cannot be written on one line of a Dockerfile.
 pub fn console_context(root: &Path, sources: &[&str]) -> Result<BuildContext, Error> {
     sources.iter().try_for_each(|path| text::check_line(path, || format!("the path `{}`", path.escape_default())))?;
     Ok(containing(root, sources))
 }
 
-/// The smallest context with `root` and these paths, which are relative to it.
+/// The smallest context that contains `root` and `paths`, which are relative to `root`.
 fn containing(root: &Path, paths: &[&str]) -> BuildContext {
     let levels = |path| Path::new(path).components().take_while(|part| matches!(part, Component::ParentDir)).count();
     let above = paths.iter().map(levels).max().unwrap_or(0);
@@ -79,8 +79,8 @@ pub fn ignore_file(topology: &Topology) -> File {
     ignore_file_for("Dockerfile", topology, None)
 }
 
-/// Renders the ignore file of a Dockerfile. Docker reads it instead of the `.dockerignore` of the build context, so it repeats
-/// the patterns of that file. The secrets are last, because a later `!` pattern would include them again.
+/// Renders the ignore file of a Dockerfile. Docker reads it instead of the context's `.dockerignore`, so the `existing`
+/// patterns are copied. Secrets come last, so that no `!` pattern can include them again.
 pub fn ignore_file_for(dockerfile: &str, topology: &Topology, existing: Option<&str>) -> File {
     let existing = existing.map(|text| {
         format!(
@@ -108,7 +108,7 @@ pub fn secret_files(topology: &Topology) -> BTreeSet<String> {
     secret.filter_map(LoginFile::literal_source).chain(passwords).filter(|path| !path.starts_with('/')).collect()
 }
 
-/// The line that excludes a file wherever the build context begins.
+/// The ignore pattern that excludes a file, whichever directory is the build context.
 fn pattern(path: &str) -> Option<String> {
     let mut parts = Vec::new();
     for part in path.split('/').filter(|part| !matches!(*part, "" | ".")) {

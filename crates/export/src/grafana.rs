@@ -9,7 +9,7 @@ use crate::{File, name};
 /// The alert rules that are the same for every system.
 const ALERTS: &str = include_str!("alerts.yaml");
 
-/// One more rule for each service. A dead service has no metrics, so the rule has to name it.
+/// The alert rule for each service. A dead service exports no metrics, so the rule must name the service.
 const SERVICE_DOWN: &str = r#"      - alert: ServiceDown
         expr: absent(topology_service_ready{topology="TOPOLOGY", name="SERVICE"} == 1)
         for: 5m
@@ -99,7 +99,7 @@ const SIZE: (usize, usize) = (12, 8);
 /// Renders `dashboard.json` and `alerts.yaml`.
 pub fn files(topology: &Topology) -> [File; 2] {
     let dashboard = format!("{:#}\n", dashboard(topology.name.value.as_str()));
-    // The name of a service is lower case, but a prefix could contain a placeholder.
+    // Replace `TOPOLOGY` last: a prefix could contain `SERVICE`, whereas a service name is lower case.
     let rule = |service: &Service| {
         SERVICE_DOWN.replace("SERVICE", service.name.as_str()).replace("TOPOLOGY", &topology.prefixed_name())
     };

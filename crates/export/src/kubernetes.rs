@@ -75,7 +75,7 @@ fn files<'t>() -> [(&'static str, Render<'t>); 9] {
     ]
 }
 
-/// The name of every file with resources that an export can have.
+/// The names of all resource files that an export can contain.
 pub fn file_names() -> impl Iterator<Item = &'static str> {
     files().into_iter().map(|(name, _)| name)
 }
@@ -85,7 +85,7 @@ pub fn export(deployment: Deployment<'_>, placement: Placement<'_>) -> Result<Ex
     export_over(deployment, placement, Upgrade::default())
 }
 
-/// Like [`export`], with the steps from a previous export among the warnings. A directory also gets a kustomization.
+/// Like [`export`], but the warnings include the upgrade steps. An export to a directory also gets a kustomization.
 pub fn export_over(
     deployment: Deployment<'_>,
     placement: Placement<'_>,
@@ -138,7 +138,8 @@ impl Content {
 }
 
 impl System<'_> {
-    /// The files that have resources. The setup commands are at the top of the services, or else of the first file.
+    /// Renders the non-empty files. The setup commands go into the header of `services.yaml`, or else of the first
+    /// file.
     fn render(&self, upgrade: Upgrade<'_>) -> Result<Vec<(&'static str, Content)>, Error> {
         let rendered = files().into_iter().map(|(name, render)| Ok((name, render(self)?)));
         let mut rendered = rendered.collect::<Result<Vec<_>, Error>>()?;
@@ -152,7 +153,7 @@ impl System<'_> {
         Ok(rendered)
     }
 
-    /// The comment for an upgrade whose previous export is unavailable. Its selector matches no topic, user or volume.
+    /// The comment on pruning workloads without the previous export. Its selector matches no topic, user or volume.
     fn pruning(&self, upgrade: Upgrade<'_>) -> String {
         format!(
             "\n\nAn upgrade can need further steps, which `topology export` prints if it has the previous export. Otherwise, apply \
@@ -165,7 +166,7 @@ impl System<'_> {
         )
     }
 
-    /// The start of a command in the namespace of the services.
+    /// `kubectl`, with the `-n` option for the services' namespace if that is set.
     fn kubectl(&self) -> String {
         self.placement.namespace.map_or("kubectl".to_owned(), |own| format!("kubectl -n {}", own.as_str()))
     }

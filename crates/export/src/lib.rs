@@ -57,7 +57,7 @@ pub struct Deployment<'a> {
     pub console: Option<Console<'a>>,
 }
 
-/// The files of a deployment, and what they leave to the operator.
+/// The files of a deployment, and the work that is left to the operator.
 #[derive(Debug)]
 pub struct Exported {
     /// The files.
@@ -68,7 +68,7 @@ pub struct Exported {
     pub warnings: Vec<String>,
 }
 
-/// Exceptions to the secrets that a deployment has by default.
+/// Options that relax a deployment's default credentials.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Credentials {
     /// Whether all services use one Kafka login, even if `access` gives each its own principal.
@@ -115,10 +115,10 @@ pub enum Error {
     /// Two different things would get the same name.
     #[error("the export would use the name `{0}` for two different services, users or secrets")]
     NameCollision(String),
-    /// Pods do not share a volume.
+    /// A service with an `SQLite` outbox has several instances, but pods do not share a volume.
     #[error("`{0}` has an SQLite outbox and several instances, but each pod would have its own database")]
     ReplicatedSqlite(ServiceName),
-    /// The format has no escape for a character, so the text would change or become syntax.
+    /// A string contains a character that the format cannot escape, so it would be altered or read as syntax.
     #[error("{place} has the character {character:?}, which this export cannot represent")]
     UnsupportedCharacter {
         /// Where the text is used.
@@ -135,7 +135,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// How to change the manifest.
+    /// Advice on how to change the manifest to avoid this error.
     pub fn help(&self) -> &'static str {
         match self {
             Self::UnsupportedMechanism { .. } => "set `mechanism: scram-sha-512`",

@@ -1,7 +1,7 @@
 //! Derives the variables and files with which a client authenticates, for every deployment format.
 //!
-//! The manifest's own credentials are those of `topology` commands. A deployed client gets credentials of the same kind,
-//! which the operator provides, so that each service can be its own principal.
+//! The credentials in the manifest are for `topology` commands. The operator gives each deployed client credentials of
+//! the same kind, so that each service can have its own principal.
 
 use topology::Topology;
 use topology::ir::{
@@ -51,7 +51,7 @@ impl<'t> Client<'t> {
         self.service.map_or("console", Service::noun)
     }
 
-    /// Its connection variables and settings, given the addresses of the brokers and of a local registry.
+    /// The client's connection variables and settings, given the addresses of the brokers and of a local registry.
     pub(crate) fn variables(
         &self,
         topology: &Topology,
@@ -76,7 +76,7 @@ impl LoginFile {
         }
     }
 
-    /// The name of its volume, such as `kafka-tls`. A certificate and its key share one, so that they change together.
+    /// The file's volume, such as `kafka-tls`. A certificate and its key share one, so that they rotate together.
     pub(crate) fn volume(&self) -> String {
         let content = match self.kind {
             FileKind::Ca => "ca",
@@ -92,12 +92,12 @@ impl LoginFile {
         owner.map_or_else(|| self.volume(), |owner| format!("{owner}-{}", self.volume()))
     }
 
-    /// Its directory in a container.
+    /// The file's directory in a container.
     pub(crate) fn directory(&self) -> String {
         format!("/etc/topology/{}", self.volume().trim_end_matches("-ca"))
     }
 
-    /// Its path in a container.
+    /// The file's path in a container.
     pub(crate) fn path(&self) -> String {
         format!("{}/{}", self.directory(), self.name())
     }
@@ -109,7 +109,7 @@ impl LoginFile {
 }
 
 impl Credentials {
-    /// The name of a client that needs its own Kafka login, because ACLs are granted to different principals.
+    /// The client's name if it needs its own Kafka login because services have different principals; otherwise `None`.
     pub(crate) fn owner<'c>(self, topology: &Topology, client: &'c Client<'_>) -> Option<&'c str> {
         let differs = |service| topology.principal(service) != client.principal;
         (!self.shared_login && topology.access.is_some() && topology.deployed_services().any(differs))
@@ -117,7 +117,7 @@ impl Credentials {
     }
 }
 
-/// The files that variables name.
+/// The files that the variables refer to.
 pub(crate) fn files(variables: &[Variable]) -> impl Iterator<Item = &LoginFile> {
     variables.iter().filter_map(|variable| if let Value::File(file) = &variable.value { Some(file) } else { None })
 }
@@ -191,7 +191,7 @@ pub(crate) fn registry(environment: &Environment, local: &str) -> Vec<Variable> 
     variables
 }
 
-/// A variable of the manifest as a deployed client gets it.
+/// Converts an authentication variable of the manifest into the variable of a deployed client.
 fn deployed(AuthVariable { name, value, kind }: AuthVariable, scope: SecretScope) -> Variable {
     let long = name.trim_start_matches("TOPOLOGY_").to_lowercase().replace('_', "-");
     let key = long.trim_start_matches("schema-registry-").trim_start_matches("oauth-").trim_start_matches("ssl-");
@@ -201,14 +201,14 @@ fn deployed(AuthVariable { name, value, kind }: AuthVariable, scope: SecretScope
         (AuthVariableKind::File, "cert-file") => file(FileKind::Certificate),
         (AuthVariableKind::File, "key-file") => file(FileKind::Key),
         (AuthVariableKind::File, _) => file(FileKind::Token),
-        // Like a user name, a client id selects the principal.
+        // A client id is provided per client like a user name, because it determines the principal.
         (AuthVariableKind::Secret, _) | (_, "client-id") => Value::External(scope, key.to_owned()),
         (AuthVariableKind::Plain, _) => Value::plain(value, &long),
     };
     Variable { name, value }
 }
 
-/// What the operator must arrange in every format.
+/// Warnings about authentication that the operator must set up, whatever the format.
 pub(crate) fn notes(Deployment { topology, environment, credentials, .. }: Deployment<'_>) -> Vec<String> {
     let mut notes = Vec::new();
     for token in [cluster_token(environment), registry_token(environment)] {
@@ -232,7 +232,7 @@ pub(crate) fn notes(Deployment { topology, environment, credentials, .. }: Deplo
     notes
 }
 
-/// The note for a registry container that the brokers would refuse.
+/// The warning that secured brokers will reject the exported registry container.
 pub(crate) fn local_registry_note(topology: &Topology, environment: &Environment) -> Option<String> {
     let is_secured = security(environment).is_some_and(|security| security.protocol != SecurityProtocol::Plaintext);
     let note = "the exported schema registry connects without TLS and SASL, so the brokers will refuse it\n    \

@@ -10,12 +10,12 @@ const LABEL: usize = 63;
 const CLUSTER: usize = 36;
 const DASHBOARD: usize = 40;
 const USER: usize = 31;
-/// Leaves room for the pod and revision suffixes that Kubernetes appends within a label.
+/// The maximum length of a workload name. It leaves room in a label for Kubernetes' pod and revision suffixes.
 const WORKLOAD: usize = 52;
 /// The maximum length of a resource name.
 const RESOURCE: usize = 253;
 
-/// The name of a topology in its selected environment: `shop-dev` with the prefix `dev.`, so that environments can share a namespace.
+/// The topology's name plus its prefix, so that environments can share a namespace: `shop-dev` for the prefix `dev.`.
 pub(crate) fn system(topology: &Topology) -> String {
     let (name, prefix) = (&topology.name.value, topology.prefix());
     let Some(stem) = prefix.strip_suffix(['.', '_', '-']) else { return name.to_string() };

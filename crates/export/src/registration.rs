@@ -11,14 +11,14 @@ use crate::resources::Resources;
 /// The image that runs the script.
 pub(crate) const IMAGE: &str = "curlimages/curl:8.15.0";
 
-/// The largest [`encoded_size`] of a file, so that each fits into a `ConfigMap`.
+/// The maximum [`encoded_size`] of a file, so that each fits into a `ConfigMap`.
 const PART_BYTES: usize = 200_000;
 
 /// The start of the script, which logs in.
 const SCRIPT_START: &str = include_str!("register.sh");
 
-/// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless that
-/// exists. They run before any schema is registered. Any response other than a version or 404 ends the script.
+/// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless a pin
+/// exists. They run before any schema is registered. Any response other than 200 or 404 ends the script.
 const PIN_FUNCTIONS: &str = r#"latest_id() {
   answer=$(request --write-out ' %{http_code}' "$REGISTRY/subjects/$1/versions/latest") || exit 1
   case "$answer" in
@@ -52,7 +52,7 @@ pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
     for (pin, subject) in &resources.pins {
         commands += &format!("pin {} {}\n", encoded(pin), encoded(subject));
     }
-    // The topology lists referenced subjects first. External ones are among the resources only as stand-ins.
+    // The topology lists referenced subjects first. `resources` has an external subject only if it needs a stand-in.
     let mut seen = BTreeSet::new();
     for subject in topology.external_subjects().into_iter().chain(topology.subjects()) {
         let Some(spec) = resources.subjects.get(&subject.name).filter(|_| seen.insert(subject.name.clone())) else {
@@ -81,7 +81,7 @@ pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
     parts
 }
 
-/// Adds a string as several files, and returns the command that prints it.
+/// Splits a string over several files, and returns the command that concatenates them.
 fn split(name: &str, text: &str, parts: &mut Vec<Part>) -> String {
     let (mut command, first, mut free) = ("cat".to_owned(), parts.len(), 0);
     for character in text.chars() {

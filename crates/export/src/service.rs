@@ -75,7 +75,7 @@ pub(crate) fn literal(template: &Template) -> Option<String> {
     template.fill(|_| None).ok()
 }
 
-/// A template with each variable in the syntax of another tool.
+/// Renders a template, replacing each variable with `reference(name)`, such as another tool's syntax for it.
 pub(crate) fn substituted(template: &Template, reference: impl Fn(&str) -> String) -> String {
     template.fill(|name| Some(reference(name))).expect("every variable has a replacement")
 }
@@ -126,8 +126,8 @@ impl Credentials {
     }
 }
 
-/// The variables for the settings that the environment defines or that have no default. Defaults are compiled into
-/// generated code, so a service that is not generated also gets variables for the settings with defaults.
+/// The variables for a service's settings. A setting that keeps its default gets no variable if the service is
+/// generated, because the default is compiled in.
 fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
     let known = |name: &str| {
         let is_meant = |setting: &&_| -> bool {
@@ -153,7 +153,7 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
     service.settings.iter().filter_map(variable).collect()
 }
 
-/// The warnings for the required settings that are not secret, and have no value. A service takes an empty value as unset.
+/// Warnings about required non-secret settings without a value. A service treats an empty value as unset.
 pub(crate) fn missing_settings(topology: &Topology, environment: &Environment) -> Vec<String> {
     let mut warnings = Vec::new();
     for service in topology.deployed_services() {
@@ -200,12 +200,11 @@ pub(crate) fn is_generated(service: &Service) -> bool {
     service.command().is_none() && !service.is_external()
 }
 
-/// The path of a service's readiness endpoint; `None` if it has no HTTP port.
+/// The path of the readiness endpoint: `/ready`, or for a service with `command` the declared path, if any.
 pub(crate) fn ready_path(service: &Service) -> Option<&str> {
     service.command().map_or(Some("/ready"), |command| command.ready.as_deref())
 }
 
-/// Whether a service is stateful.
 pub(crate) fn has_state(service: &Service) -> bool {
     service.processor().is_some_and(topology::ir::Processor::has_state)
 }
@@ -225,7 +224,7 @@ pub(crate) fn has_volume(service: &Service) -> bool {
     has_state_dir(service) || has_sqlite(service)
 }
 
-/// The ports of a service's container by name: those that it declares, and that of `TOPOLOGY_HTTP_LISTEN`.
+/// The named ports of a service's container: the declared ones, and the port of `TOPOLOGY_HTTP_LISTEN`.
 pub(crate) fn ports(service: &Service) -> Vec<(&str, u16)> {
     let declared = &service.workload.ports;
     let mut ports: Vec<_> = declared.iter().map(|(name, port)| (name.as_str(), port.value.number)).collect();
@@ -268,7 +267,7 @@ pub(crate) fn has_schemas(topology: &Topology) -> bool {
     !topology.subjects().is_empty() || !topology.external_subjects().is_empty()
 }
 
-/// The number of brokers.
+/// The number of brokers. An external cluster that declares none is assumed to have three.
 pub(crate) fn brokers(cluster: &Cluster) -> u32 {
     match cluster {
         Cluster::Embedded(cluster) => cluster.brokers.value.get(),

@@ -24,7 +24,7 @@ const UNITS: &str = "/etc/systemd/system";
 /// Where the units expect the brokers and the registry of a local environment.
 const BROKERS: &str = "localhost:9092";
 const REGISTRY: &str = "http://localhost:8081";
-/// The prefixes that change how systemd runs a program, and the characters that begin a variable or separate commands.
+/// Characters that systemd interprets at the start of a program: execution prefixes, `$` and the separator `;`.
 const PREFIXES: [char; 8] = ['+', '!', '-', '@', ':', '|', '$', ';'];
 
 /// The inputs and directories shared by all units.
@@ -43,7 +43,7 @@ pub fn export(deployment: Deployment<'_>) -> Result<Exported, Error> {
     export_over(deployment, Upgrade::default())
 }
 
-/// Like [`export`], with the steps from a previous export among the warnings.
+/// Like [`export`], but the warnings include the upgrade steps from a previous export.
 pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<Exported, Error> {
     let Deployment { topology, environment, credentials, console, .. } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
@@ -91,7 +91,7 @@ fn check_command(service: &Service, Command { words, directory, .. }: &Command) 
     let place = || format!("the `command` of `{}`", service.name);
     words.value.iter().try_for_each(|word| text::check_value(word, place))?;
     let Some(program) = words.value.first() else { return Ok(()) };
-    // A program with a `/` needs no check: it is an absolute path, or becomes one when the directory is prepended.
+    // A program with a `/` cannot start with a prefix: it is an absolute path, or gets the directory prepended.
     if let Some(prefix) = program.chars().next().filter(|first| PREFIXES.contains(first) && !program.contains('/')) {
         return Err(Error::UnsupportedProgram(service.name.clone(), prefix));
     }
@@ -229,7 +229,7 @@ fn suffix(service: &Service, number: u32) -> String {
     if service.instances.get() == 1 { String::new() } else { format!("-{number}") }
 }
 
-/// The declared resources. A request of one core is systemd's default weight of 100.
+/// The declared CPU and memory as unit settings. A request of one core maps to systemd's default weight of 100.
 fn resource_controls(service: &Service) -> impl Iterator<Item = String> {
     let ([cpu, cpu_limit], [memory, memory_limit]) =
         (service.workload.cpu.amounts(), service.workload.memory.amounts());
@@ -262,11 +262,11 @@ fn capital(word: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// Prose for `Description=`, which is one line and has no escapes.
+/// Formats text for `Description=`, which must be one line and has no backslash escapes.
 fn description(text: &str) -> String {
     let words = text.split(|character: char| character.is_whitespace() || !text::is_visible(character));
     let line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").replace('%', "%%");
-    // A final backslash would continue the line. systemd removes the space again.
+    // A trailing backslash would continue the line, so append a space, which systemd strips.
     if line.ends_with('\\') { line + " " } else { line }
 }
 

@@ -1,4 +1,4 @@
-//! Refuses the text of a manifest that no deployment format can represent. Each format escapes all other text.
+//! Rejects manifest text that no deployment format can represent. Each format escapes all other text.
 
 use topology::ir::Cluster;
 use topology::template::Template;
@@ -57,7 +57,7 @@ pub(crate) fn check_line(text: &str, place: impl FnOnce() -> String) -> Result<(
     refuse(text.chars().find(|character| !is_visible(*character)), place)
 }
 
-/// Whether every format takes a character as it is, within a line.
+/// Whether a character can appear unescaped within a line in every format.
 pub(crate) fn is_visible(character: char) -> bool {
     is_printable(character) && !is_noncharacter(character)
 }
@@ -70,7 +70,7 @@ pub(crate) fn refuse(character: Option<char>, place: impl FnOnce() -> String) ->
     character.map_or(Ok(()), |character| Err(Error::UnsupportedCharacter { place: place(), character }))
 }
 
-/// Whether a shell and Compose read all of this as the name of one variable.
+/// Whether `name` is a valid variable name in both a shell and Compose.
 pub(crate) fn is_variable_name(name: &str) -> bool {
     name.starts_with(|first: char| !first.is_ascii_digit())
         && name.chars().all(|character| character.is_ascii_alphanumeric() || character == '_')

@@ -33,7 +33,7 @@ pub struct Upgrade<'a> {
 pub(crate) struct Steps(Vec<(String, Vec<String>)>);
 
 impl Upgrade<'_> {
-    /// The path of an exported file as a shell word; with an empty name, that of the directory.
+    /// The shell-quoted path of an exported file, or of the output directory if `name` is empty.
     pub(crate) fn path(&self, name: &str) -> Option<String> {
         let directory = self.output?;
         let separator = if name.is_empty() || directory.ends_with('/') { "" } else { "/" };
@@ -41,14 +41,14 @@ impl Upgrade<'_> {
     }
 }
 
-/// The warning for previous files in which a format has found nothing to compare.
+/// The warning for previous files that contain no export of this topology.
 pub(crate) fn unrecognised(upgrade: Upgrade<'_>) -> Option<String> {
     let warning = "the previous files have no export of this topology, so no upgrade steps are listed\n    \
                    help: if it is deployed, pass those files with `--previous`; if it has another name now, stop its old services";
     (!upgrade.previous.is_empty()).then(|| warning.to_owned())
 }
 
-/// The warning for a service with `was`, if no previous export shows whether it still runs under the old name.
+/// The warning for a renamed service (`was`) when no previous export shows whether it still runs under its old name.
 pub(crate) fn rename_warning(topology: &Topology, service: &Service, stop: impl Fn(&str) -> String) -> Option<String> {
     let old = &service.was.as_ref()?.value;
     let remedy = if service::has_sqlite(service) {
@@ -88,7 +88,7 @@ impl Steps {
         self.0.push((instruction.into(), Vec::new()));
     }
 
-    /// Adds the step for a prefix that differs from the previous one.
+    /// Adds a manual step if the name prefix changes.
     pub(crate) fn change_prefix(&mut self, old: &str, new: &str) {
         if old != new {
             self.manual(

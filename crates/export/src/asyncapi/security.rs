@@ -7,8 +7,8 @@ use topology::template::Template;
 use crate::login;
 use crate::service::{literal, substituted};
 
-/// The name and the scheme of an environment. The schemes of a server are alternatives, so a certificate that is required
-/// in addition to SASL is only described.
+/// The name and definition of an environment's security scheme. AsyncAPI treats a server's schemes as alternatives, so
+/// a certificate that is required in addition to SASL appears only in the description.
 pub(super) fn scheme(environment: &Environment) -> Option<(String, Value)> {
     let credentials = &environment.authentication.cluster;
     let sasl = login::security(environment)?.sasl.as_ref().map(|sasl| sasl.mechanism);
@@ -36,7 +36,7 @@ pub(super) fn scheme(environment: &Environment) -> Option<(String, Value)> {
     Some((format!("{}-{kind}", environment.name), scheme))
 }
 
-/// A flow needs a URL, and server variables do not apply to it.
+/// Adds the client-credentials flow and the scopes. The flow is omitted if its URL has variables or a password.
 fn add_flow(scheme: &mut Value, client: &OidcClient) {
     let scope = client.scope.as_ref().map(shown).unwrap_or_default();
     let available: Value = scope.split_whitespace().map(|scope| (scope, "Required by the brokers.")).collect();

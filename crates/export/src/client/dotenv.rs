@@ -49,7 +49,7 @@ impl ClientSettings<'_> {
         self.service.settings.iter().any(|setting| setting.name.as_str() == key && setting.default.is_none())
     }
 
-    /// The values that the manifest takes from variables.
+    /// The manifest's template for an external value: a username, a password or a service setting.
     fn source(&self, scope: SecretScope, key: &str) -> Option<&Template> {
         let (username, password) = match (scope, &self.environment.registry) {
             (SecretScope::Cluster, _) => {
@@ -69,7 +69,7 @@ impl ClientSettings<'_> {
     }
 }
 
-/// The variable of a template that consists of nothing else. Any other text may be part of a secret.
+/// The variable's name if a template is exactly one variable. Other templates may contain part of a secret.
 fn only_variable(template: &Template) -> Option<&str> {
     let mut variables = template.variables();
     let first = variables.next()?;
@@ -77,7 +77,7 @@ fn only_variable(template: &Template) -> Option<&str> {
     (is_alone && crate::text::is_variable_name(first)).then_some(first)
 }
 
-/// Quotes a value. Dotenv parsers do not join adjacent quoted strings as a shell does.
+/// Quotes a value as one string, because dotenv parsers, unlike a shell, do not join adjacent quoted strings.
 fn quoted(text: &str) -> String {
     if !text.contains(['\'', '\\']) {
         return crate::shell::quoted(text);

@@ -7,7 +7,7 @@ use super::{
 };
 
 impl ClientSettings<'_> {
-    /// Renders librdkafka properties. What librdkafka does not accept, such as the registry, is in comments.
+    /// Renders librdkafka properties. Other settings, such as the registry's, become comments.
     pub fn librdkafka(&self) -> String {
         let mut notes = self.notes();
         let (cluster, registry) = (self.librdkafka_login(), self.registry_login());
@@ -61,7 +61,7 @@ impl ClientSettings<'_> {
         render(&notes, &properties, java_escaped)
     }
 
-    /// What the application must know, but no property expresses.
+    /// Instructions for the application that cannot be expressed as properties.
     fn notes(&self) -> Vec<String> {
         let mut notes = vec![format!("Service {} in environment {}.", self.service.name, self.environment.name)];
         if self.has(Role::Consumer) {

@@ -1,6 +1,6 @@
-//! Translates the authentication of an environment to the properties of librdkafka and of Confluent's registry clients.
+//! Translates an environment's authentication to the properties of librdkafka and of Confluent's registry clients.
 //!
-//! What a client can do only in code, such as running a token command, becomes a note. `java` has the Java properties.
+//! A setting that needs code, such as running a token command, becomes a note. See `java` for the Java clients.
 
 mod java;
 
@@ -23,7 +23,7 @@ pub(super) struct LoginSettings {
     pub(super) properties: Vec<Property>,
     /// The secret properties, each with the variable that holds it.
     pub(super) secrets: Vec<Property>,
-    /// What no property expresses.
+    /// Instructions that cannot be expressed as properties.
     pub(super) notes: Vec<String>,
 }
 
@@ -67,7 +67,7 @@ impl ClientSettings<'_> {
         settings
     }
 
-    /// The settings of the registry client that accompanies librdkafka. The names of secrets begin with `schema.registry.`.
+    /// The settings of the registry client used with librdkafka. Secrets have the prefix `schema.registry.`.
     pub(super) fn registry_login(&self) -> LoginSettings {
         let mut settings = self.registry_token();
         settings.properties.extend(self.values(REGISTRY, &TLS_FILES));
@@ -81,7 +81,7 @@ impl ClientSettings<'_> {
         settings
     }
 
-    /// The token, headers and notes, which all of Confluent's registry clients name alike.
+    /// The registry's token and header settings, whose names are the same in all of Confluent's registry clients.
     fn registry_token(&self) -> LoginSettings {
         let mut settings = LoginSettings::default();
         match login::registry_token(self.environment) {
@@ -166,7 +166,7 @@ impl ClientSettings<'_> {
     }
 }
 
-/// Whether clients can request the token themselves. None of them has a property for an audience.
+/// Whether clients can request the token with their built-in OIDC support, which has no property for an audience.
 fn is_standard_oidc(token: &TokenSource) -> bool {
     matches!(token, TokenSource::Oidc(client) if client.audience.is_none())
 }

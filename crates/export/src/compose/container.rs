@@ -75,7 +75,7 @@ impl System<'_> {
     }
 }
 
-/// Adds the declared resources. Docker reserves no CPU outside a swarm, so a request is a share: 1024 for each core.
+/// Adds the declared CPU and memory. Docker reserves CPU only in a swarm, so a request becomes 1024 shares per core.
 fn add_resources(container: &mut Json, service: &Service) {
     let [cpu, cpu_limit] = service.workload.cpu.amounts();
     if let Some(cpu) = cpu {

@@ -10,7 +10,7 @@ use crate::login::{self, Client, FileKind, LoginFile};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::{Console, Deployment, Error, console, text};
 
-/// Only temporary AWS credentials have it.
+/// This variable is optional, because only temporary AWS credentials have a session token.
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 
 impl System<'_> {
@@ -50,7 +50,7 @@ impl System<'_> {
         self.variables(client).into_iter().map(entry).collect()
     }
 
-    /// The bind mounts. What rotates is mounted as a directory, because the mount of a file does not follow a rename.
+    /// The bind mounts. Credentials that rotate are mounted by directory, because a file mount ignores a rename.
     pub(super) fn mounts(&self, client: &Client<'_>) -> Vec<Json> {
         let mount = |file: &LoginFile| {
             let (source, target) = match directory(file) {
@@ -70,7 +70,7 @@ impl System<'_> {
         mounts
     }
 
-    /// What precedes the key in the variable of a secret: the client, unless the secret is shared, and its kind.
+    /// The prefix of a secret's variable name: the client's name unless the secret is shared, then the kind of secret.
     fn prefix<'c>(&self, client: &'c Client<'_>, scope: SecretScope) -> [Option<&'c str>; 2] {
         match scope {
             SecretScope::Cluster => [self.credentials.owner(self.topology, client), Some("kafka")],
@@ -103,7 +103,7 @@ impl System<'_> {
     }
 }
 
-/// Fails for a `${VARIABLE}` that Compose would read as something else.
+/// Fails if the name in a `${VARIABLE}` is not a valid variable name in Compose.
 pub(super) fn check_variable_names(deployment: Deployment<'_>) -> Result<(), Error> {
     let is_unsupported = |Variable { value, .. }: &Variable| {
         let is_interpolated = !matches!(value, Value::File(file) if directory(file).is_some());
@@ -116,7 +116,7 @@ pub(super) fn check_variable_names(deployment: Deployment<'_>) -> Result<(), Err
         .map_or(Ok(()), |found| Err(Error::UnsupportedVariable(found.name)))
 }
 
-/// The key of the variable that names a secret file's directory, and what the directory contains.
+/// For a file that is mounted by directory: the key of the directory's variable, and the files that it must contain.
 fn directory(file: &LoginFile) -> Option<(&'static str, &'static str)> {
     match file.kind {
         FileKind::Ca => None,
@@ -130,13 +130,13 @@ fn secret(prefix: [Option<&str>; 2], key: &str) -> String {
     prefix.into_iter().flatten().chain([key]).collect::<Vec<_>>().join("_").replace('-', "_").to_uppercase()
 }
 
-/// The source of a bind mount. Compose would replace a leading `~` with the home directory.
+/// The source of a bind mount. A leading `~` gets `./`, or Compose would expand it to the home directory.
 fn host_path(template: &Template) -> String {
     let path = interpolated(template);
     if path.starts_with('~') { format!("./{path}") } else { path }
 }
 
-/// A template in which Compose replaces the variables and nothing else.
+/// Renders a template so that Compose interpolates its variables and leaves all other text unchanged.
 pub(super) fn interpolated(template: &Template) -> String {
     // NUL stands in for the `$` of each reference while the rest of the string is escaped.
     literal(&service::substituted(template, |name| required(name).replace('$', "\0"))).replace('\0', "$")

@@ -25,8 +25,8 @@ struct Project<'a> {
     json: &'a Json,
 }
 
-/// The warnings about replacing the previous export, or an unknown one, with `document`. It has an inventory unless it creates all
-/// topics and schemas itself.
+/// The warnings about replacing the previous export, which may be unknown, with `document`. `inventory` is `None` if
+/// the new export creates all topics and schemas itself.
 pub(super) fn warnings(
     deployment: Deployment<'_>,
     document: &Json,
@@ -46,7 +46,7 @@ pub(super) fn warnings(
         Project { name: deployment.topology.name.value.as_str(), json: document },
     );
     let addresses = (&*format!("localhost:{FIRST_BROKER_PORT}"), &*format!("http://localhost:{REGISTRY}"));
-    // New brokers have no topics to change.
+    // If the brokers are new, they have no topics yet, so the previous topics are irrelevant.
     let previous = old.filter(|old| new.brokers() == 0 || old.name == new.name && old.brokers() > 0).map(|old| {
         let mut previous = Inventory::read(upgrade.previous);
         previous.partitions.extend(old.partitions());
@@ -157,7 +157,7 @@ impl<'a> Project<'a> {
         &self.json["services"][name]
     }
 
-    /// The prefix of its services; empty if they have none.
+    /// The name prefix that the project's services use; empty if they have none.
     fn prefix(self) -> &'a str {
         let prefix = |name: &str| self.service(name)["environment"][Namespace::PREFIX_VARIABLE].as_str();
         self.services().find_map(prefix).unwrap_or_default()
@@ -179,7 +179,7 @@ impl<'a> Project<'a> {
         self.has_volume(name) && !self.has_database(name)
     }
 
-    /// The options of each topic that its script creates.
+    /// The options of each topic that the project's script creates.
     fn topics(self) -> BTreeMap<&'a str, &'a str> {
         let repository = KAFKA.split(':').next().unwrap_or(KAFKA);
         let is_kafka =
@@ -211,7 +211,7 @@ impl<'a> Project<'a> {
     }
 }
 
-/// Whether an export can have written this name, which a command then need not quote.
+/// Whether this is a name that an export could have written. Such names are safe in a command without quoting.
 fn is_name(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_lowercase())
         && name.chars().all(|character| character.is_ascii_alphanumeric() || character == '-')

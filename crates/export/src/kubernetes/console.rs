@@ -23,7 +23,7 @@ impl System<'_> {
             "imagePullPolicy": "IfNotPresent",
             "args": options.arguments(self.environment, "0.0.0.0").iter().map(|word| literal(word)).collect::<Vec<_>>(),
             "ports": [{ "name": "http", "containerPort": PORT }],
-            // Every path requires the token.
+            // An HTTP probe would fail, because the console's pages require the token.
             "readinessProbe": { "tcpSocket": { "port": "http" } },
             "resources": { "requests": { "cpu": "100m", "memory": "128Mi" }, "limits": { "memory": "512Mi" } },
         });
@@ -44,7 +44,7 @@ impl System<'_> {
         Ok(Content::new(&header, documents))
     }
 
-    /// A Service whose name resolves to every pod of a service. It includes unready pods, which explain an outage.
+    /// A headless Service for all pods of a service, including unready pods, which help to explain an outage.
     fn discovery(&self, service: &Service, port: u16) -> Document {
         let spec = json!({
             "clusterIP": "None",
@@ -56,7 +56,7 @@ impl System<'_> {
         Document::new(json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec }))
     }
 
-    /// The name of that Service, without the name of the topology.
+    /// The name of a service's headless Service, without the topology's name as a prefix.
     pub(super) fn discovery_name(&self, service: &Service) -> String {
         service::free_name(self.topology, &format!("{}-pods", service.name))
     }

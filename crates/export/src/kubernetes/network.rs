@@ -19,7 +19,7 @@ The network plugin of the cluster must enforce NetworkPolicies.";
 pub struct Placement<'a> {
     /// The namespace. Default: the one that `kubectl` selects.
     pub namespace: Option<&'a Namespace>,
-    /// The namespaces whose pods may connect to the services. If it is empty, only the `allow_from` of a port restricts them.
+    /// The namespaces whose pods may connect to the services. If empty, only each port's `allow_from` restricts access.
     pub allow_from: &'a [Namespace],
 }
 

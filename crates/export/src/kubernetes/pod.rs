@@ -31,7 +31,7 @@ impl System<'_> {
         });
         let token = Value::Literal(ACCOUNT_TOKEN.to_owned());
         let mut pod = json!({
-            // Service link variables could be mistaken for settings.
+            // Kubernetes' service link variables could be mistaken for the service's settings.
             "enableServiceLinks": false,
             "automountServiceAccountToken": variables.iter().any(|variable| variable.value == token),
             "securityContext": security_context(USER),
@@ -39,13 +39,13 @@ impl System<'_> {
         });
         self.schedule(&mut pod, client.and_then(|client| client.service));
         for (directory, volume) in self.volumes(client, variables)? {
-            // Kubernetes updates the files of a whole volume, but not one that is mounted with `subPath`.
+            // Mount the whole volume, because Kubernetes does not update a file that is mounted with `subPath`.
             mount(&mut pod, json!({ "name": volume["name"], "mountPath": directory, "readOnly": true }), Some(volume));
         }
         Ok(pod)
     }
 
-    /// The volumes with the files that variables name, by mount path.
+    /// The volumes for the files that the variables refer to, by mount path.
     fn volumes(&self, client: Option<&Client<'_>>, variables: &[Variable]) -> Result<BTreeMap<String, Json>, Error> {
         let mut volumes = BTreeMap::new();
         for Variable { value, .. } in variables {
@@ -62,7 +62,7 @@ impl System<'_> {
         Ok(volumes)
     }
 
-    /// Gives a pod its own `ServiceAccount`, if that is its identity for AWS or its token.
+    /// Gives a pod its own `ServiceAccount` if it authenticates with AWS IAM or with its service account token.
     pub(super) fn service_account(&self, pod: &mut Json, metadata: &Json) -> Option<Document> {
         (login::uses_iam(self.environment) || pod["automountServiceAccountToken"] == true).then(|| {
             pod["serviceAccountName"] = metadata["name"].clone();
@@ -81,7 +81,7 @@ pub(super) fn security_context(user: u32) -> Json {
     })
 }
 
-/// Adds a mount, and its volume unless a claim template provides that.
+/// Adds a mount and its volume. `volume` is `None` if a volume claim template provides it.
 pub(super) fn mount(pod: &mut Json, mount: Json, volume: Option<Json>) {
     append(&mut pod["containers"][0]["volumeMounts"], mount);
     if let Some(volume) = volume {

@@ -17,11 +17,10 @@ const SCHEMAS_HEADER: &str =
 /// The user of the registry image.
 const USER: u32 = 1000;
 const PORT: u16 = 8081;
-/// The most data in one `ConfigMap`. `kubectl apply` copies an object into an annotation, whose limit is 256 KiB.
+/// The size limit of one `ConfigMap`. `kubectl apply` copies an object into an annotation, which is limited to 256 KiB.
 const CONFIG_MAP_BYTES: usize = 240_000;
 
 impl System<'_> {
-    /// The name of the registry.
     pub(super) fn registry(&self) -> String {
         self.name(&self.registry_part())
     }
@@ -56,7 +55,7 @@ impl System<'_> {
         let mut pod = self.pod(None, container, &variables)?;
         let host = json!({ "fieldRef": { "fieldPath": "status.podIP" } });
         append(&mut pod["containers"][0]["env"], json!({ "name": "SCHEMA_REGISTRY_HOST_NAME", "valueFrom": host }));
-        // The image writes its configuration when it starts.
+        // The image writes its configuration at startup, so it needs its own user and a writable root filesystem.
         pod["securityContext"] = security_context(USER);
         pod["containers"][0]["securityContext"]["readOnlyRootFilesystem"] = false.into();
         let [deployment, address] = self.single_replica((&self.registry_part(), "registry"), &pod, PORT);
@@ -95,8 +94,8 @@ impl System<'_> {
         })
     }
 
-    /// The `ConfigMaps` with the schemas and the script, and the Job that runs it. A Job runs only once and cannot be
-    /// changed, so their name includes a hash of the content.
+    /// The `ConfigMaps` with the schemas and the script, and the Job that runs the script. A Job runs once and is
+    /// immutable, so the names include a hash of the content.
     fn registration(&self) -> Result<Vec<Document>, Error> {
         let parts = registration::parts(self.topology, self.resources);
         let texts: String = parts.iter().map(|part| part.text.as_str()).collect();
@@ -106,7 +105,7 @@ impl System<'_> {
             "command": ["sh", "/schemas/register.sh"],
             "resources": { "requests": { "cpu": "50m", "memory": "32Mi" }, "limits": { "memory": "128Mi" } },
         });
-        // With the labels of a service, the pod would receive that service's traffic.
+        // Use a name that no service has, or that service's selector would route traffic to this pod.
         let part = service::free_name(self.topology, "schemas");
         let (mut pod, mut metadata) =
             (self.pod(None, container, &self.script_variables())?, self.metadata(&part, "registry"));
@@ -128,7 +127,7 @@ impl System<'_> {
         Ok(account.into_iter().chain(maps.into_iter().chain([job]).map(Document::new)).collect())
     }
 
-    /// A service's registry variables under the names that the script reads.
+    /// The registry variables that a service would get, renamed to those that the registration script reads.
     pub(super) fn script_variables(&self) -> Vec<Variable> {
         let registry = login::registry(self.environment, &self.registry_url());
         let all = self.adapted([registry, login::cluster(self.environment, "")].concat());

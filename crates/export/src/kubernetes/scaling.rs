@@ -28,7 +28,7 @@ impl System<'_> {
     }
 
     /// The name and value of the trigger parameter for the bootstrap servers. KEDA runs in its own namespace, so short
-    /// Service names must be qualified; `None` if the namespace to qualify them with is unknown.
+    /// Service names must be qualified. Returns `None` if that is needed and no namespace is set.
     fn brokers_for_keda(&self) -> Option<(&'static str, String)> {
         if let Value::Template(..) = Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
             return Some(("bootstrapServersFromEnv", service::BOOTSTRAP_SERVERS.to_owned()));
@@ -43,7 +43,7 @@ impl System<'_> {
         Some(("bootstrapServers", servers?.join(",")))
     }
 
-    /// Why services that could be autoscaled are not.
+    /// The message that explains why autoscaling is omitted, if any service would otherwise be autoscaled.
     pub(super) fn skipped_scaling(&self) -> Option<String> {
         let is_wanted = self.topology.deployed_services().any(|service| self.scalable_range(service).is_some());
         if let Some(unsupported) = self.unsupported_by_keda().filter(|_| is_wanted) {
@@ -58,7 +58,7 @@ impl System<'_> {
         })
     }
 
-    /// The replica count of a service that is not autoscaled, and the minimum of one that is.
+    /// The replica count of a service, or its minimum if the service is autoscaled.
     pub(super) fn min_replicas(&self, service: &Service) -> u32 {
         let (settings, instances) = (self.settings(Some(service)), service.instances.get());
         if service.reading().is_none() || settings.autoscaling.is_some_and(|is_on| !is_on.value) {

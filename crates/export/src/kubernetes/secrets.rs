@@ -11,7 +11,7 @@ use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
 use crate::{Error, console};
 
-/// The suffix of the Secret with the values, mostly addresses, that the manifest takes from variables.
+/// The name suffix of the Secret for values that the manifest takes from variables. Most of them are addresses.
 const ADDRESSES: &str = "kafka-addresses";
 /// Where Kubernetes itself mounts and rotates the token of a pod's service account.
 pub(super) const ACCOUNT_TOKEN: &str = "/var/run/secrets/kubernetes.io/serviceaccount/token";
@@ -60,7 +60,7 @@ impl System<'_> {
         Ok(variables)
     }
 
-    /// Variables with the files that Strimzi and Kubernetes provide.
+    /// Adapts variables to the files that the platform provides: Strimzi's CA and the service account token.
     pub(super) fn adapted(&self, mut variables: Vec<Variable>) -> Vec<Variable> {
         if self.ca_secret().is_some() && self.environment.authentication.cluster.ca_file.is_none() {
             let file = LoginFile { scope: SecretScope::Cluster, kind: FileKind::Ca, source: None };
@@ -83,7 +83,7 @@ impl System<'_> {
         self.kafka.as_ref().and_then(Kafka::ca_secret)
     }
 
-    /// Where a value is stored; `None` for a literal. Without a client, it is a value of the schema Job.
+    /// The Secret or `ConfigMap` key that stores a value; `None` for a literal. `client` is `None` for the schema Job.
     pub(super) fn source(&self, client: Option<&Client<'_>>, value: &Value) -> Result<Option<Source>, Error> {
         if let Some((name, key)) = self.issued(client, value)? {
             return Ok(Some(Source { provider: Provider::Strimzi, name, key: key.to_owned() }));
@@ -97,7 +97,7 @@ impl System<'_> {
             Value::External(SecretScope::Cluster, key) => (own(owner, "kafka-login"), key),
             Value::External(SecretScope::Registry, key) => ("registry-login".to_owned(), key),
             Value::External(SecretScope::Http, key) => ("http-token".to_owned(), key),
-            // The suffix avoids the Secret that Strimzi names after the service's user.
+            // The suffix avoids a collision with the Secret that Strimzi names after the service's user.
             Value::External(SecretScope::Service, key) => (own(client.map(|own| own.name.as_str()), "settings"), key),
         };
         let is_public = matches!(value, Value::File(file) if file.kind == FileKind::Ca);
@@ -105,7 +105,7 @@ impl System<'_> {
         Ok(Some(Source { provider, name: self.name(&suffix), key: key.to_owned() }))
     }
 
-    /// The Secret and the key of a value that Strimzi issues. The Secret of a user has the user's name.
+    /// The Secret and the key of a value that Strimzi issues. A user's Secret is named after the user.
     fn issued(&self, client: Option<&Client<'_>>, value: &Value) -> Result<Option<(String, &'static str)>, Error> {
         let (login, key) = match value {
             Value::External(SecretScope::Cluster, key) if key == "password" => (Login::Password, "password"),
@@ -155,7 +155,7 @@ impl System<'_> {
         Ok(objects)
     }
 
-    /// The commands that create the keys which the operator provides, and which do not exist yet.
+    /// The commands that create the missing keys of Secrets and `ConfigMaps`, except those that Strimzi issues.
     pub(super) fn provide(&self, existing: &Existing<'_>) -> Result<Vec<String>, Error> {
         let kubectl = self.kubectl();
         let command = |((provider, name), keys): ((Provider, String), BTreeMap<String, String>)| {
@@ -173,7 +173,7 @@ impl System<'_> {
         Ok(self.objects()?.into_iter().filter_map(command).collect())
     }
 
-    /// The commands that copy the Secrets which Strimzi creates in another namespace, and which have no copy yet.
+    /// The commands that copy Strimzi's Secrets from its namespace, for Secrets that have no copy yet.
     pub(super) fn copy_issued(&self, existing: &Existing<'_>) -> Result<Vec<String>, Error> {
         let Some(namespace) = self.kafka.as_ref().and_then(|kafka| kafka.remote_secrets(self.placement.namespace))
         else {
@@ -187,7 +187,7 @@ impl System<'_> {
         Ok(issued.filter(|(_, name)| existing.iter().all(|(known, _)| known != name)).map(command).collect())
     }
 
-    /// The comment with the commands that create what all pods need.
+    /// The header comment with the commands that create the pods' Secrets and assign their IAM roles.
     pub(super) fn setup(&self) -> Result<String, Error> {
         let (kubectl, clients) = (self.kubectl(), self.clients());
         let first = "Create these first, and replace each `...` and <VARIABLE> with its value:";
@@ -203,7 +203,7 @@ impl System<'_> {
     }
 }
 
-/// A filter for a pipeline, which replaces the metadata of the object that passes through it.
+/// A shell pipeline stage that replaces the metadata of a Kubernetes object.
 pub(super) fn with_metadata(metadata: &Json) -> String {
     let patch = json!([{ "op": "replace", "path": "/metadata", "value": metadata }]);
     format!("kubectl patch --local -f - --type json -p {} -o json", quoted(&patch.to_string()))

@@ -1,7 +1,7 @@
 //! Renders Strimzi resources: the Kafka cluster, its topics, and its users with their ACLs.
 //!
-//! Strimzi's operators create the same topics and ACLs from them as `topology apply`. A cluster `shop` has the address
-//! `shop-kafka-bootstrap`, so the bootstrap address of an environment identifies its Strimzi cluster.
+//! From these, Strimzi's operators create the same topics and ACLs as `topology apply`. A cluster `shop` has the
+//! address `shop-kafka-bootstrap`, so an environment's bootstrap address identifies its Strimzi cluster.
 
 mod acls;
 mod login;
@@ -22,7 +22,7 @@ use crate::resources::TopicSpec;
 use crate::{Error, name, service};
 
 const API: &str = "kafka.strimzi.io/v1";
-/// The annotations with which Argo CD, Flux and Helm never delete a resource.
+/// The annotations that stop Argo CD, Flux and Helm from deleting a resource.
 const NO_PRUNE_ANNOTATIONS: [(&str, &str); 3] = [
     ("argocd.argoproj.io/sync-options", "Prune=false,Delete=false"),
     ("kustomize.toolkit.fluxcd.io/prune", "disabled"),
@@ -32,28 +32,28 @@ const NO_PRUNE_ANNOTATIONS: [(&str, &str); 3] = [
 /// The Strimzi cluster of an environment.
 #[derive(Clone, Debug)]
 pub(super) struct Kafka {
-    /// The name of the resource.
+    /// The name of the `Kafka` resource.
     pub(super) name: String,
-    /// Whether the address is that of a Service, rather than of an ingress or a load balancer.
+    /// Whether the bootstrap address is a Kubernetes Service, rather than an ingress or a load balancer.
     is_internal: bool,
-    /// The namespace that the address names, or else that of the services.
+    /// The namespace in the bootstrap address, or else the services' namespace.
     namespace: Option<String>,
     port: u16,
     /// The security settings of clients.
     security: Option<Security>,
     /// How clients authenticate, if they do.
     pub(super) login: Option<Login>,
-    /// What the listener requires that only a `custom` listener of Strimzi supports.
+    /// The authentication that needs a Strimzi `custom` listener, such as `OAUTHBEARER`, if any.
     custom_listener: Option<&'static str>,
     /// Whether the cluster is named after this topology, and so is exported with it.
     is_own: bool,
     brokers: u32,
-    /// The ACLs of the environments that have the same address and another prefix.
+    /// The ACLs of the other environments that share this cluster under a different prefix.
     shared_acls: Vec<DeclaredAcl>,
 }
 
 impl Kafka {
-    /// The cluster that the environment's address names. A local environment gets a new cluster.
+    /// The Strimzi cluster at the environment's address, if it is one. A local environment gets a new cluster.
     pub(super) fn of(
         topology: &Topology,
         environment: &Environment,
@@ -75,14 +75,14 @@ impl Kafka {
                 shared_acls: Vec::new(),
             }));
         };
-        // Which cluster an address with variables names is not known until it is deployed.
+        // An address with variables is not known until deployment, so it identifies no cluster.
         if cluster.servers().variables().next().is_some() {
             return Ok(None);
         }
         let address = cluster.bootstrap_servers.value.first().and_then(|address| address.split_once(':'));
         let Some((host, port)) = address else { return Ok(None) };
         let mut labels = host.split('.');
-        // Strimzi's addresses consist of valid names.
+        // A host that is not a valid Kubernetes name cannot be a Strimzi address.
         let name = labels.next().filter(|_| name::resource(host.trim_end_matches('.')) == host.trim_end_matches('.'));
         let Some(name) = name.and_then(|label| label.strip_suffix("-kafka-bootstrap")) else { return Ok(None) };
         let security = &cluster.security;
@@ -107,7 +107,6 @@ impl Kafka {
         }))
     }
 
-    /// The bootstrap address.
     pub(super) fn bootstrap_servers(&self) -> String {
         format!("{}-kafka-bootstrap:{}", self.name, self.port)
     }
@@ -123,13 +122,13 @@ impl Kafka {
             .is_some_and(|security| matches!(security.protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl))
     }
 
-    /// The Secret with the cluster's CA certificate, unless `ca_file` names that of an external listener.
+    /// The Secret with the cluster's CA certificate; `None` without TLS, or if an external listener has a `ca_file`.
     pub(super) fn ca_secret(&self) -> Option<String> {
         let has_other = !self.is_internal && self.security.as_ref()?.ca_file.is_some();
         (self.is_encrypted() && !has_other).then(|| format!("{}-cluster-ca-cert", self.name))
     }
 
-    /// The namespace of the Secrets that services need, unless it is known to be theirs.
+    /// The namespace of Strimzi's Secrets, if the services need them and may run in a different namespace.
     pub(super) fn remote_secrets(&self, services: Option<&Namespace>) -> Option<&str> {
         self.namespace.as_deref().filter(|own| self.security.is_some() && Some(*own) != services.map(Namespace::as_str))
     }
@@ -150,7 +149,7 @@ impl Kafka {
         if !self.is_defined() {
             return Vec::new();
         }
-        // Deleting the cluster would take its protected topics with it.
+        // Deleting the cluster would also delete its protected topics.
         let has_protected = topology.managed_topics().any(|topic| topic.protected);
         let document = |resource| {
             if has_protected {
@@ -242,7 +241,7 @@ impl Kafka {
         let Some(login) = self.login.filter(is_managed) else { return Ok(Vec::new()) };
         acls::check_denials(topology)?;
         let (mut users, mut names) = (principals(topology, others), BTreeSet::new());
-        // A user is one resource in all environments, so without these, applying one would revoke the ACLs of the others.
+        // Environments on one cluster share a `KafkaUser`. Include their ACLs, or applying this one would revoke them.
         for (principal, acls) in principals(topology, &self.shared_acls) {
             users.entry(principal).and_modify(|own| own.extend(acls));
         }
@@ -277,7 +276,7 @@ impl Kafka {
         ))
     }
 
-    /// The warning for principals that differ from the subjects of Strimzi's certificates.
+    /// The warning for a principal that is not written like the subject of its Strimzi certificate, `User:CN=NAME`.
     pub(super) fn principal_note(&self, topology: &Topology) -> Option<String> {
         let login = self.login.filter(|login| *login == Login::Certificate && topology.access.is_some())?;
         let other = principals(topology, &[]).into_keys().find(|user| !user.as_str().starts_with("User:CN="))?;
@@ -333,7 +332,7 @@ impl Kafka {
     }
 }
 
-/// The ACLs of the environments with another prefix whose first broker is `host`.
+/// The ACLs of the environments whose first broker is `host` and whose prefix differs from this one's.
 fn shared_acls(topology: &Topology, host: &str) -> Vec<DeclaredAcl> {
     let is_shared = |other: &&Environment| {
         let Cluster::External(cluster) = &other.cluster else { return false };
@@ -347,7 +346,7 @@ fn shared_acls(topology: &Topology, host: &str) -> Vec<DeclaredAcl> {
     acls
 }
 
-/// A resource that is not pruned when it is no longer exported.
+/// Annotates a resource so that it is not pruned when it is no longer exported.
 fn protected(mut resource: Value, why: &str) -> Document {
     resource["metadata"]["annotations"] = NO_PRUNE_ANNOTATIONS.into_iter().collect();
     Document::new(resource)

@@ -26,9 +26,9 @@ use crate::{Deployment, Error, Upgrade, login, name};
 #[derive(Default)]
 pub(super) struct Previous {
     documents: Vec<Json>,
-    /// Its topics, from its comments or from its `KafkaTopic` resources.
+    /// The previous topics, from inventory comments or `KafkaTopic` resources.
     inventory: Inventory,
-    /// Why files were not read.
+    /// Warnings about previous files that were not read or not compared.
     pub(super) warnings: Vec<String>,
 }
 
@@ -51,7 +51,7 @@ impl Previous {
             .find(|file| is_kustomization(&file.name) && kustomization::is_generated(&file.text));
         let environment = listing.and_then(|file| kustomization::environment(&file.text));
         let mut previous = Self::default();
-        // A file that an exported kustomization does not list is left over from a still earlier export.
+        // A file that the previous kustomization does not list is a leftover of an older export.
         let is_listed = |name: &str| listing.is_none_or(|file| file.text.contains(&format!("- {name}")));
         let files = upgrade.previous.iter().filter(|file| !is_kustomization(&file.name) && is_listed(&file.name));
         for file in files.clone() {
@@ -98,7 +98,7 @@ impl Previous {
 }
 
 impl System<'_> {
-    /// `None` if the topics are Strimzi resources.
+    /// The inventory to record in this export; `None` if the topics are Strimzi resources.
     pub(super) fn inventory(&self) -> Option<Inventory> {
         self.kafka.is_none().then(|| Inventory::of(self.topology, self.environment, self.resources))
     }
@@ -175,8 +175,8 @@ impl<'a> Comparison<'a> {
         let is_changed = |[old, new]: &[Object<'_>; 2]| old.kind == "KafkaTopic" && old.spec() != new.spec();
         let needs_review =
             self.pairs.iter().any(is_changed) || !of_kinds(&self.removed, &["KafkaTopic", "Job"]).is_empty();
-        // Skip the review for a migration: its plan is refused until the services have stopped, and `apply` shows the
-        // plan at that point.
+        // Skip the review for a migration. Its plan is refused while services run, and `apply` shows the plan once they
+        // have stopped.
         if needs_review && !topics.need_migration() {
             let review = "Review the risks, and stop if the plan is refused: Strimzi and the schema Job check nothing.";
             steps.run(review, [topics.command("plan")]);
@@ -249,7 +249,7 @@ impl<'a> Comparison<'a> {
         self.old.iter().filter(|object| object.may_be_in(namespace)).flat_map(Object::references).collect()
     }
 
-    /// Strimzi deletes a topic with its `KafkaTopic`, unless that is unmanaged.
+    /// Marks removed topics as unmanaged, because Strimzi otherwise deletes a topic along with its `KafkaTopic`.
     fn release_topics(&self, steps: &mut Steps) {
         let topics = of_kinds(&self.removed, &["KafkaTopic"]);
         steps.run(
@@ -303,7 +303,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// The new workload that continues with the database of a removed one.
+    /// The new workload that takes over the database of a removed workload.
     fn successor(&self, old: &Object<'a>) -> Option<&Object<'a>> {
         let service = self.system.topology.deployed_services().find(|service| old.belongs_to(service))?;
         let is_new = |new: &Object<'a>| !self.old.iter().any(|other| other.is(new));

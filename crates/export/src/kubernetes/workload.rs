@@ -33,7 +33,6 @@ impl System<'_> {
         Ok(Content::new(HEADER, documents.into_iter().flatten()))
     }
 
-    /// The resources of a service.
     fn service(&self, service: &Service) -> Result<Vec<Document>, Error> {
         let name = service.name.as_str();
         let (has_volume, has_sqlite) = (service::has_volume(service), service::has_sqlite(service));
@@ -59,7 +58,7 @@ impl System<'_> {
         let environment = spec["template"]["spec"]["containers"][0]["env"].as_array();
         let open = environment.and_then(|known| known.iter().position(|known| known["name"] == "TOPOLOGY_HTTP_STATE"));
         if service::has_state_dir(service) {
-            // The volume is only a cache. It outlives a scale-down, so that a pod that returns has less to restore.
+            // The volume is only a cache. It is retained on scale-down, so that a returning pod has less to restore.
             spec["persistentVolumeClaimRetentionPolicy"] = json!({ "whenDeleted": "Delete", "whenScaled": "Retain" });
         }
         if has_volume {
@@ -94,7 +93,7 @@ impl System<'_> {
         Ok(documents)
     }
 
-    /// The defaults stay as they were released, because a `StatefulSet` with another template must be replaced.
+    /// The volume claim template. Do not change its defaults: that would force users to replace their `StatefulSets`.
     fn claim(&self, service: &Service) -> Json {
         let store = service.processor().and_then(|processor| processor.state.as_ref());
         let gibibytes = if store.is_some_and(|store| store.value == Medium::Disk) { 20 } else { 5 };
@@ -108,7 +107,7 @@ impl System<'_> {
         json!({ "metadata": { "name": "state" }, "spec": spec })
     }
 
-    /// The keys under `kubernetes` of a service that do not apply to it.
+    /// Messages about `kubernetes` settings that do not apply to their service.
     pub(super) fn skipped_settings(&self) -> Vec<String> {
         let mut skipped = Vec::new();
         for service in self.topology.deployed_services() {
@@ -135,7 +134,7 @@ impl System<'_> {
         }))
     }
 
-    /// The Service for the declared ports. That of a `StatefulSet` is headless, which gives the pods their DNS names.
+    /// The Service for the declared ports. For a `StatefulSet` it is headless, which gives the pods their DNS names.
     fn address(&self, service: &Service) -> Document {
         let (name, is_headless) = (service.name.as_str(), service::has_volume(service));
         let mut ports = service::ports(service);
@@ -195,10 +194,10 @@ impl System<'_> {
     }
 }
 
-/// The declared amounts, completed with defaults that do not contradict them.
+/// The declared requests and limits, completed with defaults that keep each request within its limit.
 ///
-/// By default memory has a limit, because a pod that exhausts a node gets others killed. CPU has none, because a limit
-/// throttles the service even on an idle node.
+/// By default memory has a limit, because a pod that exhausts a node gets other pods killed. CPU has none, because a
+/// limit throttles the service even on an idle node.
 fn resources(service: &Service) -> Json {
     let mebibytes = if service::has_state_dir(service) { [512, 2048] } else { [128, 512] };
     let [default_memory, default_limit] = mebibytes.map(|count: u64| MemorySize(count << 20));

@@ -64,7 +64,7 @@ impl System<'_> {
         lines
     }
 
-    /// The path of a file, and the group that may read it unless it is public. A shared file stays at an absolute path.
+    /// A file's path, and the group that may read it if it is secret. A shared file keeps a usable absolute path.
     fn place(&self, client: &Client<'_>, file: &LoginFile) -> (String, Option<String>) {
         let (system, is_secret) = (&self.topology.name.value, file.kind != FileKind::Ca);
         let owner =

@@ -1,6 +1,6 @@
 //! Compares two sets of units, and lists the steps from one to the other.
 //!
-//! Installing units stops none that is gone, and a renamed service has another environment file and state directory.
+//! Installing the new units does not stop removed ones, and a rename changes the environment file and state directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,13 +55,13 @@ impl System<'_> {
         warnings
     }
 
-    /// The inventory in the target of this topology.
+    /// Reads the inventory from this topology's target unit.
     fn inventory(&self, files: &[File]) -> Inventory {
         let header = format!("# {UNITS}/{}.target", self.topology.name.value);
         Inventory::read(files.iter().filter(|file| file.text.lines().any(|line| line == header)))
     }
 
-    /// The units of this topology in files, each of which may have several. Each begins with its path, in a comment.
+    /// Extracts this topology's units. A file may contain several units, each starting with its path in a comment.
     fn units<'a>(&self, files: &'a [File]) -> Units<'a> {
         let (header, part_of) = (format!("# {UNITS}/"), format!("PartOf={}.target", self.topology.name.value));
         let mut units = Units::new();
@@ -81,7 +81,7 @@ impl System<'_> {
         units
     }
 
-    /// The steps for the units and the databases that are gone.
+    /// Adds the steps for removed units, and for databases that no unit uses any more.
     fn remove(&self, old: &Units<'_>, new: &Units<'_>, upgrade: Upgrade<'_>, steps: &mut Steps) {
         let removed: Units<'_> =
             old.iter().filter(|(name, _)| !new.contains_key(*name)).map(|(name, text)| (*name, *text)).collect();
@@ -119,13 +119,13 @@ impl System<'_> {
         let differing: Vec<&str> =
             new.iter().filter(|(name, text)| old.get(*name) != Some(*text)).map(|(name, _)| *name).collect();
         let mut paths: Vec<String> = differing.iter().filter_map(|name| upgrade.path(name)).collect();
-        // The target has the inventory, and `--previous` may name the installed units.
+        // Always install the target: it has the inventory, and `--previous` may later name the installed units.
         paths.extend(upgrade.path(&format!("{}.target", self.topology.name.value)));
         let (changed, added): (Vec<&str>, Vec<&str>) = differing.iter().partition(|name| old.contains_key(*name));
         let commands = [
             (!paths.is_empty()).then(|| format!("sudo install --mode 644 {} {UNITS}", paths.join(" "))),
             Some("sudo systemctl daemon-reload".to_owned()),
-            // A changed unit may release a port that a new one needs.
+            // Restart first, because a changed unit may release a port that a new unit needs.
             systemctl("restart", changed.into_iter()),
             systemctl("enable --now", added.into_iter()),
         ];
@@ -182,7 +182,7 @@ fn database_of(unit: &str) -> Option<&str> {
     Some(values(unit, "WorkingDirectory=%S/").next()?.split_once('/')?.1).filter(|name| is_plain(name))
 }
 
-/// The units of a service. A description begins with a noun and the name, to which several instances add their number.
+/// The units of a service, found by the second word of `Description=`: the name, or `NAME-N` for several instances.
 fn instances<'a>(units: &Units<'a>, service: &str) -> Vec<&'a str> {
     let named = |title: String| {
         let has_title = |text: &str| values(text, "Description=").any(|line| line.split(' ').nth(1) == Some(&title));
@@ -192,7 +192,7 @@ fn instances<'a>(units: &Units<'a>, service: &str) -> Vec<&'a str> {
     named(service.to_owned()).map_or_else(|| numbered.collect(), |only| vec![only])
 }
 
-/// The old units of services that the new export has too. Another step removes the others.
+/// The old units of `services` that the new export still has. Another step removes the rest.
 fn remaining<'a>(old: &Units<'a>, new: &Units<'_>, services: &[&Service]) -> Vec<&'a str> {
     let units = services.iter().flat_map(|service| instances(old, service.name.as_str()));
     units.filter(|unit| new.contains_key(*unit)).collect()

@@ -30,7 +30,7 @@ impl Inventory {
         Self { partitions, digest: Some(name::hash(&facts.join("\n"))) }
     }
 
-    /// Reads the comments that [`Self::comment`] has written. The exports of release 81ac2068 have none.
+    /// Reads the comments that [`Self::comment`] has written. Exports of release 81ac2068 have no such comments.
     pub(crate) fn read<'a>(files: impl IntoIterator<Item = &'a File>) -> Self {
         let mut inventory = Self::default();
         let lines = files.into_iter().flat_map(|file| file.text.lines());
@@ -46,7 +46,7 @@ impl Inventory {
         inventory
     }
 
-    /// The lines for the end of a YAML file or a unit. Topic names need no escapes.
+    /// The comment lines to append to a YAML file or a unit. Topic names need no escaping.
     pub(crate) fn comment(&self) -> String {
         let mut text = "# The next export reads these lines to find the steps of an upgrade.\n".to_owned();
         text.extend(self.digest.map(|digest| format!("{MARKER}digest {digest:08x}\n")));
@@ -55,7 +55,7 @@ impl Inventory {
     }
 }
 
-/// What `topology apply` manages, and where. It includes no secret, because a short hash would not protect one.
+/// The inputs of the digest: what `topology apply` manages, and where. No secrets: a short hash would not protect them.
 fn facts(topology: &Topology, environment: &Environment, resources: &Resources) -> BTreeSet<String> {
     let mut facts = BTreeSet::new();
     if let Cluster::External(cluster) = &environment.cluster {

@@ -8,13 +8,13 @@ use super::Steps;
 use super::inventory::MARKER;
 use crate::File;
 
-/// The lines for the end of a YAML file or a unit.
+/// The comment lines to append to a YAML file or a unit.
 pub(crate) fn comment(topology: &Topology) -> String {
     let start = line_start(topology);
     services(topology).flat_map(|name| [&start, name, "\n"]).collect()
 }
 
-/// A step for each outbox of the previous export that would have no relay.
+/// A step to drain each outbox of the previous export that no service relays any more.
 pub(crate) fn drain(topology: &Topology, previous: &[File]) -> Steps {
     let (start, mut steps) = (line_start(topology), Steps::default());
     let recorded = previous.iter().flat_map(|file| file.text.lines()).filter_map(|line| line.strip_prefix(&start));
@@ -27,7 +27,7 @@ pub(crate) fn drain(topology: &Topology, previous: &[File]) -> Steps {
     steps
 }
 
-/// The line names the topology, because a directory of units can hold several topologies.
+/// The start of each line. It names the topology, because a directory of units can hold several topologies.
 fn line_start(topology: &Topology) -> String {
     format!("{MARKER}outbox {} ", topology.name.value)
 }

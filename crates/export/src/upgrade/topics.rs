@@ -1,4 +1,4 @@
-//! Finds the changes of topics that no exported file can make: copying a renamed topic, and moving state to new partitions.
+//! Finds the topic migrations that no exported file can perform: copying a renamed topic, and repartitioning state.
 
 use topology::Topology;
 use topology::ir::{Cluster, Environment, FlowTopic, Service, TopicId};
@@ -7,7 +7,7 @@ use super::{Inventory, Steps};
 use crate::resources::Resources;
 use crate::service;
 
-/// The commands of a format that stop services until the new export is applied.
+/// Returns a format's commands that stop services until the new export is applied.
 type Stop<'a> = &'a dyn Fn(&[&Service]) -> Vec<String>;
 
 /// The topics of a topology, compared with those of the previous export.
@@ -19,7 +19,7 @@ pub(crate) struct TopicChanges<'a> {
     previous: Option<&'a Inventory>,
 }
 
-/// A topic with `was`.
+/// A renamed topic: one with `was` in the manifest.
 struct Rename<'a> {
     id: TopicId,
     old: &'a str,
@@ -27,7 +27,7 @@ struct Rename<'a> {
 }
 
 impl<'a> TopicChanges<'a> {
-    /// The addresses are those of the brokers and the registry that replace local ones in this format.
+    /// `brokers` and `registry` are the exported addresses, which are used if the environment's own are local.
     pub(crate) fn new(
         topology: &'a Topology,
         environment: &Environment,
@@ -49,7 +49,7 @@ impl<'a> TopicChanges<'a> {
         format!("topology {words} {}", self.target)
     }
 
-    /// Whether the previous export has another inventory, or none.
+    /// Whether there is a previous export whose inventory differs from `new` or is missing.
     pub(crate) fn differ_from(&self, new: &Inventory) -> bool {
         self.previous.is_some_and(|previous| previous.digest != new.digest)
     }
@@ -59,7 +59,7 @@ impl<'a> TopicChanges<'a> {
         self.pending_renames().next().is_some() || self.grown().next().is_some()
     }
 
-    /// Adds the step with `topology apply`. A migration has its own, which must wait until its services have stopped.
+    /// Adds the `topology apply` step, unless there is a migration, which runs `apply` itself after stopping services.
     pub(crate) fn apply(&self, steps: &mut Steps) {
         if !self.need_migration() {
             let instruction = format!("Create or update the topics, schemas and ACLs.{}", self.caveat());
@@ -104,7 +104,7 @@ impl<'a> TopicChanges<'a> {
         steps
     }
 
-    /// The renames that have no steps, and the partition counts that cannot be reached.
+    /// Warnings about renames that get no upgrade step, and about partition counts that would have to shrink.
     pub(crate) fn warnings(&self, resources: &Resources, stop: Stop<'_>) -> Vec<String> {
         let renames = self.renames().filter(|rename| !self.is_pending(rename)).map(|rename| {
             let (Rename { old, new, .. }, mut steps) = (&rename, Steps::default());
@@ -146,7 +146,7 @@ impl<'a> TopicChanges<'a> {
         self.renames().filter(move |rename| self.is_pending(rename))
     }
 
-    /// Copying is idempotent, so a rename also counts as pending if the previous export's topics are unknown.
+    /// Whether a renamed topic still needs copying. Copying is idempotent, so unknown previous topics count as pending.
     fn is_pending(&self, rename: &Rename<'_>) -> bool {
         self.are_unlisted() || self.partitions(rename.old).is_some() && self.partitions(rename.new).is_none()
     }
@@ -161,7 +161,7 @@ impl<'a> TopicChanges<'a> {
         self.previous.is_some_and(|previous| previous.partitions.is_empty() && previous.digest.is_none())
     }
 
-    /// The end of the instruction for `topology apply`.
+    /// The caveat that is appended to the `topology apply` step if the previous topics are unknown.
     fn caveat(&self) -> &'static str {
         if self.are_unlisted() {
             "\nThe previous export lists no topics, so this may be done already. If it adds partitions, also move the state \
@@ -182,7 +182,7 @@ impl<'a> TopicChanges<'a> {
         services.filter(move |service| service.reads().chain(service.writes()).any(|topic| topic.value == id))
     }
 
-    /// Whether a processor has state that must follow its source into new partitions. `plan` refuses that for an aggregate.
+    /// Whether a processor's changelogs gain partitions, so its state must move. `plan` refuses that for aggregates.
     fn has_grown(&self, service: &Service) -> bool {
         let has_grown = |topic: &FlowTopic| {
             let before = self.partitions(topic.name.as_str());

@@ -7,12 +7,12 @@ use super::{CLUSTER, ClientSettings, LoginSettings, REGISTRY, is_standard_oidc, 
 use crate::login;
 
 const SECURITY: &str = "org.apache.kafka.common.security";
-/// Each config provider with the property for its class, and the class.
+/// The config providers: the name, the property that sets the class, and the class.
 const PROVIDERS: [(&str, &str, &str); 2] = [
     ("env", "config.providers.env.class", "EnvVarConfigProvider"),
     ("dir", "config.providers.dir.class", "DirectoryConfigProvider"),
 ];
-/// What a `file:` URL escapes.
+/// The characters to percent-encode in a `file:` URL.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
 
 impl ClientSettings<'_> {
@@ -46,7 +46,7 @@ impl ClientSettings<'_> {
             settings.set(named("schema.registry.ssl.truststore.type"), "PEM");
             settings.set(named("schema.registry.ssl.truststore.location"), file);
         }
-        // A keystore location would need the certificate and the key in one file.
+        // The contents are inlined, because `ssl.keystore.location` needs the certificate and the key in one file.
         let content = |variable| {
             let (directory, file) = self.value(prefix, variable)?.rsplit_once('/')?;
             Some(format!("${{dir:{directory}/:{file}}}"))

@@ -1,4 +1,4 @@
-//! Renders the login of KEDA's Kafka scaler. It uses the credentials of the service, which may describe its own group.
+//! Renders the authentication of KEDA's Kafka scaler. It uses the service's credentials, which may describe the group.
 
 use serde_json::{Value as Json, json};
 use topology::ir::{SaslMechanism, SecurityProtocol, Service, TokenSource};
@@ -52,7 +52,7 @@ impl System<'_> {
         for Variable { name, value } in self.variables(&client)? {
             let Some(parameter) = parameter(&name) else { continue };
             let Some(Source { provider, name, key }) = self.source(Some(&client), &value)? else {
-                // A parameter cannot be a literal, so it is read from the container's environment.
+                // KEDA accepts no literal here, so the parameter is read from the container's environment.
                 append(&mut spec["env"], json!({ "parameter": parameter, "name": name, "containerName": "service" }));
                 continue;
             };

@@ -1,7 +1,7 @@
 //! The manifest's ACLs as the rules of Strimzi's `KafkaUser` resources.
 //!
-//! Strimzi has ACLs only for its own users, and not for every resource type. An allowing ACL that it cannot express is
-//! skipped and reported. A denial is never skipped, because that would widen access.
+//! Strimzi has ACLs only for its own users, and not for every resource type. An ALLOW that it cannot express is skipped
+//! and reported. A DENY is never skipped, because that would widen access.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use topology::name::PrincipalName;
 
 use crate::Error;
 
-/// Every user that the manifest names, or that `others` do, with its ACLs. Each also gets the denials of `User:*`.
+/// The ACLs of every user named in the manifest or in `others`. Each user also gets the DENY rules of `User:*`.
 pub(super) fn principals(topology: &Topology, others: &[DeclaredAcl]) -> BTreeMap<PrincipalName, Vec<DeclaredAcl>> {
     let mut users: BTreeMap<PrincipalName, Vec<DeclaredAcl>> = BTreeMap::new();
     let declared = access::declared(topology);
@@ -44,7 +44,7 @@ pub(super) fn check_denials(topology: &Topology) -> Result<(), Error> {
     Err(Error::UnsupportedDenial(lost.acl.to_string()))
 }
 
-/// The ACLs that are not exported, or only for the users of this manifest.
+/// Messages about the ACLs that are not exported, or are exported only for this manifest's users.
 pub(super) fn skipped(topology: &Topology) -> impl Iterator<Item = String> {
     access::listed(topology).filter_map(|DeclaredAcl { acl, .. }| {
         let why = if !is_supported(&acl) {

@@ -1,4 +1,4 @@
-//! The ways in which the users of a Strimzi cluster authenticate, and the names that each gives them.
+//! How the users of a Strimzi cluster authenticate, and how that determines their principal names.
 
 use serde_json::{Value, json};
 use topology::ir::{Environment, SaslMechanism};
@@ -6,7 +6,7 @@ use topology::name::PrincipalName;
 
 use crate::{Error, login, name};
 
-/// What identifies a user.
+/// The kind of credential that identifies a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::kubernetes) enum Login {
     /// A SCRAM password that Strimzi issues.
@@ -18,7 +18,7 @@ pub(in crate::kubernetes) enum Login {
 }
 
 impl Login {
-    /// `None` if clients do not authenticate. With SASL, a certificate does not determine the principal.
+    /// The environment's login; `None` if clients do not authenticate. SASL takes precedence over a certificate.
     pub(super) fn of(environment: &Environment) -> Result<Option<Self>, Error> {
         let sasl = login::security(environment).and_then(|security| security.sasl.as_ref());
         let mechanism = match sasl.map(|sasl| sasl.mechanism) {
@@ -32,7 +32,7 @@ impl Login {
         Err(Error::UnsupportedMechanism { environment: environment.name.to_string(), mechanism })
     }
 
-    /// A listener or a user with its `authentication`.
+    /// Adds `authentication` to the spec of a listener or a user.
     pub(super) fn applied_to(self, mut spec: Value) -> Value {
         match self {
             Self::Password => spec["authentication"] = json!({ "type": "scram-sha-512" }),
@@ -42,12 +42,12 @@ impl Login {
         spec
     }
 
-    /// What precedes the resource name in the name by which the brokers know a user.
+    /// The prefix that turns a `KafkaUser` name into the user name that the brokers see.
     pub(super) fn prefix(self) -> &'static str {
         if self == Self::Certificate { "CN=" } else { "" }
     }
 
-    /// The resource name of a principal.
+    /// The name of a principal's `KafkaUser` resource.
     pub(in crate::kubernetes) fn user_name(self, principal: &PrincipalName) -> Result<String, Error> {
         let user = principal.as_str().strip_prefix("User:").unwrap_or_default();
         let user = user.strip_prefix(self.prefix()).unwrap_or(user);

@@ -9,7 +9,7 @@ use crate::name;
 
 /// The kinds that run pods or start them, in the order in which they are deleted.
 pub(super) const ACTIVE: [&str; 4] = ["ScaledObject", "Deployment", "StatefulSet", "Job"];
-/// The kinds that have no data, and no effect once their workloads are gone.
+/// The kinds that hold no data, and have no effect once their workloads are deleted.
 pub(super) const PASSIVE: [&str; 7] = [
     "Service",
     "PodDisruptionBudget",
@@ -19,7 +19,7 @@ pub(super) const PASSIVE: [&str; 7] = [
     "ConfigMap",
     "KafkaUser",
 ];
-/// The fields that an API server does not update, by kind.
+/// The immutable `spec` fields of each kind.
 const IMMUTABLE: [(&str, &[&str]); 4] = [
     ("Deployment", &["selector"]),
     ("StatefulSet", &["selector", "serviceName", "podManagementPolicy"]),
@@ -39,7 +39,7 @@ pub(super) struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
-    /// `None` for a document that no export has written.
+    /// Reads a resource. Returns `None` if no export could have written the document.
     pub(super) fn of(json: &'a Json) -> Option<Self> {
         let metadata = &json["metadata"];
         let (kind, name, namespace) =
@@ -54,7 +54,7 @@ impl<'a> Object<'a> {
         is_valid.then_some(Self { kind, name, namespace, labels, json })
     }
 
-    /// Whether both are the same object in a cluster. An export without a namespace may have been applied in any.
+    /// Whether both are the same object in a cluster. An object without a namespace matches any namespace.
     pub(super) fn is(&self, other: &Self) -> bool {
         (self.kind, self.name) == (other.kind, other.name) && self.may_be_in(other.namespace)
     }
@@ -63,7 +63,7 @@ impl<'a> Object<'a> {
         self.namespace.zip(namespace).is_none_or(|(own, other)| own == other)
     }
 
-    /// Whether it belongs to a service, under its current or its previous name.
+    /// Whether this object belongs to `service`, under the service's current or previous name.
     pub(super) fn belongs_to(&self, service: &Service) -> bool {
         let mut names = [&service.name].into_iter().chain(service.was.as_ref().map(|was| &was.value));
         names.any(|name| name::label(name.as_str()) == self.labels[1])
@@ -77,7 +77,7 @@ impl<'a> Object<'a> {
         &self.json["spec"]
     }
 
-    /// Whether an API server would refuse or ignore a difference, apart from one in the volumes.
+    /// Whether an immutable field differs. Volume claim templates are compared separately.
     pub(super) fn conflicts_with(&self, new: &Self) -> bool {
         let mut fields = IMMUTABLE.iter().filter(|(kind, _)| *kind == self.kind).flat_map(|(_, fields)| *fields);
         fields.any(|field| self.spec()[field] != new.spec()[field])
@@ -90,7 +90,7 @@ impl<'a> Object<'a> {
         (self.kind == "KafkaTopic").then(|| (name.escape_default().to_string(), partitions))
     }
 
-    /// The prefix that its pods use; `None` unless it is the workload of a service.
+    /// The name prefix that this workload's pods use; `None` unless it is the workload of a service.
     pub(super) fn prefix(&self) -> Option<&'a str> {
         let container = &self.spec()["template"]["spec"]["containers"][0];
         let variables = container["env"].as_array().filter(|_| container["name"] == "service")?;
@@ -98,7 +98,7 @@ impl<'a> Object<'a> {
         Some(variable.and_then(|variable| variable["value"].as_str()).unwrap_or_default())
     }
 
-    /// The Secrets and `ConfigMaps` that it reads, each with a key.
+    /// The Secret and `ConfigMap` entries that this workload reads, as pairs of object name and key.
     pub(super) fn references(&self) -> BTreeSet<(&'a str, &'a str)> {
         let items = |list: &'a Json| list.as_array().into_iter().flatten();
         let pod = &self.spec()["template"]["spec"];
@@ -111,13 +111,13 @@ impl<'a> Object<'a> {
         all.filter_map(|(name, key)| name.as_str().zip(key.as_str())).collect()
     }
 
-    /// The label selector of its pods and their volume claims.
+    /// The label selector for this workload's pods and volume claims.
     pub(super) fn selector(&self) -> String {
         let [system, part] = self.labels;
         format!("app.kubernetes.io/part-of={system},app.kubernetes.io/name={part}")
     }
 
-    /// A command in its namespace.
+    /// A `kubectl` command in this object's namespace.
     pub(super) fn kubectl(&self, arguments: &str) -> String {
         let namespace = self.namespace.map(|namespace| format!(" -n {namespace}")).unwrap_or_default();
         format!("kubectl {arguments}{namespace}")
@@ -128,12 +128,12 @@ impl<'a> Object<'a> {
         self.kubectl(&format!("{verb} {} {} {options}", self.kind.to_lowercase(), self.name))
     }
 
-    /// The commands that delete it, and wait until its pods have stopped.
+    /// The commands that delete this object and wait until its pods have stopped.
     pub(super) fn delete(&self) -> Vec<String> {
         [self.command("delete", "--ignore-not-found")].into_iter().chain(self.wait_for_pods()).collect()
     }
 
-    /// The commands that stop it until the next `kubectl apply`. An autoscaler would start the pods again, so it is deleted.
+    /// The commands that stop a workload until the next `kubectl apply`. Autoscalers are deleted, as they add pods.
     pub(super) fn stop(&self) -> Vec<String> {
         if !self.has_pods() {
             return self.delete();

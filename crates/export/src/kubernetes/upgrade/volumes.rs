@@ -16,7 +16,7 @@ fn claim<'a>(object: &Object<'a>) -> (Option<u64>, &'a Json) {
     (claim["resources"]["requests"]["storage"].as_str().and_then(bytes), &claim["storageClassName"])
 }
 
-/// A quantity as exports write it.
+/// Parses a quantity in the form that exports write, such as `5Gi`.
 fn bytes(quantity: &str) -> Option<u64> {
     let unit = quantity.trim_start_matches(|character: char| character.is_ascii_digit());
     let base: u64 = if unit.ends_with('i') { 1024 } else { 1000 };
@@ -24,7 +24,7 @@ fn bytes(quantity: &str) -> Option<u64> {
     quantity.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(base.pow(exponent.try_into().ok()?))
 }
 
-/// Whether its volume is the only copy of its data.
+/// Whether a workload's volume holds an `SQLite` database, which is the only copy of its data.
 pub(super) fn has_database(object: &Object<'_>) -> bool {
     object.kind == "StatefulSet" && object.spec()["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] != "Delete"
 }
@@ -63,7 +63,7 @@ fn size_patch(object: &Object<'_>) -> Json {
     json!({ "spec": { "resources": resources } })
 }
 
-/// Why the claim of a workload with a database does not follow its template.
+/// The note that a claim with a database keeps its size and class although its template changes.
 fn kept_claim(object: &Object<'_>) -> String {
     format!(
         "The claim `state-{}-0` has an SQLite database, so it keeps its size and class. To replace it, first {DRAIN}, and \
@@ -72,7 +72,7 @@ fn kept_claim(object: &Object<'_>) -> String {
     )
 }
 
-/// The step for another class or a smaller size.
+/// Adds the step that replaces a `StatefulSet` whose claim template cannot be changed by expanding the volumes.
 pub(super) fn replace(old: &Object<'_>, steps: &mut Steps) {
     let mut commands = old.delete();
     let outcome = if has_database(old) {
@@ -87,7 +87,7 @@ pub(super) fn replace(old: &Object<'_>, steps: &mut Steps) {
     );
 }
 
-/// The step for a database whose workload is removed. It precedes the deletion.
+/// Adds the step that drains the outbox of a removed workload. It must precede the workload's deletion.
 pub(super) fn abandon(old: &Object<'_>, steps: &mut Steps) {
     steps.manual(format!(
         "Stop the writes to the SQLite outbox of `{0}`, and {DRAIN}. Its claim `state-{0}-0` will remain.",
@@ -95,13 +95,13 @@ pub(super) fn abandon(old: &Object<'_>, steps: &mut Steps) {
     ));
 }
 
-/// The steps that bind the volume of a deleted workload to the claim of its successor. That claim is a copy of the old one.
+/// Adds the steps that rebind a deleted workload's volume to its successor's claim, which is a copy of the old claim.
 pub(super) fn rebind(old: &Object<'_>, new: &Object<'_>, steps: &mut Steps) {
     let [from, to] = [old, new].map(|object| format!("state-{}-0", object.name));
     let metadata = json!({ "name": to, "labels": new.spec()["selector"]["matchLabels"] });
     let commands = [
         format!("volume=$({})", old.kubectl(&format!("get pvc {from} -o 'jsonpath={{.spec.volumeName}}'"))),
-        // A failure must not reach the deletion, which would then delete the data.
+        // Chain with `&&`: if this patch fails, deleting the claim would delete the data.
         r#"kubectl patch pv "$volume" -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}' &&"#.to_owned(),
         format!(
             "{} | {} | {} &&",
