@@ -1,7 +1,7 @@
 //! Converts logical types to and from the types of other crates, each behind a feature with that crate's name.
 //!
-//! A value that is more precise than the target type is rounded down, as in the conversion from `SystemTime`. A value
-//! that is out of range is an error.
+//! A time that is more precise than the target type is rounded down, as in the conversion from `SystemTime`. A decimal
+//! with too many places is an error, and so is any value that is out of range.
 
 #[cfg(feature = "chrono")]
 mod chrono;

@@ -72,7 +72,7 @@ impl Workspace {
         self.projects.clear();
     }
 
-    /// The project that a file belongs to: that of the nearest manifest that reads it.
+    /// The first project that reads a file. Tries the configured manifest, those above the file, and then open ones.
     pub(crate) fn project_of(&mut self, path: &Path) -> Option<(Rc<Analysis>, FileId)> {
         let above = path.ancestors().skip(1).map(|directory| directory.join(MANIFEST));
         // A manifest with another name is recognised while it is open.
