@@ -41,13 +41,26 @@ impl Comparison<'_> {
             }
             (Node::Array(a), Node::Array(b)) | (Node::Map(a), Node::Map(b)) => self.same(*a, *b, depth),
             (Node::Union(a), Node::Union(b)) => {
-                a.len() <= b.len() && a.iter().zip(b).all(|(a, b)| self.same(*a, *b, depth))
+                // Avro tells several named branches apart by their names, even if they have the same fields.
+                let names =
+                    |branches: &[NodeId]| branches.iter().filter_map(|id| full_name(self.arena.node(*id))).collect();
+                let (written, read): (Vec<&str>, Vec<&str>) = (names(a), names(b));
+                (read.len() <= 1 || read.starts_with(&written))
+                    && a.len() <= b.len()
+                    && a.iter().zip(b).all(|(a, b)| self.same(*a, *b, depth))
             }
             (Node::Record { fields: a, .. }, Node::Record { fields: b, .. }) => {
                 a.len() == b.len() && a.iter().zip(b).all(|(a, b)| a.name == b.name && self.same(a.node, b.node, depth))
             }
             _ => false,
         }
+    }
+}
+
+fn full_name(node: &Node) -> Option<&str> {
+    match node {
+        Node::Record { name, .. } | Node::Enum { name, .. } | Node::Fixed { name, .. } => Some(&name.full),
+        _ => None,
     }
 }
 

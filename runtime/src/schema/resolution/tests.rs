@@ -271,3 +271,17 @@ fn fills_in_a_default_bit_for_bit() {
         },
     );
 }
+
+#[test]
+fn union_branches_with_the_same_fields_are_matched_by_name() {
+    let union = |names: [&str; 2]| {
+        let branch =
+            |name| format!(r#"{{"type":"record","name":"{name}","fields":[{{"name":"amount","type":"long"}}]}}"#);
+        record(&format!(r#"{{"name":"event","type":[{}]}}"#, names.map(branch).join(",")))
+    };
+    let (writer, reader) = (union(["Deposited", "Withdrawn"]), union(["Withdrawn", "Deposited"]));
+    assert_same(&writer, &writer);
+    // The first byte is the index of the branch, zigzag-encoded.
+    assert_eq!(plan(&writer, &reader).transcode(&[0, 10]).unwrap(), [2, 10]);
+    assert!(plan(&writer, &union(["Refunded", "Withdrawn"])).transcode(&[0, 10]).is_err());
+}
