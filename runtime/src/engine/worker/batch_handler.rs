@@ -23,9 +23,13 @@ impl<H: EngineTask> Worker<H> {
             let end = records.len().min(start + count);
             let (mut indexes, mut raws) = (Vec::with_capacity(end - start), Vec::with_capacity(end - start));
             for index in start..end {
-                if let Some(Ok(raw)) = records.get(index) {
-                    indexes.push(index);
-                    raws.push(raw);
+                match records.get(index) {
+                    Some(Ok(raw)) => {
+                        indexes.push(index);
+                        raws.push(raw);
+                    }
+                    Some(Err(code)) => self.task_context.report(self.task.topic(records.input(index)), code),
+                    None => {}
                 }
             }
             start = end;
