@@ -235,7 +235,7 @@ fn send_error(error: &ServiceError) -> ExitCode {
 /// Makes a blocking read request to the cluster, before anything has been written.
 pub(super) fn blocking<T>(request: impl FnOnce() -> KafkaResult<T>) -> Result<T, ServiceError> {
     block_in_place(request).map_err(|cause| {
-        let help = "check the cluster, and run the command again; nothing was changed";
+        let help = "check the cluster, and run the command again; the unfinished step has changed nothing";
         error(format!("cannot read from the cluster: {cause}"), help)
     })
 }
@@ -245,5 +245,5 @@ pub(super) fn error(message: impl Display, help: &str) -> ServiceError {
 }
 
 pub(super) fn interrupted() -> ServiceError {
-    error("the replay was interrupted", "run the command again; nothing was changed")
+    error("the command was interrupted", "run it again; the unfinished step has changed nothing")
 }
