@@ -132,9 +132,6 @@ impl Backend {
         let loaded = self.loaded();
         topic.iter().try_for_each(|name| loaded.context.require_own_topic(name))?;
         let connection = loaded.context.connection.clone();
-        if mode == Mode::Execute && !matches!(operation, ReplicaOperation::Elect) {
-            *lock(&self.reassignment) = Reassignment::Idle;
-        }
         let topology = loaded.context.topology.as_deref();
         let mut plan = operation.plan_for(topology, &connection, &topic.into_iter().cloned().collect())?;
         if plan.is_empty() {
@@ -151,6 +148,9 @@ impl Backend {
         }
         if mode == Mode::DryRun {
             return Ok(String::new());
+        }
+        if !matches!(operation, ReplicaOperation::Elect) {
+            *lock(&self.reassignment) = Reassignment::Idle;
         }
         let (sender, result) = mpsc::channel();
         thread::spawn(move || {
