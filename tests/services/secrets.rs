@@ -295,7 +295,9 @@ fn services_print_no_secret(cluster: &Cluster) {
         }
         match role {
             "till" => {
-                drop(service.ready_until("the 503 is reported", |ready| ready.to_string().contains("responded with status 503")));
+                drop(service.ready_until("the 503 is reported", |ready| {
+                    ready.to_string().contains("responded with status 503")
+                }));
             }
             "reader" => service.wait_for("cannot export spans", 1),
             _ => {}

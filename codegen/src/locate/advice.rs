@@ -97,7 +97,7 @@ fn not_a_string(function: &Function<'_>, message: &str) -> Option<String> {
 
 /// A "did you mean" help with the nearest known name.
 fn did_you_mean(unknown: &str, known: &[&str]) -> Option<String> {
-    schema::near::nearest(unknown, known).map(|near| format!("did you mean `{near}`?"))
+    schema::suggest::nearest(unknown, known).map(|near| format!("did you mean `{near}`?"))
 }
 
 /// One help of rustc, with its suggestion applied to the expression.
