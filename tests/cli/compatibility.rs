@@ -34,7 +34,7 @@ use flate2::write::GzEncoder;
 use topology_tests::binary;
 
 /// The subdirectory of each release, oldest first. The first release, d0709dc, has none.
-const RELEASES: [&str; 2] = ["", "d97618be"];
+const RELEASES: [&str; 3] = ["", "d97618be", "81ac2068"];
 
 /// Whether the tests record the newest release instead of checking the binary.
 fn is_recording() -> bool {
