@@ -1,7 +1,7 @@
 //! Checks that the released manifest keys and lint codes still exist.
 //!
-//! `keys.txt` is derived from the `Shape` constants of the released resolver. Each line has a manifest fragment with
-//! the placeholder `KEYS`, then ` | `, then the keys that were valid at that place.
+//! `keys.txt` is derived from the `Shape` constants of the released grammar. Each line has a manifest fragment with
+//! the placeholder `KEYS`, then ` | `, then the keys that the release added at that place.
 
 use std::collections::BTreeSet;
 use std::fs;

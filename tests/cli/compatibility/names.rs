@@ -1,8 +1,9 @@
 //! The metrics and environment variables of services.
 //!
 //! No single service exposes all of them, so this test searches the runtime's source instead of running services.
-//! `names.txt` lists the `"topology_…"` and `"TOPOLOGY_…"` literals in the released runtime, except for the variables
-//! that only tests and the CLI set.
+//! `names.txt` lists the string literals that a release added for metrics and variables, except for the variables that
+//! only tests and the CLI set. Credential variables such as `OAUTH_TOKEN` are listed as the source writes them, without
+//! the prefix `TOPOLOGY_` or `TOPOLOGY_SCHEMA_REGISTRY_`.
 
 use std::fs;
 use std::path::Path;
