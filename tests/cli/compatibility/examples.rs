@@ -1,19 +1,23 @@
-//! The examples of the last release compile against this runtime, before and after `topology generate`.
+//! The examples of every release compile against this runtime, before and after `topology generate`.
 //!
-//! The fixture is `git archive COMMIT:examples -- . ':!*/Cargo.lock' | gzip -9n > examples.tar.gz`. All examples are
-//! checked as one Cargo workspace, so that the runtime and its dependencies are checked only once. That needs changes
-//! to paths and to one package name, but to no Rust source.
+//! The fixture has the examples with committed generated code:
+//!
+//! ```text
+//! git archive COMMIT:examples -- EXAMPLE... ':!*/Cargo.lock' | gzip -9n > examples.tar.gz
+//! ```
+//!
+//! The examples of a release are checked as one Cargo workspace, which needs changes to paths and to one package name,
+//! but to no Rust source. All releases use the same directory, lock file and runtime features, so the runtime and its
+//! dependencies are checked only once.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use topology_tests::binary;
 use topology_tests::project::{RuntimeFeatures, edit, share_dependencies};
 
 use super::{archive, released};
-
-const EXAMPLES: [&str; 4] = ["bank", "parcels", "shop", "warehouse"];
 
 /// Uses the profile of the examples, so that build scripts such as librdkafka's do not run again.
 const WORKSPACE: &str = r#"[workspace]
@@ -30,43 +34,56 @@ debug = false
 #[test]
 fn released_examples_compile_without_warnings_before_and_after_regeneration() {
     let root = binary::repository().join("target/it-released");
-    extract(&root);
-    check(&root, "with the released generated code");
-    for example in EXAMPLES {
-        binary::run(&root.join(example), &["generate"]).expect_code(0);
+    // Releases have the same package names, so Cargo tells them apart only by modification time. Each release must be
+    // extracted after the previous one was checked.
+    for file in released("examples.tar.gz") {
+        let examples = extract(&file, &root);
+        check(&root, &examples, &format!("{}, with the released generated code", file.display()));
+        for example in &examples {
+            binary::run(example, &["generate"]).expect_code(0);
+        }
+        check(&root, &examples, &format!("{}, with regenerated code", file.display()));
     }
-    check(&root, "with regenerated code");
 }
 
-/// Extracts the examples into a fresh workspace that uses this repository's runtime.
-fn extract(root: &Path) {
+/// Extracts an archive into a fresh workspace that uses this repository's runtime. Returns the directories of the
+/// examples.
+fn extract(file: &Path, root: &Path) -> Vec<PathBuf> {
     if root.exists() {
         fs::remove_dir_all(root).expect("an old copy can be removed");
     }
-    let mut examples = archive(&released("examples.tar.gz").pop().expect("there is a release"));
-    // With the archived timestamps, Cargo would reuse the results of the previous run.
-    examples.set_preserve_mtime(false);
-    examples.unpack(root).expect("the directory is writable");
+    let mut archive = archive(file);
+    // With the archived timestamps, Cargo would reuse the results of the previous release or run.
+    archive.set_preserve_mtime(false);
+    archive.unpack(root).expect("the directory is writable");
+    let examples = entries(root);
     fs::write(root.join("Cargo.toml"), WORKSPACE).expect("the directory is writable");
     share_dependencies(root, RuntimeFeatures::Own);
     // The shop also has a package called `board`.
     edit(&root.join("bank/services/board/Cargo.toml"), "name = \"board\"", "name = \"balances\"");
     // The examples are one directory deeper here than in the repository.
-    for example in EXAMPLES.map(|example| root.join(example)) {
+    for example in &examples {
         edit(&example.join("topology.yaml"), "path: ../..", "path: ../../..");
-        for package in fs::read_dir(example.join("generated")).expect("the directory can be listed") {
-            let file = package.expect("the directory can be listed").path().join("Cargo.toml");
+        for package in entries(&example.join("generated")) {
+            let file = package.join("Cargo.toml");
             if file.exists() {
                 edit(&file, "\"../../../../", "\"../../../../../");
             }
         }
     }
+    examples
+}
+
+/// The paths of the entries of a directory.
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).expect("the directory can be listed");
+    entries.map(|entry| entry.expect("the directory can be listed").path()).collect()
 }
 
 /// Asserts that `cargo check` succeeds without a warning.
-fn check(root: &Path, case: &str) {
-    for example in EXAMPLES {
-        fs::remove_file(root.join(example).join("Cargo.toml")).expect("each example has a workspace manifest");
+fn check(root: &Path, examples: &[PathBuf], case: &str) {
+    for example in examples {
+        fs::remove_file(example.join("Cargo.toml")).expect("each example has a workspace manifest");
     }
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["check", "--workspace", "--all-targets", "--quiet", "--color", "never"]).env("CARGO_INCREMENTAL", "0");
