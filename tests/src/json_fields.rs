@@ -6,8 +6,9 @@ use serde_json::Value;
 
 use crate::binary;
 
-/// The fields of the commands that need running services, as the source of `d97618be` writes them.
-const RELEASED: &str = "tests/fixtures/released/d97618be/aggregates.txt";
+/// The JSON fields that each release added to the commands that need built or running services, taken from its source.
+const RELEASED: [&str; 2] =
+    ["tests/fixtures/released/d97618be/aggregates.txt", "tests/fixtures/released/81ac2068/aggregates.txt"];
 
 /// Adds a line to `fields` for every field below `value`, with its type. A null has no type, and is skipped.
 pub fn collect(path: &str, value: &Value, fields: &mut BTreeSet<String>) {
@@ -27,9 +28,10 @@ pub fn collect(path: &str, value: &Value, fields: &mut BTreeSet<String>) {
 /// Asserts that the output of `command` has every field that was released for it, with the same type.
 #[track_caller]
 pub fn assert_released(command: &str, document: &Value) {
-    let released = std::fs::read_to_string(binary::repository().join(RELEASED)).expect("the list can be read");
+    let read = |list| std::fs::read_to_string(binary::repository().join(list)).expect("the list can be read");
+    let released = RELEASED.map(read).concat();
     let mut expected: Vec<&str> = released.lines().filter(|line| line.starts_with(&format!("{command} ."))).collect();
-    assert!(!expected.is_empty(), "{RELEASED} has no fields of `{command}`");
+    assert!(!expected.is_empty(), "no release has fields of `{command}`");
     let mut present = BTreeSet::new();
     collect(command, document, &mut present);
     expected.retain(|field| !present.contains(*field));

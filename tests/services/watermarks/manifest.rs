@@ -11,6 +11,7 @@ pub(crate) fn manifest_tests_run_on_the_declared_partitions() {
     // `test` builds the services, and runs them from the target directory.
     let _lock = project::build_lock();
     let document = fixture.run(&["test", "--format", "json"]).expect_code(1).json();
+    topology_tests::json_fields::assert_released("test", &document);
     let tests = document["tests"].as_array().expect("the output lists tests");
     let names = |is_selected: fn(&Value) -> bool| -> Vec<&Value> {
         tests.iter().filter(|test| is_selected(test)).map(|test| &test["name"]).collect()
