@@ -173,5 +173,5 @@ fn a_commit_that_succeeds_only_for_some_partitions_is_an_error() {
         partitions.commit(&offsets(&[0, 1])).map_err(|error| error.to_string())
     });
     let error = partitions.commit(&offsets(&[0, 99])).unwrap_err();
-    assert!(error.to_string().contains("orders[99]"), "{error}");
+    assert!(error.to_string().contains("did not commit the offsets"), "{error}");
 }

@@ -123,7 +123,7 @@ impl Partitions {
 
     /// Commits the replayed offsets of one partition, with the metadata padded to at least `length` bytes.
     ///
-    /// Partitions are committed one by one, because librdkafka reports no error if any partition of a request succeeds.
+    /// Partitions are committed one by one, because librdkafka reports only one error for a whole request.
     fn save(&self, (topic, partition): &PartitionId, replayed: &Replayed, length: usize) -> Result<(), Error> {
         let failed = |error| self.errors.error("record which DLQ records were replayed", error);
         let mut list = TopicPartitionList::with_capacity(1);

@@ -9,7 +9,7 @@ use rdkafka::types::RDKafkaErrorCode;
 use rdkafka::{Offset, TopicPartitionList};
 use thiserror::Error;
 
-use crate::cluster::{Error, REQUEST_TIMEOUT};
+use crate::cluster::Error;
 use crate::partitions::{Bounds, PartitionId, Partitions};
 use crate::point::Point;
 
@@ -99,32 +99,10 @@ impl Partitions {
 
     fn commit_list(&self, list: &TopicPartitionList) -> Result<Commit, Error> {
         match self.client.commit(list, CommitMode::Sync) {
-            Ok(()) => self.commit_rest(list).map(|()| Commit::Done),
+            Ok(()) => Ok(Commit::Done),
             Err(error) if error.rdkafka_error_code().is_some_and(has_active_members) => Ok(Commit::Refused),
             Err(error) => Err(self.errors.error("commit the offsets", error)),
         }
-    }
-
-    /// librdkafka reports no error if any partition of a request succeeds. So this reads the offsets back, and commits
-    /// each rejected one alone, which returns its error.
-    fn commit_rest(&self, list: &TopicPartitionList) -> Result<(), Error> {
-        let committed = self.client.committed_offsets(list.clone(), REQUEST_TIMEOUT);
-        let committed = committed.map_err(|error| self.errors.error("confirm the committed offsets", error))?;
-        for wanted in list.elements() {
-            let (topic, partition) = (wanted.topic(), wanted.partition());
-            let found = committed.find_partition(topic, partition);
-            if found.is_some_and(|found| found.error().is_ok() && found.offset() == wanted.offset()) {
-                continue;
-            }
-            let action = format!("commit the offset of {topic}[{partition}], although it has committed others");
-            let failed = |error| self.errors.error(&action, error);
-            let mut alone = TopicPartitionList::with_capacity(1);
-            let mut element = alone.add_partition(topic, partition);
-            element.set_offset(wanted.offset()).map_err(failed)?;
-            element.set_metadata(wanted.metadata());
-            self.client.commit(&alone, CommitMode::Sync).map_err(failed)?;
-        }
-        Ok(())
     }
 }
 
