@@ -2,8 +2,8 @@
 //!
 //! A stateful task writes such a record to each of its changelogs, under [`STORE_KEY`]. A stateless task, which feeds
 //! the stateful tasks, has no changelog. It writes to the processor's first changelog, under a key that names its input
-//! partition. Every task also writes its first committed offset to partition 0 of all other changelogs, under a key
-//! that names the input partition.
+//! partition. Every task also announces its first committed offset in partition 0 of all other changelogs, under that
+//! key with a suffix.
 
 use topology_codec::offset_metadata::hash;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
@@ -16,12 +16,18 @@ use crate::streams::state::store::IncompatibleState;
 
 /// The key of a store's checkpoint, and the key prefix of other checkpoints. No string key starts with these bytes.
 pub(crate) const STORE_KEY: &[u8] = b"\xff\xfftopology-offsets";
+const ANNOUNCEMENT_SUFFIX: &str = "/first";
 const VERSION: u8 = 1;
 
 /// Whether a changelog key is that of an offset checkpoint.
 #[inline]
 pub(crate) fn is_reserved(key: &[u8]) -> bool {
     key.starts_with(STORE_KEY)
+}
+
+/// Whether the key of a checkpoint is that of an [announcement](FlowSummary::announcement).
+pub(super) fn is_announcement(key: &[u8]) -> bool {
+    key.ends_with(ANNOUNCEMENT_SUFFIX.as_bytes())
 }
 
 /// The value of a checkpoint record.
@@ -109,7 +115,16 @@ impl FlowSummary {
     pub(super) fn input_record(&self, input: InputOffset, (changelog, partitions): (&'static str, i32)) -> Broadcast {
         // Recovery searches both the input's partition number and 0, so the changelog can gain partitions later.
         let target = if input.partition < partitions { input.partition } else { 0 };
-        let key = [STORE_KEY, format!("/{}/{}", input.topic, input.partition).as_bytes()].concat();
+        self.keyed_by_input(input, "", (changelog, target))
+    }
+
+    /// The record of the first offset that an assignment commits. Later commits do not update it.
+    pub(super) fn announcement(&self, input: InputOffset, changelog: &'static str) -> Broadcast {
+        self.keyed_by_input(input, ANNOUNCEMENT_SUFFIX, (changelog, 0))
+    }
+
+    fn keyed_by_input(&self, input: InputOffset, suffix: &str, (changelog, target): (&'static str, i32)) -> Broadcast {
+        let key = [STORE_KEY, format!("/{}/{}{suffix}", input.topic, input.partition).as_bytes()].concat();
         let sender = (hash(input.topic.as_bytes()), input.partition);
         let content = BroadcastContent::Keyed { key, value: self.checkpoint(None, &vec![input]) };
         Broadcast { topic: changelog, partitions: target..target + 1, sender, content }

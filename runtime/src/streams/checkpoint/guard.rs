@@ -136,7 +136,7 @@ impl CheckpointGuard {
             return;
         }
         for changelog in self.recovery.layout.changelogs.iter().filter(|changelog| !written.contains(changelog)) {
-            acks.broadcast(self.flow.input_record(InputOffset::of(end), (changelog, 1)));
+            acks.broadcast(self.flow.announcement(InputOffset::of(end), changelog));
         }
     }
 

@@ -10,7 +10,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
-use super::format::{InputOffset, OffsetCheckpoint, is_reserved};
+use super::format::{InputOffset, OffsetCheckpoint, is_announcement, is_reserved};
 use super::placement::{self, Placement};
 use crate::librdkafka::{Fetched, PartitionQueue};
 use crate::service::Shutdown;
@@ -48,9 +48,18 @@ impl Scan {
         ends.chunks(MAX_CONCURRENT_PARTITIONS).try_for_each(|ends| self.read_together(ends, config, shutdown))
     }
 
-    /// The checkpoints that this release can read.
+    /// The checkpoints that this release can read. An announcement is behind the state, and remains after the flow has
+    /// stopped reading its input. So announcements are included only if nothing else shows that a flow has run.
     pub(super) fn checkpoints(&self) -> Vec<OffsetCheckpoint> {
-        self.checkpoints.values().filter_map(|value| OffsetCheckpoint::read(value).ok()).collect()
+        let read = |announced: bool| {
+            let chosen = self.checkpoints.iter().filter(move |((_, key), _)| is_announcement(key) == announced);
+            chosen.filter_map(|(_, value)| OffsetCheckpoint::read(value).ok())
+        };
+        let mut checkpoints: Vec<OffsetCheckpoint> = read(false).collect();
+        if checkpoints.iter().flat_map(|checkpoint| &checkpoint.inputs).all(|input| input.offset == 0) {
+            checkpoints.extend(read(true));
+        }
+        checkpoints
     }
 
     /// The input offsets in the checkpoints of one changelog.
@@ -133,5 +142,26 @@ impl Scan {
             self.has_state |= key != watermark::checkpoint::KEY && !is_schema_key(key);
         }
         Ok(fetched.offset() + 1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::producer::{Broadcast, BroadcastContent};
+    use crate::streams::checkpoint::format::FlowSummary;
+
+    #[test]
+    fn an_input_that_was_only_announced_has_no_offset_to_recover() {
+        let input = |topic: &str| InputOffset { topic: topic.to_owned(), id: None, partition: 0, offset: 5 };
+        let (flow, mut scan) = (FlowSummary::default(), Scan::default());
+        let mut inputs_after = |record: Broadcast| {
+            let BroadcastContent::Keyed { key, value } = record.content else { panic!("a checkpoint has a key") };
+            scan.checkpoints.insert(((record.topic, 0), key), value);
+            scan.checkpoints().into_iter().flat_map(|checkpoint| checkpoint.inputs).collect::<Vec<_>>()
+        };
+        assert_eq!(inputs_after(flow.announcement(input("dropped"), "changelog")), [input("dropped")]);
+        assert_eq!(inputs_after(flow.input_record(input("orders"), ("changelog", 1))), [input("orders")]);
+        assert_eq!(scan.inputs_in("changelog").len(), 2);
     }
 }
