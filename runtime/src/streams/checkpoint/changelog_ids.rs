@@ -41,9 +41,10 @@ impl ChangelogIds {
         text
     }
 
-    /// The changelog ids in the metadata of an offset; `None` if the list is missing or may be truncated.
+    /// The changelog ids in the metadata of an offset; `None` if the list is missing or may be truncated. An empty
+    /// list counts as missing, because `offsets reset` and `processors reset` write one too.
     pub(super) fn listed_in(metadata: &str) -> Option<Self> {
-        Some(Self::split(metadata).1).filter(|ids| metadata.contains(CHANGELOGS_LABEL) && ids.0.len() < MAX_IN_METADATA)
+        Some(Self::split(metadata).1).filter(|ids| (1..MAX_IN_METADATA).contains(&ids.0.len()))
     }
 
     pub(super) fn contains(&self, changelog: &str) -> bool {
@@ -97,5 +98,11 @@ mod tests {
         let later = ChangelogIds::of([("a", (1, 3)), ("b", (1, 4))].into_iter());
         assert!(before.is_recreated_in(&later, "a") && !before.is_recreated_in(&later, "b"));
         assert!(!before.is_recreated_in(&before, "a"));
+    }
+
+    #[test]
+    fn an_offset_that_a_tool_has_moved_describes_no_flow() {
+        assert_eq!(ChangelogIds::listed_in(" changelogs1= retired1=0123456789abcdef"), None);
+        assert!(ChangelogIds::listed_in("host - changelogs1=e40c292c462054ec retired1=0123456789abcdef").is_some());
     }
 }
