@@ -10,9 +10,10 @@ use rdkafka::topic_partition_list::Offset;
 use topology_codec::offset_metadata::RetiredChangelogs;
 
 use super::changelog_ids::ChangelogIds;
-use super::format::InputOffset;
+use super::format::{InputOffset, differ};
 use super::recovery::{Recovered, Recovery};
 use crate::engine::group::checkpointer::GroupOffset;
+use crate::librdkafka::TopicId;
 use crate::service::ServiceError;
 
 const REMOVED_STORE: &str = "the flow no longer has a state store of its last checkpoint, and the group's offsets, which have expired \
@@ -86,10 +87,34 @@ impl Recovery {
         let mut scan = self.added.lock().unwrap_or_else(PoisonError::into_inner);
         scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
         let checkpoints = scan.inputs_in(changelog);
-        Ok(without.into_iter().any(|(input, offset)| {
+        for (input, offset) in without {
             let is_same = |own: &&InputOffset| own.topic == input.topic && own.partition == input.partition;
-            // A checkpoint past `offset` is harmless: another instance of this flow wrote it after the offset fetch.
-            checkpoints.iter().filter(is_same).map(|own| own.offset).max().is_some_and(|own| own < offset)
-        }))
+            let own: Vec<&InputOffset> = checkpoints.iter().filter(is_same).collect();
+            if !own.is_empty() && are_behind(&own, self.probe.ids(&[&input.topic])?.pop(), offset) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Whether all checkpoints of an input partition are before `offset` in the topic with this id. A checkpoint past
+/// `offset` is harmless: another instance of this flow wrote it after the offset fetch.
+fn are_behind(checkpoints: &[&InputOffset], id: Option<TopicId>, offset: i64) -> bool {
+    // A checkpoint of a deleted topic of the same name covers no record of the current topic.
+    checkpoints.iter().map(|own| if differ(own.id, id) { 0 } else { own.offset }).all(|own| own < offset)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checkpoint_of_a_deleted_input_covers_no_record_of_the_recreated_one() {
+        let checkpoint = InputOffset { topic: "orders".to_owned(), id: Some((1, 1)), partition: 0, offset: 1000 };
+        assert!(!are_behind(&[&checkpoint], Some((1, 1)), 1000));
+        assert!(are_behind(&[&checkpoint], Some((1, 1)), 1001));
+        assert!(are_behind(&[&checkpoint], Some((2, 2)), 50));
+        assert!(!are_behind(&[&checkpoint], Some((2, 2)), 0));
     }
 }
