@@ -8,8 +8,9 @@
 //! * [`compile`]: compiles the steps of a plan.
 //! * [`run`]: executes the steps on a record.
 //!
-//! One rule is stricter than the specification's: two different logical types of one base type (`timestamp-millis` and
+//! Two rules are stricter than the specification's. Two different logical types of one base type (`timestamp-millis` and
 //! `timestamp-micros`, decimals of different scale) do not resolve, because the numbers would mean something else.
+//! Neither does a named type that matches several union branches, but none by its full name or an alias.
 
 mod compile;
 mod run;

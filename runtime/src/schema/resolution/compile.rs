@@ -120,16 +120,22 @@ impl<'a> Compiler<'a> {
 
     fn write_union(&mut self, writer: NodeId, branches: &[NodeId]) -> Result<Step, ResolutionError> {
         let arena = self.arena;
-        let same_kind = |reader: &NodeId| is_same_kind(arena.node(writer), arena.node(*reader));
+        let affinity = |branch: NodeId| Affinity::of(arena.node(writer), arena.node(branch));
         // The specification takes the first matching branch. Like Java, prefer a branch that needs no promotion.
         let mut order: Vec<(usize, NodeId)> = branches.iter().copied().enumerate().collect();
-        order.sort_by_key(|(_, branch)| !same_kind(branch));
-        for (index, branch) in order {
-            if let Ok(step) = self.try_step(writer, branch) {
-                return Ok(Step::ToUnion(index, step));
-            }
+        order.sort_by_key(|(_, branch)| affinity(*branch));
+        let mut order = order.into_iter();
+        let found = order.find_map(|(index, branch)| Some((index, branch, self.try_step(writer, branch).ok()?)));
+        let Some((index, branch, step)) = found else {
+            return Err(self.mismatch(format!("no branch of the reader's union matches {}", self.describe(writer))));
+        };
+        if affinity(branch) == Affinity::OtherName && order.any(|(_, other)| self.try_step(writer, other).is_ok()) {
+            let written = self.describe(writer);
+            return Err(
+                self.mismatch(format!("several branches of the reader's union match {written}: add an alias to one"))
+            );
         }
-        Err(self.mismatch(format!("no branch of the reader's union matches {}", self.describe(writer))))
+        Ok(Step::ToUnion(index, step))
     }
 
     fn record(&mut self, written: &[Field], read: &[Field]) -> Result<Step, ResolutionError> {
@@ -223,14 +229,35 @@ fn names_match(writer: &Name, reader: &Name) -> bool {
         || reader.aliases.iter().any(|alias| *alias == writer.full || simple(alias) == writer.simple())
 }
 
-fn is_same_kind(writer: &Node, reader: &Node) -> bool {
-    match (writer, reader) {
-        (Node::Primitive { primitive: a, .. }, Node::Primitive { primitive: b, .. }) => a == b,
-        (Node::Fixed { name: a, .. }, Node::Fixed { name: b, .. })
-        | (Node::Enum { name: a, .. }, Node::Enum { name: b, .. })
-        | (Node::Record { name: a, .. }, Node::Record { name: b, .. }) => a.full == b.full,
-        (Node::Array(_), Node::Array(_)) | (Node::Map(_), Node::Map(_)) => true,
-        _ => false,
+/// How closely a branch of the reader's union corresponds to a writer's type, best first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Affinity {
+    Same,
+    /// The branch has the writer's full name as an alias.
+    Alias,
+    /// The branch can match only if namespaces are ignored.
+    OtherName,
+    OtherKind,
+}
+
+impl Affinity {
+    fn of(writer: &Node, reader: &Node) -> Self {
+        match (writer, reader) {
+            (Node::Primitive { primitive: a, .. }, Node::Primitive { primitive: b, .. }) if a == b => Self::Same,
+            (Node::Fixed { name: a, .. }, Node::Fixed { name: b, .. })
+            | (Node::Enum { name: a, .. }, Node::Enum { name: b, .. })
+            | (Node::Record { name: a, .. }, Node::Record { name: b, .. }) => {
+                if a.full == b.full {
+                    Self::Same
+                } else if b.aliases.contains(&a.full) {
+                    Self::Alias
+                } else {
+                    Self::OtherName
+                }
+            }
+            (Node::Array(_), Node::Array(_)) | (Node::Map(_), Node::Map(_)) => Self::Same,
+            _ => Self::OtherKind,
+        }
     }
 }
 

@@ -285,3 +285,18 @@ fn union_branches_with_the_same_fields_are_matched_by_name() {
     assert_eq!(plan(&writer, &reader).transcode(&[0, 10]).unwrap(), [2, 10]);
     assert!(plan(&writer, &union(["Refunded", "Withdrawn"])).transcode(&[0, 10]).is_err());
 }
+
+#[test]
+fn union_branches_that_differ_only_in_their_namespaces_are_matched_by_alias() {
+    let union = |version: &str, earlier: &str| {
+        let branch = |kind| {
+            let name = format!(r#""name":"{version}.{kind}.Event","aliases":["{earlier}.{kind}.Event"]"#);
+            format!(r#"{{"type":"record",{name},"fields":[{{"name":"amount","type":"long"}}]}}"#)
+        };
+        record(&format!(r#"{{"name":"event","type":[{}]}}"#, ["deposit", "withdrawal"].map(branch).join(",")))
+    };
+    let writer = union("v1", "v0");
+    assert_eq!(plan(&writer, &union("v2", "v1")).transcode(&[2, 10]).unwrap(), [2, 10]);
+    let error = resolve(&writer, &[], &union("v2", "v0")).unwrap_err().to_string();
+    assert!(error.contains("several branches of the reader's union match record `v1.deposit.Event`"), "{error}");
+}
