@@ -59,8 +59,8 @@ impl Repair {
         ServiceError::Record {
             record: format!("{reason}: continuing with that state would give wrong results"),
             help: format!(
-                "`topology replay {service}` rebuilds the state from the source topics. To start the stage with empty state, give it \
-                 another name"
+                "`topology replay {service}` rebuilds the state from the source topics. If a removed stage has returned, another \
+                 name starts it with empty state"
             ),
         }
     }
