@@ -11,8 +11,10 @@ use super::{CHANGELOGS_LABEL, hash, ids_after};
 
 /// Precedes the ids, at the end of the metadata. The number is the version of the format.
 pub(super) const RETIRED_LABEL: &str = " retired1=";
-/// The number of ids that fit beside the other parts of the metadata.
+/// How many ids fit beside the other parts. A stateful flow that loses more is detected by its checkpoints.
 const MAX_IDS: usize = 16;
+/// How many ids fit alone: more than the metadata lists for any flow.
+const MAX_IDS_ALONE: usize = 250;
 
 /// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and the hash of its topic id in
 /// the lower half.
@@ -38,7 +40,7 @@ impl RetiredChangelogs {
             // Brokers before Kafka 2.8 have no topic ids, so a recreated changelog could not be distinguished from the
             // retired one.
             let has_topic_id = id & 0xffff_ffff != u64::from(hash(&[0; 16]));
-            if has_topic_id && !own.contains(&(id >> 32)) && !self.0.contains(&id) && self.0.len() < MAX_IDS {
+            if has_topic_id && !own.contains(&(id >> 32)) && !self.0.contains(&id) {
                 self.0.push(id);
             }
         }
@@ -51,7 +53,7 @@ impl RetiredChangelogs {
             // `CHANGELOGS_LABEL` marks the end of the instance address, which is empty for a stateless processor.
             metadata.push_str(if other_parts.contains(CHANGELOGS_LABEL) { "" } else { CHANGELOGS_LABEL });
             metadata.push_str(RETIRED_LABEL);
-            for id in &self.0 {
+            for id in self.0.iter().take(if other_parts.is_empty() { MAX_IDS_ALONE } else { MAX_IDS }) {
                 // Writing to a String cannot fail.
                 write!(metadata, "{id:016x}").ok();
             }
@@ -107,6 +109,15 @@ mod tests {
         assert_eq!(committed_after(&stateless, &["a", "b"], &both), both);
         let flow = PendingResults { inputs: ["orders".to_owned()].into(), ..PendingResults::default() };
         assert_eq!(flow.stranded("orders", &stateless), None);
+    }
+
+    #[test]
+    fn a_stateless_flow_retires_every_changelog_of_a_large_one() {
+        let names: Vec<String> = (0..200).map(|number| format!("stage-{number}")).collect();
+        let changelogs: Vec<_> = names.iter().map(|name| (name.as_str(), TOPIC_ID)).collect();
+        let metadata = committed_after(&listing(&changelogs), &[], "");
+        let retired = RetiredChangelogs::of(&metadata);
+        assert!(metadata.len() < 4096 && names.iter().all(|name| retired.contains(changelog_id(name, TOPIC_ID))));
     }
 
     #[test]
