@@ -17,6 +17,8 @@ use crate::streams::state::store::IncompatibleState;
 /// The key of a store's checkpoint, and the key prefix of other checkpoints. No string key starts with these bytes.
 pub(crate) const STORE_KEY: &[u8] = b"\xff\xfftopology-offsets";
 const ANNOUNCEMENT_SUFFIX: &str = "/first";
+/// Precedes the value of an announcement, so that earlier releases skip it instead of resuming at its offset.
+const ANNOUNCEMENT_TAG: u8 = 0;
 const VERSION: u8 = 1;
 
 /// Whether a changelog key is that of an offset checkpoint.
@@ -73,6 +75,7 @@ pub(super) struct FlowSummary {
 
 impl OffsetCheckpoint {
     pub(super) fn read(bytes: &[u8]) -> Result<Self, IncompatibleState> {
+        let bytes = bytes.strip_prefix(&[ANNOUNCEMENT_TAG]).unwrap_or(bytes);
         let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION]).ok_or(IncompatibleState)?);
         let read = |cursor: &mut Cursor<'_>| -> Result<Self, DecodeError> {
             let (store, inputs) = Decode::decode(cursor)?;
@@ -120,7 +123,11 @@ impl FlowSummary {
 
     /// The record of the first offset that an assignment commits. Later commits do not update it.
     pub(super) fn announcement(&self, input: InputOffset, changelog: &'static str) -> Broadcast {
-        self.keyed_by_input(input, ANNOUNCEMENT_SUFFIX, (changelog, 0))
+        let mut record = self.keyed_by_input(input, ANNOUNCEMENT_SUFFIX, (changelog, 0));
+        if let BroadcastContent::Keyed { value, .. } = &mut record.content {
+            value.insert(0, ANNOUNCEMENT_TAG);
+        }
+        record
     }
 
     fn keyed_by_input(&self, input: InputOffset, suffix: &str, (changelog, target): (&'static str, i32)) -> Broadcast {
@@ -181,6 +188,7 @@ mod tests {
         let flow = FlowSummary { changelogs: ChangelogIds::default(), inputs: vec![9] };
         assert_eq!(flow.checkpoint(store, &inputs), bytes);
         assert_eq!(OffsetCheckpoint::read(&bytes), Ok(OffsetCheckpoint { store, inputs, flow }));
+        assert_eq!(OffsetCheckpoint::read(&[&[0], &bytes[..]].concat()), OffsetCheckpoint::read(&bytes));
         assert_eq!(OffsetCheckpoint::read(&[&[2], &bytes[1..]].concat()), Err(IncompatibleState));
     }
 }

@@ -57,10 +57,14 @@ impl<'r> Rewrite<'r> {
         let (ids, first) = (probe.ids(&layout.inputs)?, layout.changelogs[0]);
         let partitions =
             self.logs.iter().filter(|((topic, _), _)| *topic == first).map(|((_, last), _)| last + 1).max();
-        let inputs = offsets.iter().map(|&(topic, partition, offset)| {
+        let inputs = offsets.iter().flat_map(|&(topic, partition, offset)| {
             let id = layout.inputs.iter().position(|input| *input == topic).map(|position| ids[position]);
             let input = InputOffset { topic: topic.to_owned(), id, partition, offset };
-            self.flow.input_record(input, (first, partitions.unwrap_or_default()))
+            let others = layout.changelogs[1..].iter().copied();
+            let mut records: Vec<_> =
+                others.map(|changelog| self.flow.announcement(input.clone(), changelog)).collect();
+            records.push(self.flow.input_record(input, (first, partitions.unwrap_or_default())));
+            records
         });
         let stores = self.logs.iter().map(|(tp, log)| self.store_record(*tp, *log, &Vec::new()));
         Ok(stores.chain(inputs).filter_map(CheckpointRecord::of).collect())
