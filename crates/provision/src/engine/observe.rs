@@ -41,6 +41,9 @@ fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observat
             tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
         let (mut observed, mut claims) = cluster?;
         observed.registry = registry?;
+        if let Some(endpoint) = connection.registry.as_ref().filter(|_| !observed.renames.is_empty()) {
+            Client::of(endpoint, connection)?.inherit_versions(desired, &mut observed).await?;
+        }
         observe_removed_subjects(connection, desired, &mut claims).await?;
         Ok((observed, claims))
     })

@@ -170,6 +170,13 @@ impl Desired {
         desired
     }
 
+    /// For a subject that is named after a renamed topic, that topic and the same subject of the old topic.
+    pub(crate) fn predecessor(&self, subject: &Subject) -> Option<(&TopicName, Subject)> {
+        let (name, suffix) = subject.as_str().rsplit_once('-')?;
+        let (topic, old) = self.renamed.iter().find(|(topic, _)| topic.as_str() == name)?;
+        Some((topic, Subject(format!("{old}-{suffix}").into())))
+    }
+
     /// The desired state of a topology in an environment. Enables schema validation (`validate: true`) if the brokers
     /// support it.
     pub fn for_environment(topology: &Topology, environment: &Environment) -> Self {

@@ -1,6 +1,7 @@
 //! Compares a topology with an earlier revision: the schema of every subject, and the order in which services must be
 //! deployed.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use schema::Document;
@@ -9,6 +10,7 @@ use schema::compatibility::{Difference, Direction, Effect, Level, Older, Policy,
 use super::committed_offsets::left_behind;
 use super::declared::{Compared, Declared};
 use super::environments::{Evidence, pairs};
+use super::identity::topic_names;
 use super::{Audience, CODES, FIELD_RENAMED, Texts, audiences, findings};
 use crate::allowance;
 use crate::diagnostic::Diagnostic;
@@ -69,11 +71,12 @@ pub fn compare(
 ) -> Comparison {
     let (new, old) = (&*new.with_environment(None), &*old.with_environment(None));
     let (now, before) = (Declared::of(new), Declared::with_external(old));
-    let audiences = audiences(new);
+    let (audiences, predecessors) = (audiences(new), now.predecessors(&before));
     let mut found = Vec::new();
     for subject in now.iter() {
         let is_broken = now.schema(subject).is_some_and(|schema| new.damage.covers(schema.declared));
-        let Some(then) = before.get(&subject.name).filter(|_| !is_broken) else { continue };
+        let then = before.get(&subject.name).or_else(|| before.get(predecessors.get(&subject.name)?));
+        let Some(then) = then.filter(|_| !is_broken) else { continue };
         if now.is_same(subject, &before, then) || are_in_different_groups(now.schema(subject), before.schema(then)) {
             continue;
         }
@@ -261,7 +264,10 @@ impl fmt::Display for Side<'_> {
 
 /// Reports the subjects that are no longer declared although their topic is. Their versions stay in the registry.
 fn removed(new: &Topology, now: &Declared<'_>, before: &Declared<'_>) -> Vec<Diagnostic> {
-    let is_gone = |subject: &&Subject| subject.schema.is_some() && now.get(&subject.name).is_none();
+    let renamed: BTreeSet<String> = now.predecessors(before).into_values().collect();
+    let is_gone = |subject: &&Subject| {
+        subject.schema.is_some() && now.get(&subject.name).is_none() && !renamed.contains(&subject.name)
+    };
     let gone: Vec<&Subject> = before.iter().filter(is_gone).collect();
     if gone.is_empty() {
         return Vec::new();
@@ -269,7 +275,8 @@ fn removed(new: &Topology, now: &Declared<'_>, before: &Declared<'_>) -> Vec<Dia
     let topics = before.topics();
     let finding = |subject: &Subject| {
         let topic_name = topics.get(&subject.name)?;
-        let topic = new.topics.iter().find(|topic| topic.name == **topic_name && topic.external.is_none())?;
+        let mut managed = new.topics.iter().filter(|topic| topic.external.is_none());
+        let topic = managed.find(|topic| topic_names(topic).any(|name| name == *topic_name))?;
         let message = format!("subject `{}` is no longer declared", subject.name);
         let finding = Diagnostic::warning(SUBJECT_REMOVED, message)
             .label(topic.declared, "the subject belonged to this topic")

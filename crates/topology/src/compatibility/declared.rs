@@ -69,6 +69,27 @@ impl<'t> Declared<'t> {
         topics
     }
 
+    /// Maps each subject of a renamed topic to the earlier subject of the records that `was` copies. Schemas are paired
+    /// by their record names, unless both topics have only one.
+    pub(super) fn predecessors(&self, earlier: &Declared<'_>) -> BTreeMap<String, String> {
+        let (new, old) = (self.topology, earlier.topology);
+        let mut found = BTreeMap::new();
+        for topic in new.managed_topics() {
+            let Some(was) = &topic.was else { continue };
+            let Some(previous) = old.topics.iter().find(|previous| previous.name == was.value) else { continue };
+            for side in [Side::Key, Side::Value] {
+                let (now, before) = (new.named(topic, side), old.named(previous, side));
+                let is_only = now.len() == 1 && before.len() == 1;
+                found.extend(now.iter().filter_map(|&(schema, _)| {
+                    let mut schemas = before.iter().map(|&(then, _)| then);
+                    let then = schemas.find(|then| is_only || old.record_name(*then) == new.record_name(schema))?;
+                    new.subject_name(topic, side, schema).zip(old.subject_name(previous, side, then))
+                }));
+            }
+        }
+        found
+    }
+
     /// The parsed schema of a subject. `None` for an imported file that cannot be parsed on its own.
     pub fn compared(&self, subject: &Subject) -> Option<Compared<'t>> {
         if let Some(schema) = self.schema(subject) {

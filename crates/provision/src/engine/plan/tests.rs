@@ -327,6 +327,22 @@ fn an_incompatible_schema_blocks_the_plan() {
 }
 
 #[test]
+fn a_schema_that_cannot_read_the_records_of_a_renamed_topic_blocks_the_plan() {
+    let name = subject("web-sales-value");
+    let (schema, references, properties) = (ORDER.to_owned(), Vec::new(), BTreeMap::new());
+    let earlier = vec![Earlier { version: 4, format: Format::Avro, schema, references, properties }];
+    let registry = registry(BTreeMap::from([(name.clone(), ObservedSubject { earlier, ..Default::default() })]));
+    let desired = Desired {
+        subjects: BTreeMap::from([(name, DesiredSubject::new(Format::Avro, ORDER_WITHOUT_DEFAULT))]),
+        renamed: BTreeMap::from([("web-sales".parse().unwrap(), "orders".parse().unwrap())]),
+        ..Desired::default()
+    };
+    assert_eq!(desired.predecessor(&subject("web-sales-eu-value")), None);
+    let plan = plan(&desired, &Observed { registry: Some(registry), ..observed(&[]) });
+    assert!(plan.problems[0].details.iter().any(|line| line.contains("`orders-value`")), "{:?}", plan.problems);
+}
+
+#[test]
 fn a_registry_rejection_blocks_the_plan_with_its_message() {
     let verdict = Verdict { is_compatible: false, messages: vec!["{errorType:'HOUSE_RULE'}".to_owned()] };
     let plan = breaking_plan(Level::Forward, Some(verdict));

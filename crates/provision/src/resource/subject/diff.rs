@@ -35,11 +35,22 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
     for (name, wanted) in desired.subjects.iter().filter(|(name, _)| withheld(name).is_none()) {
         findings.notices.extend(alias(name, registry.subjects.get(name)));
         findings.count_unchanged(|findings| {
+            let (seen, known) = (registry.subjects.get(name), findings.problems.len());
             schemas::compare(name, desired, registry, findings);
-            schemas::contract(name, reports.get(name), registry.subjects.get(name), findings);
+            schemas::contract(name, reports.get(name), seen, findings);
+            for problem in &mut findings.problems[known..] {
+                problem.details.extend(inherited_versions(name, desired, seen));
+            }
             compare_settings(name, wanted, registry, findings);
         });
     }
+}
+
+/// Explains why a subject without versions was checked, if it belongs to a renamed topic.
+fn inherited_versions(name: &Subject, desired: &Desired, seen: Option<&ObservedSubject>) -> Option<String> {
+    seen.filter(|seen| seen.latest.is_none() && (!seen.earlier.is_empty() || seen.other_format.is_some()))?;
+    let (topic, old) = desired.predecessor(name)?;
+    Some(format!("compared with subject `{old}`, whose records are copied to topic `{topic}`"))
 }
 
 fn no_registry(subjects: usize) -> Problem {

@@ -17,7 +17,7 @@ use crate::client::poll::Polling;
 use crate::client::registry::Client;
 use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaReference, SchemaVersion, Scope};
 use crate::model::error::{Error, Reason};
-use crate::resource::state::Desired;
+use crate::resource::state::{Desired, Observed};
 
 /// The number of concurrent read requests.
 const CONCURRENCY: usize = 8;
@@ -92,6 +92,25 @@ impl Client {
     pub async fn observe_declared(&self, desired: &Desired) -> Result<ObservedRegistry, Error> {
         // Managed subjects can reference external ones, so those are read first.
         self.observe_after(&desired.subjects, self.external_subjects(&desired.external).await?).await
+    }
+
+    /// Gives each subject of a renamed topic that has no version yet the versions of the old topic's subject, so that
+    /// its schema is checked against the records that are copied.
+    pub(crate) async fn inherit_versions(&self, desired: &Desired, observed: &mut Observed) -> Result<(), Error> {
+        let Some(registry) = &mut observed.registry else { return Ok(()) };
+        for (name, wanted) in &desired.subjects {
+            let Some((topic, old)) = desired.predecessor(name) else { continue };
+            let has_versions = registry.subjects.get(name).is_some_and(|seen| seen.latest.is_some());
+            if has_versions || !observed.renames.contains_key(topic.as_str()) {
+                continue;
+            }
+            let mut found = self.observe_after(&BTreeMap::from([(old, wanted.clone())]), BTreeMap::new()).await?;
+            if let Some((_, old)) = found.subjects.pop_first() {
+                let seen = registry.subjects.entry(name.clone()).or_default();
+                (seen.earlier, seen.other_format) = (old.earlier, old.other_format);
+            }
+        }
+        Ok(())
     }
 
     async fn observe_after(

@@ -113,6 +113,19 @@ fn a_rename_needs_was() {
 }
 
 #[test]
+fn a_renamed_topic_is_compared_with_the_schemas_of_the_old_topic() {
+    for strategy in ["", ", subject_name_strategy: topic_record"] {
+        let manifest = format!("schemas: {{ place: home.avsc }}\ntopics: {{ old: {{ value: place{strategy} }} }}\n");
+        let found = |edit| messages_since(&manifest, &[("old: {", "new: { was: old,"), edit]);
+        assert_eq!(found(("place", "address")), NONE);
+        assert_ne!(found(("home.avsc", "work.avsc")), NONE);
+    }
+    let manifest = "schemas: { place: home.avsc }\ntopics: { old: { value: place } }\n";
+    let untyped = [("old: { value: place", "new: { was: old, value: string")];
+    assert_eq!(messages_since(manifest, &untyped), ["subject `old-value` is no longer declared"]);
+}
+
+#[test]
 fn an_error_neither_hides_a_change_nor_counts_as_one() {
     for broken in [("35d", "soon"), ("retention", "retension"), ("value: long", "value: nope")] {
         assert_eq!(messages(&[broken]), NONE, "{broken:?}");
