@@ -89,6 +89,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     }
     found.extend(edits.into_iter().map(|(service, stage, reason)| needs_rebuild(service, stage, &reason)));
     found.extend(super::pending::stranded(new, &old));
+    found.extend(super::reprocessing::duplicates(new, &old));
     found
 }
 

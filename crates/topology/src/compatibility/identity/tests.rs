@@ -1,5 +1,6 @@
 //! Tests of which edits are refused, and for which reason.
 
+mod chains;
 mod random;
 mod sinks;
 
