@@ -60,6 +60,11 @@ impl<'t> TopicGraph<'t> {
         Self::of(links.into_iter().map(|link| (link.output, link.input)))
     }
 
+    /// The graph that leads from each topic to the topics that are derived from it.
+    pub(super) fn downstream(links: impl IntoIterator<Item = Link<'t>>) -> Self {
+        Self::of(links.into_iter().map(|link| (link.input, link.output)))
+    }
+
     fn of(edges: impl Iterator<Item = (&'t Topic, &'t Topic)>) -> Self {
         let mut neighbours: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for (from, to) in edges {

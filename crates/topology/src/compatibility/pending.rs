@@ -2,13 +2,14 @@
 //! written to a compacted topic and must delete later.
 //!
 //! A stage with pending results must keep its name. Its results must also keep reaching the same topics, for as long as
-//! the processor writes those topics.
+//! the processor writes those topics, or feeds them through other processors.
 
 use std::collections::BTreeSet;
 
 use codec::offset_metadata::{PendingResults, rows_of};
 
 use super::identity::{predecessor, row_holders, topic_names, undeleted_rows};
+use super::links::{TopicGraph, links};
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, Start, TopicId, Topology};
 use crate::rule::STATE_CHANGED;
@@ -45,29 +46,34 @@ impl Topology {
     }
 }
 
-/// A finding for each processor that would refuse the offsets of its earlier revision, or whose sink has moved to another processor.
+/// A finding for each processor that would refuse the offsets of its earlier revision, whose sink has moved to another
+/// processor, or whose results would no longer reach the sink of a downstream processor.
 pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let with_new_writer = topics_with_new_writer(new, old);
+    let graphs = [new, old].map(|topology| TopicGraph::downstream(links(topology)));
     let finding = |(service, processor): (&Service, &Processor)| {
         let (earlier, before) = predecessor(old, processor).filter(|(_, before)| before.has_state())?;
-        let (mut own, recorded) =
-            (new.pending_results(service, processor), old.pending_results(earlier, before).holders);
-        let recorded = || recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()));
+        let (own, recorded) = (new.pending_results(service, processor), old.pending_results(earlier, before));
         let (name, allow) = (&service.name, format!("add `allow: {{ {STATE_CHANGED}: REASON }}`"));
-        let (reason, note, help) = if let Some(reason) = own.stranded_among(recorded()) {
+        let moved = PendingResults { outputs: with_new_writer.clone(), ..own.clone() };
+        let (reason, note, help) = if let Some(reason) = own.stranded_among(holders(&recorded)) {
             let help = format!(
                 "revert the edit, or write `was` on a renamed stage; or {allow}, run `topology apply`, and {}",
                 own.remedy()
             );
             (reason, "Their source offsets are already committed, so the service refuses to continue from them.", help)
-        } else {
-            own.outputs.clone_from(&with_new_writer);
+        } else if let Some(reason) = moved.stranded_among(holders(&recorded)) {
             let help = format!(
                 "revert the edit; or {allow}, and reprocess their records: `topology processors reset {name}` \
                  rewinds this processor, and `topology replay` of the other one corrects a compacted topic"
             );
             let note = "Another processor writes that topic now, and does not take over the state. Neither `plan` nor the services detect this.";
-            (own.stranded_among(recorded())?, note, help)
+            (reason, note, help)
+        } else {
+            let reason = chained(&own, &graphs[0]).stranded_among(holders(&chained(&recorded, &graphs[1])))?;
+            let help = format!("revert the edit; or {allow}, run `topology apply`, and {}", own.remedy());
+            let note = "This processor still feeds that topic through other processors. Neither `plan` nor the services detect this.";
+            (reason, note, help)
         };
         let finding = Diagnostic::error(STATE_CHANGED, format!("processor `{name}` would lose results: {reason}"));
         Some(finding.label(service.declared, "this flow has changed").note(note).help(help))
@@ -75,6 +81,21 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let removed = old.processors().filter(|(_, before)| before.has_state() && predecessor(new, before).is_none());
     let taken_over = removed.filter_map(|earlier| taken_over((new, old), earlier, &with_new_writer));
     new.processors().filter_map(finding).chain(taken_over).collect()
+}
+
+fn holders(pending: &PendingResults) -> impl Iterator<Item = (&str, &str)> {
+    pending.holders.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()))
+}
+
+/// The outputs and the buffering stages of a processor, extended to the topics that other processors derive from those
+/// outputs. Output rows are omitted, because the identity of a downstream table protects them.
+fn chained(own: &PendingResults, downstream: &TopicGraph<'_>) -> PendingResults {
+    let outputs = downstream.reachable(own.outputs.iter().map(String::as_str)).into_iter().map(str::to_owned).collect();
+    let mut reached = BTreeSet::new();
+    for (topic, holder) in holders(own).filter(|(_, holder)| !holder.starts_with(&rows_of(""))) {
+        reached.extend(downstream.reachable([topic]).into_iter().map(|topic| (topic.to_owned(), holder.to_owned())));
+    }
+    PendingResults { outputs, holders: reached, ..PendingResults::default() }
 }
 
 /// Reports a removed processor whose sink topic is now written by another processor.
@@ -86,12 +107,12 @@ fn taken_over(
     (earlier, before): (&Service, &Processor),
     with_new_writer: &BTreeSet<String>,
 ) -> Option<Diagnostic> {
-    let recorded = old.pending_results(earlier, before).holders;
+    let recorded = old.pending_results(earlier, before);
     new.processors().find_map(|(service, processor)| {
         let mut own = new.pending_results(service, processor);
         own.outputs.retain(|topic| with_new_writer.contains(topic));
-        let holders = recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()));
-        let mut holders: Vec<(&str, &str)> = holders.filter(|(topic, _)| own.outputs.contains(*topic)).collect();
+        let mut holders: Vec<(&str, &str)> =
+            holders(&recorded).filter(|(topic, _)| own.outputs.contains(*topic)).collect();
         let is_new = predecessor(old, processor).is_none();
         if is_new && processor.reading.start == Start::Earliest {
             holders.retain(|(_, holder)| holder.starts_with(&rows_of("")));

@@ -7,6 +7,7 @@ topics: { a: &t { key: string, value: long }, b: *t, x: *t, y: *t, z: *t }
 processors:\n";
 const COPY: &str = "filter: event > 0";
 const COUNT: &str = "aggregate: count(), into: long";
+const HOLD: &str = "suppress: 1m";
 
 /// A processor with one stage, `middle`, between a source and a sink.
 fn processor(name: &str, source: &str, operation: &str, sink: &str) -> String {
@@ -58,4 +59,13 @@ fn a_new_source_is_accepted_if_it_repeats_no_record() {
     ] {
         assert_eq!(found, [""; 0]);
     }
+}
+
+#[test]
+fn held_back_results_must_reach_the_sink_of_a_downstream_processor() {
+    let (first, second) = (processor("p", "a", HOLD, "y"), processor("q", "y", COPY, "x"));
+    let (bypassed, rerouted) = (processor("p", "a", COPY, "z"), processor("q", "z", COPY, "x"));
+    expect_one(&[&first, &second], &[&bypassed, &rerouted], &["`middle` has held back would never reach topic `x`"]);
+    assert_eq!(reported(&[&first, &second], &[&processor("p", "a", HOLD, "z"), &rerouted]), [""; 0]);
+    assert_eq!(reported(&[&first, &second], &[&bypassed, &second]), [""; 0]);
 }
