@@ -9,9 +9,10 @@ use std::collections::BTreeSet;
 use codec::offset_metadata::{PendingResults, rows_of};
 
 use super::identity::{predecessor, row_holders, topic_names, undeleted_rows};
-use super::links::{TopicGraph, links};
+use super::links::{Link, TopicGraph, links, names};
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, Start, TopicId, Topology};
+use crate::name::GroupId;
 use crate::rule::STATE_CHANGED;
 use crate::source::Spanned;
 
@@ -55,18 +56,15 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         let (earlier, before) = predecessor(old, processor).filter(|(_, before)| before.has_state())?;
         let (own, recorded) = (new.pending_results(service, processor), old.pending_results(earlier, before));
         let (name, allow) = (&service.name, format!("add `allow: {{ {STATE_CHANGED}: REASON }}`"));
-        let moved = PendingResults { outputs: with_new_writer.clone(), ..own.clone() };
         let (reason, note, help) = if let Some(reason) = own.stranded_among(holders(&recorded)) {
             let help = format!(
                 "revert the edit, or write `was` on a renamed stage; or {allow}, run `topology apply`, and {}",
                 own.remedy()
             );
             (reason, "Their source offsets are already committed, so the service refuses to continue from them.", help)
-        } else if let Some(reason) = moved.stranded_among(holders(&recorded)) {
-            let help = format!(
-                "revert the edit; or {allow}, and reprocess their records: `topology processors reset {name}` \
-                 rewinds this processor, and `topology replay` of the other one corrects a compacted topic"
-            );
+        } else if let Some((topic, reason)) = moved(&own, &recorded, &with_new_writer) {
+            let help =
+                format!("revert the edit; or {allow}, run `topology apply`, and {}", recomputation((new, old), topic));
             let note = "Another processor writes that topic now, and does not take over the state. Neither `plan` nor the services detect this.";
             (reason, note, help)
         } else {
@@ -85,6 +83,46 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
 
 fn holders(pending: &PendingResults) -> impl Iterator<Item = (&str, &str)> {
     pending.holders.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()))
+}
+
+/// The first topic that has a new writer and would lose results, with the reason.
+fn moved<'r>(
+    own: &PendingResults,
+    recorded: &'r PendingResults,
+    with_new_writer: &BTreeSet<String>,
+) -> Option<(&'r str, String)> {
+    let others = PendingResults { outputs: with_new_writer.clone(), ..own.clone() };
+    holders(recorded).find_map(|(topic, holder)| Some((topic, others.stranded_among([(topic, holder)].into_iter())?)))
+}
+
+/// Tells the user how the new writer of a topic computes all its results. An input of that writer lacks the earlier
+/// records if it has a new writer too, so that processor must also be reset.
+fn recomputation((new, old): (&Topology, &Topology), topic: &str) -> String {
+    let (earlier, mut added) = (writers(old), links(new));
+    added.retain(|link| {
+        let group = link.service.reading().map(|reading| &reading.group);
+        group.is_some_and(|group| !names(link.output).any(|name| earlier.contains(&(name, group))))
+    });
+    let graph = TopicGraph::upstream(added.iter().copied());
+    let upstream = graph.reachable([topic]);
+    added.retain(|link| names(link.output).any(|name| upstream.contains(name)));
+    let reset = |link: &Link<'_>| format!("`topology processors reset {}`", link.service.name);
+    let resets = Vec::from_iter(added.iter().map(reset).collect::<BTreeSet<_>>()).join(" and ");
+    let last = added.iter().find(|link| names(link.output).any(|name| name == topic));
+    let rows = match last.filter(|link| link.output.tombstones) {
+        None => String::new(),
+        Some(Link { service, output, .. })
+            if service.processor().is_some_and(Processor::has_state)
+                && new.rebuilt_tables(service).contains(&output.name.as_str()) =>
+        {
+            format!(". To delete the outdated rows, run `topology replay {}` afterwards", service.name)
+        }
+        Some(_) => ". A reset deletes no rows from a compacted topic".to_owned(),
+    };
+    format!(
+        "run {resets} before the new flows start. This computes the results for `{topic}` from the earliest offsets, \
+         and repeats earlier results{rows}"
+    )
 }
 
 /// The outputs and the buffering stages of a processor, extended to the topics that other processors derive from those
@@ -144,15 +182,17 @@ fn taken_over(
 
 /// The names of the topics that have gained a writing processor since the earlier revision.
 fn topics_with_new_writer(new: &Topology, old: &Topology) -> BTreeSet<String> {
-    let written = |topology: &Topology| {
-        let mut all = BTreeSet::new();
-        for (service, processor) in topology.processors() {
-            let names = service.writes().flat_map(|topic| topic_names(&topology[topic.value]));
-            all.extend(names.map(|name| (name.to_string(), processor.reading.group.clone())));
-        }
-        all
-    };
-    written(new).difference(&written(old)).map(|(topic, _)| topic.clone()).collect()
+    writers(new).difference(&writers(old)).map(|&(topic, _)| topic.to_owned()).collect()
+}
+
+/// Each name of a topic, paired with the group of each processor that writes the topic.
+fn writers(topology: &Topology) -> BTreeSet<(&str, &GroupId)> {
+    let mut all = BTreeSet::new();
+    for (service, processor) in topology.processors() {
+        let topics = service.writes().flat_map(|topic| names(&topology[topic.value]));
+        all.extend(topics.map(|topic| (topic, &processor.reading.group)));
+    }
+    all
 }
 
 /// The upstream stages whose results reach a stage. A window is not included through its `late` stage, which receives

@@ -69,3 +69,15 @@ fn held_back_results_must_reach_the_sink_of_a_downstream_processor() {
     assert_eq!(reported(&[&first, &second], &[&processor("p", "a", HOLD, "z"), &rerouted]), [""; 0]);
     assert_eq!(reported(&[&first, &second], &[&bypassed, &second]), [""; 0]);
 }
+
+#[test]
+fn the_remedy_for_a_moved_sink_resets_the_processors_that_newly_feed_it() {
+    let (old, rest) = (processor("p", "a", HOLD, "x"), processor("p", "a", COPY, "y"));
+    let [beside, behind] = ["a", "y"].map(|source| processor("q", source, HOLD, "x"));
+    expect_one(&[&old], &[&rest, &beside], &["run `topology processors reset q` before"]);
+    expect_one(
+        &[&old],
+        &[&rest, &behind],
+        &["run `topology processors reset p` and `topology processors reset q` before"],
+    );
+}
