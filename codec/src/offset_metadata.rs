@@ -107,8 +107,8 @@ impl PendingResults {
             );
         }
         format!(
-            "stop the processor, and run `topology processors reset {service} --to TIME` with a time before the oldest record of those \
-             results; `--to +0` discards them. Neither deletes rows from a compacted topic"
+            "run `topology processors reset {service} --to TIME` while the processor is stopped. Choose a time before the oldest record \
+             of the pending results, or `+0` to discard them. A reset deletes no rows from a compacted topic"
         )
     }
 

@@ -89,6 +89,8 @@ pub fn schema_findings(
 
 /// The error for a plan that is blocked by problems.
 pub fn blocked(plan: &Plan) -> Failure {
-    Failure::findings(format!("{} of the differences cannot be applied", plan.problems.len()))
+    let count = plan.problems.len();
+    let problems = if count == 1 { "problem" } else { "problems" };
+    Failure::findings(format!("nothing can be applied, because the plan has {count} {problems}"))
         .help("resolve the problems that the plan lists, then plan again")
 }

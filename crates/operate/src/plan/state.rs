@@ -88,7 +88,8 @@ pub(super) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Res
                 .any(|own| own.name.as_str() == processor && !allows_stranded_results(topology, own))
         {
             return Err(Failure::findings(format!("processor `{processor}` would lose results")).help(format!(
-                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, run `topology apply`, and {remedy}"
+                "revert the edit. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run \
+                 `topology apply`. Then {remedy}"
             )));
         }
         let Notice::RebuildRequired { processor, stage, .. } = notice else { continue };

@@ -55,30 +55,41 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let finding = |(service, processor): (&Service, &Processor)| {
         let (earlier, before) = predecessor(old, processor).filter(|(_, before)| before.has_state())?;
         let (own, recorded) = (new.pending_results(service, processor), old.pending_results(earlier, before));
-        let (name, allow) = (&service.name, format!("add `allow: {{ {STATE_CHANGED}: REASON }}`"));
         let (reason, note, help) = if let Some(reason) = own.stranded_among(holders(&recorded)) {
-            let help = format!(
-                "revert the edit, or write `was` on a renamed stage; or {allow}, run `topology apply`, and {}",
-                own.remedy()
-            );
+            let help =
+                format!("revert the edit, or write `was` if the stage was renamed. {}", keep_edit(&own.remedy()));
+            let reason = with_stage_names(reason, &new.flow_topics(service), processor);
             (reason, "Their source offsets are already committed, so the service refuses to continue from them.", help)
         } else if let Some((topic, reason)) = moved(&own, &recorded, &with_new_writer) {
-            let help =
-                format!("revert the edit; or {allow}, run `topology apply`, and {}", recomputation((new, old), topic));
+            let help = format!("revert the edit. {}", keep_edit(&recomputation((new, old), topic)));
             let note = "Another processor writes that topic now, and does not take over the state. Neither `plan` nor the services detect this.";
             (reason, note, help)
         } else {
             let reason = chained(&own, &graphs[0]).stranded_among(holders(&chained(&recorded, &graphs[1])))?;
-            let help = format!("revert the edit; or {allow}, run `topology apply`, and {}", own.remedy());
+            let help = format!("revert the edit. {}", keep_edit(&own.remedy()));
             let note = "This processor still feeds that topic through other processors. Neither `plan` nor the services detect this.";
             (reason, note, help)
         };
-        let finding = Diagnostic::error(STATE_CHANGED, format!("processor `{name}` would lose results: {reason}"));
+        let finding =
+            Diagnostic::error(STATE_CHANGED, format!("processor `{}` would lose results: {reason}", service.name));
         Some(finding.label(service.declared, "this flow has changed").note(note).help(help))
     };
     let removed = old.processors().filter(|(_, before)| before.has_state() && predecessor(new, before).is_none());
     let taken_over = removed.filter_map(|earlier| taken_over((new, old), earlier, &with_new_writer));
     new.processors().filter_map(finding).chain(taken_over).collect()
+}
+
+fn keep_edit(remedy: &str) -> String {
+    format!("To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply`. Then {remedy}")
+}
+
+/// Replaces a changelog in a reason by its stage, which the offset metadata does not record.
+fn with_stage_names(reason: String, internal: &[FlowTopic], processor: &Processor) -> String {
+    internal.iter().fold(reason, |reason, topic| {
+        let FlowRole::Changelog(id) = topic.role else { return reason };
+        reason
+            .replace(&format!("topic `{}`", topic.name), &format!("the state of stage `{}`", processor.stage(id).name))
+    })
 }
 
 fn holders(pending: &PendingResults) -> impl Iterator<Item = (&str, &str)> {
@@ -170,10 +181,7 @@ fn taken_over(
         } else {
             format!("removing processor `{}` would lose results: {reason}", earlier.name)
         };
-        let help = format!(
-            "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}`, run `topology apply`, and {}",
-            own.remedy()
-        );
+        let help = format!("revert the edit. {}", keep_edit(&own.remedy()));
         let finding =
             Diagnostic::error(STATE_CHANGED, message).label(service.declared, "this processor writes that topic now");
         Some(finding.note("It does not take over the state. Neither `plan` nor the services detect this.").help(help))

@@ -85,7 +85,7 @@ impl Switch<'_> {
                  from its earliest offset. `plan` does not detect this."
             ))
             .help(format!(
-                "revert the edit. To keep it, add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply`. Then \
+                "revert the edit. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply`. Then \
                  run `topology processors reset {service}` before the new flow starts. This rebuilds the state from \
                  `{to}`, and repeats earlier results"
             ))

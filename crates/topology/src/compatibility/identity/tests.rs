@@ -248,7 +248,7 @@ fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending
         ("suppress: 1m", stateless, "`seldom` has held back would never reach topic `sums`", false),
         ("grace: 2s, ", "", "`priced` has held back would never reach topic `priced`", false),
         ("suppress: 2m", stateless, "`alone` has held back would never reach topic `slow`", false),
-        ("suppress: 3m", stateless, "would never reach topic `shop-report-counted-changelog`", false),
+        ("suppress: 3m", stateless, "`unsunk` has held back would never reach", false),
         ("suppress: 4m", stateless, "`only` has held back would never reach topic `late`", false),
         ("only", "sole", "`only` has held back", true),
         ("from: minutes, sink", "from: left, sink", "a final window (stage `minutes`) has held back", false),
@@ -263,6 +263,14 @@ fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending
             assert_eq!(!found.is_empty(), is_refused_in_reverse, "{old}: {found:?}");
         }
     }
+}
+
+#[test]
+fn lint_names_the_stage_of_a_changelog_that_would_lose_results() {
+    let edited = load(PENDING, &|text| text.replace("suppress: 3m", "filter: event > 0"));
+    let original = load(PENDING, &str::to_owned);
+    assert!(findings(&edited, &original, &[Severity::Error])[0].contains("reach the state of stage `counted`"));
+    assert!(stored_refusals(&edited, &original)[0].ends_with("reach topic `shop-report-counted-changelog`"));
 }
 
 #[test]
