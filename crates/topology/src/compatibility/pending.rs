@@ -2,15 +2,17 @@
 //! written to a compacted topic and must delete later.
 //!
 //! A stage with pending results must keep its name. Its results must also keep reaching the same topics, for as long as
-//! the processor writes those topics.
+//! the processor writes those topics, or feeds them through other processors.
 
 use std::collections::BTreeSet;
 
 use codec::offset_metadata::{PendingResults, rows_of};
 
 use super::identity::{predecessor, row_holders, topic_names, undeleted_rows};
+use super::links::{Link, TopicGraph, links, names};
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, Start, TopicId, Topology};
+use crate::name::GroupId;
 use crate::rule::STATE_CHANGED;
 use crate::source::Spanned;
 
@@ -45,36 +47,104 @@ impl Topology {
     }
 }
 
-/// A finding for each processor that would refuse the offsets of its earlier revision, or whose sink has moved to another processor.
+/// A finding for each processor that would refuse the offsets of its earlier revision, whose sink has moved to another
+/// processor, or whose results would no longer reach the sink of a downstream processor.
 pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let with_new_writer = topics_with_new_writer(new, old);
+    let graphs = [new, old].map(|topology| TopicGraph::downstream(links(topology)));
     let finding = |(service, processor): (&Service, &Processor)| {
         let (earlier, before) = predecessor(old, processor).filter(|(_, before)| before.has_state())?;
-        let (mut own, recorded) =
-            (new.pending_results(service, processor), old.pending_results(earlier, before).holders);
-        let recorded = || recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()));
-        let (name, allow) = (&service.name, format!("add `allow: {{ {STATE_CHANGED}: REASON }}`"));
-        let (reason, note, help) = if let Some(reason) = own.stranded_among(recorded()) {
-            let help = format!(
-                "revert the edit, or write `was` on a renamed stage; or {allow}, run `topology apply`, and {}",
-                own.remedy()
-            );
+        let (own, recorded) = (new.pending_results(service, processor), old.pending_results(earlier, before));
+        let (reason, note, help) = if let Some(reason) = own.stranded_among(holders(&recorded)) {
+            let help =
+                format!("revert the edit, or write `was` if the stage was renamed. {}", keep_edit(&own.remedy()));
+            let reason = with_stage_names(reason, &new.flow_topics(service), processor);
             (reason, "Their source offsets are already committed, so the service refuses to continue from them.", help)
-        } else {
-            own.outputs.clone_from(&with_new_writer);
-            let help = format!(
-                "revert the edit; or {allow}, and reprocess their records: `topology processors reset {name}` \
-                 rewinds this processor, and `topology replay` of the other one corrects a compacted topic"
-            );
+        } else if let Some((topic, reason)) = moved(&own, &recorded, &with_new_writer) {
+            let help = format!("revert the edit. {}", keep_edit(&recomputation((new, old), topic)));
             let note = "Another processor writes that topic now, and does not take over the state. Neither `plan` nor the services detect this.";
-            (own.stranded_among(recorded())?, note, help)
+            (reason, note, help)
+        } else {
+            let reason = chained(&own, &graphs[0]).stranded_among(holders(&chained(&recorded, &graphs[1])))?;
+            let help = format!("revert the edit. {}", keep_edit(&own.remedy()));
+            let note = "This processor still feeds that topic through other processors. Neither `plan` nor the services detect this.";
+            (reason, note, help)
         };
-        let finding = Diagnostic::error(STATE_CHANGED, format!("processor `{name}` would lose results: {reason}"));
+        let finding =
+            Diagnostic::error(STATE_CHANGED, format!("processor `{}` would lose results: {reason}", service.name));
         Some(finding.label(service.declared, "this flow has changed").note(note).help(help))
     };
     let removed = old.processors().filter(|(_, before)| before.has_state() && predecessor(new, before).is_none());
     let taken_over = removed.filter_map(|earlier| taken_over((new, old), earlier, &with_new_writer));
     new.processors().filter_map(finding).chain(taken_over).collect()
+}
+
+fn keep_edit(remedy: &str) -> String {
+    format!("To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply`. Then {remedy}")
+}
+
+/// Replaces a changelog in a reason by its stage, which the offset metadata does not record.
+fn with_stage_names(reason: String, internal: &[FlowTopic], processor: &Processor) -> String {
+    internal.iter().fold(reason, |reason, topic| {
+        let FlowRole::Changelog(id) = topic.role else { return reason };
+        reason
+            .replace(&format!("topic `{}`", topic.name), &format!("the state of stage `{}`", processor.stage(id).name))
+    })
+}
+
+fn holders(pending: &PendingResults) -> impl Iterator<Item = (&str, &str)> {
+    pending.holders.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()))
+}
+
+/// The first topic that has a new writer and would lose results, with the reason.
+fn moved<'r>(
+    own: &PendingResults,
+    recorded: &'r PendingResults,
+    with_new_writer: &BTreeSet<String>,
+) -> Option<(&'r str, String)> {
+    let others = PendingResults { outputs: with_new_writer.clone(), ..own.clone() };
+    holders(recorded).find_map(|(topic, holder)| Some((topic, others.stranded_among([(topic, holder)].into_iter())?)))
+}
+
+/// Tells the user how the new writer of a topic computes all its results. An input of that writer lacks the earlier
+/// records if it has a new writer too, so that processor must also be reset.
+fn recomputation((new, old): (&Topology, &Topology), topic: &str) -> String {
+    let (earlier, mut added) = (writers(old), links(new));
+    added.retain(|link| {
+        let group = link.service.reading().map(|reading| &reading.group);
+        group.is_some_and(|group| !names(link.output).any(|name| earlier.contains(&(name, group))))
+    });
+    let graph = TopicGraph::upstream(added.iter().copied());
+    let upstream = graph.reachable([topic]);
+    added.retain(|link| names(link.output).any(|name| upstream.contains(name)));
+    let reset = |link: &Link<'_>| format!("`topology processors reset {}`", link.service.name);
+    let resets = Vec::from_iter(added.iter().map(reset).collect::<BTreeSet<_>>()).join(" and ");
+    let last = added.iter().find(|link| names(link.output).any(|name| name == topic));
+    let rows = match last.filter(|link| link.output.tombstones) {
+        None => String::new(),
+        Some(Link { service, output, .. })
+            if service.processor().is_some_and(Processor::has_state)
+                && new.rebuilt_tables(service).contains(&output.name.as_str()) =>
+        {
+            format!(". To delete the outdated rows, run `topology replay {}` afterwards", service.name)
+        }
+        Some(_) => ". A reset deletes no rows from a compacted topic".to_owned(),
+    };
+    format!(
+        "run {resets} before the new flows start. This computes the results for `{topic}` from the earliest offsets, \
+         and repeats earlier results{rows}"
+    )
+}
+
+/// The outputs and the buffering stages of a processor, extended to the topics that other processors derive from those
+/// outputs. Output rows are omitted, because the identity of a downstream table protects them.
+fn chained(own: &PendingResults, downstream: &TopicGraph<'_>) -> PendingResults {
+    let outputs = downstream.reachable(own.outputs.iter().map(String::as_str)).into_iter().map(str::to_owned).collect();
+    let mut reached = BTreeSet::new();
+    for (topic, holder) in holders(own).filter(|(_, holder)| !holder.starts_with(&rows_of(""))) {
+        reached.extend(downstream.reachable([topic]).into_iter().map(|topic| (topic.to_owned(), holder.to_owned())));
+    }
+    PendingResults { outputs, holders: reached, ..PendingResults::default() }
 }
 
 /// Reports a removed processor whose sink topic is now written by another processor.
@@ -86,12 +156,12 @@ fn taken_over(
     (earlier, before): (&Service, &Processor),
     with_new_writer: &BTreeSet<String>,
 ) -> Option<Diagnostic> {
-    let recorded = old.pending_results(earlier, before).holders;
+    let recorded = old.pending_results(earlier, before);
     new.processors().find_map(|(service, processor)| {
         let mut own = new.pending_results(service, processor);
         own.outputs.retain(|topic| with_new_writer.contains(topic));
-        let holders = recorded.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()));
-        let mut holders: Vec<(&str, &str)> = holders.filter(|(topic, _)| own.outputs.contains(*topic)).collect();
+        let mut holders: Vec<(&str, &str)> =
+            holders(&recorded).filter(|(topic, _)| own.outputs.contains(*topic)).collect();
         let is_new = predecessor(old, processor).is_none();
         if is_new && processor.reading.start == Start::Earliest {
             holders.retain(|(_, holder)| holder.starts_with(&rows_of("")));
@@ -111,10 +181,7 @@ fn taken_over(
         } else {
             format!("removing processor `{}` would lose results: {reason}", earlier.name)
         };
-        let help = format!(
-            "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}`, run `topology apply`, and {}",
-            own.remedy()
-        );
+        let help = format!("revert the edit. {}", keep_edit(&own.remedy()));
         let finding =
             Diagnostic::error(STATE_CHANGED, message).label(service.declared, "this processor writes that topic now");
         Some(finding.note("It does not take over the state. Neither `plan` nor the services detect this.").help(help))
@@ -123,15 +190,17 @@ fn taken_over(
 
 /// The names of the topics that have gained a writing processor since the earlier revision.
 fn topics_with_new_writer(new: &Topology, old: &Topology) -> BTreeSet<String> {
-    let written = |topology: &Topology| {
-        let mut all = BTreeSet::new();
-        for (service, processor) in topology.processors() {
-            let names = service.writes().flat_map(|topic| topic_names(&topology[topic.value]));
-            all.extend(names.map(|name| (name.to_string(), processor.reading.group.clone())));
-        }
-        all
-    };
-    written(new).difference(&written(old)).map(|(topic, _)| topic.clone()).collect()
+    writers(new).difference(&writers(old)).map(|&(topic, _)| topic.to_owned()).collect()
+}
+
+/// Each name of a topic, paired with the group of each processor that writes the topic.
+fn writers(topology: &Topology) -> BTreeSet<(&str, &GroupId)> {
+    let mut all = BTreeSet::new();
+    for (service, processor) in topology.processors() {
+        let topics = service.writes().flat_map(|topic| names(&topology[topic.value]));
+        all.extend(topics.map(|topic| (topic, &processor.reading.group)));
+    }
+    all
 }
 
 /// The upstream stages whose results reach a stage. A window is not included through its `late` stage, which receives
