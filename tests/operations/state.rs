@@ -205,3 +205,16 @@ fn a_plan_refuses_to_drop_an_alias_that_stored_values_need() {
     write(0, b"tea", None);
     project.run(&["plan"]).expect_code(0);
 }
+
+#[test]
+fn a_renamed_topic_is_checked_against_the_schemas_of_its_old_name() {
+    let project = TestProject::start();
+    let manifest = project.path().join("topology.yaml");
+    let text = std::fs::read_to_string(&manifest).unwrap();
+    std::fs::write(&manifest, text.replace("[orders", "[sales").replace("orders:  {", "sales: { was: orders,"))
+        .unwrap();
+    project.run(&["plan"]).expect_code(0);
+    edit(&project.path().join("schemas/order.avsc"), "\"amount\"", "\"total\"");
+    let refused = project.run(&["plan"]).expect_code(1).transcript();
+    assert!(refused.contains("compared with subject `orders-value`"), "{refused}");
+}
