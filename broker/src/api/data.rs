@@ -40,7 +40,6 @@ pub(crate) fn topic_config(machine: &mut Machine, id: Uuid, name: &str) -> Topic
     config
 }
 
-/// Invalidates the cached topic configs.
 pub(crate) fn config_changed(machine: &mut Machine) {
     machine.data.configs.clear();
 }

@@ -151,8 +151,7 @@ impl Machine {
         self.deadline.map(|at| at - self.shift)
     }
 
-    /// Requests a tick no later than `at`. Every tick clears the deadline, so a component's `tick` must request it
-    /// again.
+    /// Requests a tick no later than `at`. Every tick clears the deadline, so a component's `tick` must renew it.
     pub(crate) fn wake_at(&mut self, at: Timestamp) {
         self.deadline = Some(self.deadline.map_or(at, |current| current.min(at)));
     }
@@ -169,7 +168,6 @@ impl Machine {
         self.effects.push(effect);
     }
 
-    /// Takes the queued effects.
     pub(crate) fn take_effects(&mut self) -> Vec<Effect> {
         std::mem::take(&mut self.effects)
     }

@@ -30,7 +30,6 @@ pub(super) fn operations(machine: &Machine, cx: &Context) -> i32 {
     }
 }
 
-/// Handles `DescribeCluster`.
 pub(crate) fn describe_cluster(machine: &mut Machine, cx: &Context, request: &DescribeClusterRequest) -> Outcome {
     let reject = |why: &ApiError| {
         DescribeClusterResponse::default().with_error_code(why.code()).with_error_message(why.text()).into()

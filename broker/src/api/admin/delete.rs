@@ -74,8 +74,7 @@ fn deduplicate(requested: Vec<DeleteTopicState>) -> (Vec<DeleteTopicState>, Vec<
     (candidates, twice)
 }
 
-/// The error for one topic. It includes the topic's name if the request used an id and the client may describe the
-/// topic.
+/// The error for one topic, with the topic's name if the request used an id and the client may describe the topic.
 struct TopicError {
     why: ApiError,
     name: Option<TopicName>,

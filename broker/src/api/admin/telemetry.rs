@@ -20,7 +20,6 @@ use crate::storage::metadata::ConfigResource;
 
 /// The accepted codecs in order of preference: zstd, lz4, gzip and snappy.
 const COMPRESSION: [i8; 4] = [4, 3, 1, 2];
-/// The default push interval.
 const DEFAULT_INTERVAL_MS: i32 = 300_000;
 /// The pattern that subscribes to all metrics.
 const ALL: &str = "*";
@@ -85,7 +84,6 @@ pub(crate) fn get_subscriptions(
         .into()
 }
 
-/// Handles `PushTelemetry`.
 pub(crate) fn push(machine: &mut Machine, cx: &Context, request: &PushTelemetryRequest) -> Outcome {
     let respond = |error: Option<ResponseError>| {
         PushTelemetryResponse::default().with_error_code(error.map_or(0, |error| error.code())).into()

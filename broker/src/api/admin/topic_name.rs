@@ -30,13 +30,11 @@ pub(crate) fn check(name: &str) -> Result<(), ApiError> {
 pub(crate) struct Collisions(HashMap<String, String>);
 
 impl Collisions {
-    /// Indexes the names of the existing topics.
     pub(crate) fn of(machine: &Machine) -> Self {
         let names = machine.metadata.topics().map(|topic| &topic.name).filter(|name| name.contains(['.', '_']));
         Self(names.map(|name| (name.replace('.', "_"), name.clone())).collect())
     }
 
-    /// Checks that the name collides with no other topic.
     pub(crate) fn check(&self, name: &str) -> Result<(), ApiError> {
         match self.0.get(&name.replace('.', "_")) {
             Some(known) if known != name => {

@@ -99,8 +99,7 @@ impl View {
         state
     }
 
-    /// Adds the replicas that can fetch from the leader to the ISR. Replicas that a reassignment adds must catch up
-    /// first.
+    /// Adds replicas that can fetch from the leader to the ISR. Those that a reassignment adds must catch up first.
     fn expand_isr(&self, mut state: PartitionState, caught_up: bool) -> PartitionState {
         if self.catching_up.contains(&state.leader) {
             let comes =

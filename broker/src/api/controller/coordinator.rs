@@ -90,7 +90,6 @@ pub(crate) fn find_coordinator(machine: &mut Machine, cx: &Context, request: &Fi
     .into()
 }
 
-/// The address of a coordinator.
 struct Node {
     id: BrokerId,
     host: StrBytes,

@@ -13,7 +13,6 @@ use crate::storage::metadata::{TopicPartition, is_internal};
 /// The special offset that deletes all records up to the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
-/// Handles `DeleteRecords`.
 pub(crate) fn delete_records(machine: &mut Machine, cx: &Context, request: &DeleteRecordsRequest) -> Outcome {
     let mut topics = Vec::new();
     for topic in &request.topics {

@@ -38,8 +38,7 @@ pub(crate) struct Parked {
     keys: Vec<TopicPartition>,
 }
 
-/// Handles `Fetch`. Responds immediately, or parks the request until `min_bytes` are available or `max_wait_ms`
-/// expires.
+/// Handles `Fetch`. Responds at once, or parks the request until `min_bytes` are available or `max_wait_ms` expires.
 pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: FetchRequest) -> Outcome {
     let limits = limits(machine, cx, &request);
     let until = cx.now + i64::from(request.max_wait_ms.max(0));

@@ -60,7 +60,6 @@ pub(crate) struct Leader {
     pub(crate) node: Option<Node>,
 }
 
-/// A broker's address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
     pub(crate) id: i32,
@@ -69,7 +68,6 @@ pub(crate) struct Node {
     pub(crate) rack: Option<String>,
 }
 
-/// Returns the current leader of a partition.
 pub(crate) fn leader(machine: &Machine, cx: &Context, key: TopicPartition) -> Option<Leader> {
     let partition = machine.metadata.partition(key)?;
     let (id, epoch) = (partition.leader, partition.leader_epoch);

@@ -30,7 +30,6 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// Handles `ListOffsets`.
 pub(crate) fn list_offsets(machine: &mut Machine, cx: &Context, request: &ListOffsetsRequest) -> Outcome {
     let duplicated = duplicates(&request.topics);
     let mut topics = Vec::new();
@@ -170,8 +169,7 @@ fn requested_epoch_end(
     Ok(epoch_end(partition, log, requested.leader_epoch))
 }
 
-/// Returns the largest leader epoch that is at most `epoch`, and its end offset. The current epoch ends at the log end
-/// offset.
+/// Returns the largest leader epoch up to `epoch`, and its end offset. The current epoch ends at the log end offset.
 pub(crate) fn epoch_end(partition: &Partition, log: &Log, epoch: i32) -> Option<(i32, i64)> {
     if epoch == partition.leader_epoch {
         return Some((epoch, log.end_offset()));

@@ -32,7 +32,6 @@ const IMPLICIT_ADD_VERSION: i16 = 12;
 /// The first version that identifies topics by id.
 const TOPIC_ID_VERSION: i16 = 13;
 
-/// The result of a successful append.
 #[derive(Clone, Copy, Debug)]
 struct Appended {
     first_offset: i64,
@@ -289,8 +288,7 @@ fn rules<'a>(cx: &Context, target: &'a Target, partition: i32) -> Rules<'a> {
     }
 }
 
-/// Kafka omits the log start offset if the request failed before it reached the log, or if the batch is corrupt or too
-/// large.
+/// Kafka omits the log start offset if the request never reached the log, or if the batch is corrupt or too large.
 fn with_start(rejection: ValidationError, log_start: i64) -> AppendError {
     let silent = [ResponseError::CorruptMessage, ResponseError::MessageTooLarge, ResponseError::RecordListTooLarge];
     let log_start = if rejection.in_request_parser || silent.contains(&rejection.error) { -1 } else { log_start };

@@ -21,7 +21,6 @@ const LEADER_HINT_VERSION: i16 = 16;
 /// The replica selector with which a leader redirects consumers to a replica in their rack.
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/// The isolation level of a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Isolation {
     Uncommitted,
@@ -48,8 +47,7 @@ pub(crate) struct ReadResult {
     pub(crate) waits_for: Vec<TopicPartition>,
     pub(crate) endpoints: Vec<Node>,
     size: usize,
-    /// Whether a partition has an error, a diverging epoch or a preferred replica, which must be reported without
-    /// waiting.
+    /// Whether a partition has an error, a diverging epoch or a preferred replica, which must be reported at once.
     urgent: bool,
 }
 
@@ -66,7 +64,6 @@ impl ReadResult {
     }
 }
 
-/// Returns an empty response for a partition.
 fn empty_data(partition: i32) -> PartitionData {
     PartitionData::default()
         .with_partition_index(partition)
@@ -165,7 +162,6 @@ fn with_leader(
     data.with_current_leader(current)
 }
 
-/// The result of reading one partition.
 struct PartitionRead {
     data: PartitionData,
     /// Whether the response has a diverging epoch or a preferred replica, and must be sent without waiting.

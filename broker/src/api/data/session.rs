@@ -68,7 +68,6 @@ impl Entry {
     }
 }
 
-/// The fetch session of one client.
 #[derive(Debug)]
 pub(crate) struct Session {
     /// The epoch that the next request must have.
@@ -95,7 +94,6 @@ impl Session {
         }
     }
 
-    /// Iterates over the partitions in read order.
     pub(crate) fn fetches(&self) -> impl Iterator<Item = &FetchParams> {
         self.order.values().map(|entry| &entry.params)
     }

@@ -120,7 +120,6 @@ pub(crate) fn clear_all(machine: &mut Machine) -> Result<(), FaultError> {
     all.into_iter().try_for_each(|id| clear(machine, id))
 }
 
-/// Performs a one-time action.
 pub(crate) fn perform(machine: &mut Machine, action: Action) -> Result<(), FaultError> {
     match action {
         Action::MoveLeader { topic, partition, to } => elect::move_leader(machine, &topic, partition, to),

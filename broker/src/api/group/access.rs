@@ -25,14 +25,12 @@ pub(crate) fn group(
     coordinated(machine, cx, id)
 }
 
-/// Checks that the principal may perform the operation on the group.
 pub(crate) fn allowed(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), ResponseError> {
     let allowed = cx.is_authorized(machine, operation, ResourceType::Group, id);
     if allowed { Ok(()) } else { Err(ResponseError::GroupAuthorizationFailed) }
 }
 
-/// Checks that the receiving broker is the group's coordinator, and returns the group's partition of
-/// `__consumer_offsets`.
+/// Checks that the receiving broker coordinates the group, and returns the group's partition of `__consumer_offsets`.
 pub(crate) fn coordinated(machine: &Machine, cx: &Context, id: &str) -> Result<TopicPartition, ResponseError> {
     let key = known_partition(machine, CoordinatorKind::Group, id).ok_or(ResponseError::NotCoordinator)?;
     let leader = machine.metadata.partition(key).map(|partition| partition.leader);

@@ -19,8 +19,7 @@ pub(crate) type Partitions = BTreeSet<TopicPartition>;
 pub(crate) struct Input {
     /// The subscribed topics, by member id.
     pub(crate) subscriptions: BTreeMap<String, BTreeSet<Uuid>>,
-    /// The instance ids of static members. Sorting by instance id keeps their assignment stable when their member id
-    /// changes.
+    /// The instance ids of static members. Sorting by them keeps an assignment stable when a member id changes.
     pub(crate) instances: BTreeMap<String, String>,
     /// The partition count of each topic.
     pub(crate) topics: BTreeMap<Uuid, i32>,

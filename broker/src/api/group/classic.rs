@@ -122,7 +122,6 @@ pub(crate) fn sync_group(machine: &mut Machine, cx: &Context, request: SyncGroup
     }
 }
 
-/// Handles `Heartbeat`.
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &HeartbeatRequest) -> Outcome {
     let id = request.group_id.to_string();
     let response = HeartbeatResponse::default();

@@ -27,7 +27,6 @@ use crate::api::machine::{Context, Machine, Outcome};
 use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::{ConfigResource, TopicPartition};
 
-/// Handles `ConsumerGroupHeartbeat`.
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: ConsumerGroupHeartbeatRequest) -> Outcome {
     let id = request.group_id.to_string();
     let result = check::heartbeat(machine, cx, request).and_then(|beat| {
@@ -53,7 +52,6 @@ pub(crate) fn fresh_member_id() -> String {
     URL_SAFE_NO_PAD.encode(Uuid::new_v4())
 }
 
-/// Creates an error without a message.
 pub(crate) fn without_message(error: ResponseError) -> ApiError {
     ApiError::new(error, "")
 }

@@ -48,5 +48,4 @@ fn name_topic(machine: &Machine, version: i16, id: Uuid, name: &mut TopicName) -
 /// A partition, identified by topic name and partition index.
 pub(crate) type NamedPartition = (String, i32);
 
-/// A group's offsets.
 pub(crate) type Offsets = BTreeMap<NamedPartition, Committed>;

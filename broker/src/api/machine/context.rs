@@ -40,8 +40,7 @@ pub(crate) struct Context {
     pub(crate) now: Timestamp,
     pub(crate) request_id: RequestId,
     pub(crate) connection: ConnectionId,
-    /// The broker that received the request. It rejects partitions that it does not lead and keys that it does not
-    /// coordinate.
+    /// The broker that received the request. It rejects partitions it does not lead and keys it does not coordinate.
     pub(crate) broker: i32,
     pub(crate) listener: String,
     pub(crate) peer: IpAddr,

@@ -8,7 +8,6 @@ use kafka_protocol::messages::ResponseKind;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct RequestId(pub(crate) u64);
 
-/// The result of handling a request.
 #[derive(Debug)]
 pub(crate) enum Outcome {
     /// Send this response now.

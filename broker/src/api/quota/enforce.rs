@@ -15,7 +15,6 @@ use super::rate::{Bucket, Rate};
 use super::throttle;
 use crate::api::machine::{Context, Machine, Outcome, RequestId};
 
-/// The type of a quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum QuotaType {
     Produce,
@@ -84,8 +83,7 @@ pub(crate) fn begin(machine: &mut Machine, cx: &Context, body: &mut RequestKind,
     Some(Pending { cx: cx.clone(), produced })
 }
 
-/// Records the usage of a handled request. Returns how many milliseconds to mute the connection if the request has no
-/// response.
+/// Records a handled request's usage. Returns the milliseconds to mute the connection if the request has no response.
 pub(crate) fn end(machine: &mut Machine, request_id: RequestId, pending: Pending, outcome: &mut Outcome) -> i64 {
     match outcome {
         Outcome::Reply(response) => {
@@ -159,8 +157,7 @@ fn record_and_throttle(machine: &mut Machine, pending: &Pending, response: &mut 
     }
 }
 
-/// Returns the maximum size of a fetch, which is the most that the client can get in a full quota window without being
-/// throttled.
+/// Returns the maximum size of a fetch: the most that the client can get in a full quota window without throttling.
 fn fetch_bound(machine: &Machine, cx: &Context) -> i32 {
     let Some(limit) = limit(machine, cx, QuotaType::Fetch) else { return i32::MAX };
     let bytes = limit.value * machine.quotas.windows.whole_seconds();

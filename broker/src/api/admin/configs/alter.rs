@@ -187,7 +187,6 @@ fn plan(
     Ok(difference(&resource, &current_value, &updated))
 }
 
-/// Returns the overrides that result from applying the operations.
 fn after(current_value: &Overrides, requested: &ResourceUpdate, mode: AlterMode) -> Result<Overrides, ApiError> {
     let mut updated = if mode == AlterMode::Replace { Overrides::new() } else { current_value.clone() };
     for op in &requested.ops {

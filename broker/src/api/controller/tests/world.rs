@@ -100,7 +100,6 @@ impl World {
         self.machine.tick(end);
     }
 
-    /// Sets a config of the topic.
     pub(super) fn configure(&mut self, key: &str, value: &str) {
         self.change_config(ConfigResource::topic("t"), key, value);
     }
@@ -169,7 +168,6 @@ impl World {
         response.responses[0].partitions[0].error_code.err()
     }
 
-    /// Lists the ongoing reassignments.
     pub(super) fn reassignments(&mut self) -> Vec<Reassignment> {
         let reply = self.call(1, 0, ListPartitionReassignmentsRequest::default().with_topics(None));
         let ResponseKind::ListPartitionReassignments(response) = reply else { panic!("wrong response type") };

@@ -17,7 +17,6 @@ use super::world::{TOPIC, World, batch, fetch_request, from, key, name};
 struct Client {
     session: i32,
     epoch: i32,
-    /// The current fetch positions.
     positions: BTreeMap<i32, i64>,
     /// The positions that were last sent to the broker.
     sent: BTreeMap<i32, i64>,

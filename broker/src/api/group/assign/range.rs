@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use super::{Input, Partitions};
 use crate::storage::metadata::TopicPartition;
 
-/// Topics with the same partition count and the same subscribers are split identically, which keeps them
-/// co-partitioned.
+/// Topics with the same partition count and subscribers are split identically, which keeps them co-partitioned.
 pub(crate) fn assign(input: &Input) -> BTreeMap<String, Partitions> {
     let mut out: BTreeMap<String, Partitions> =
         input.subscriptions.keys().map(|member| (member.clone(), Partitions::new())).collect();

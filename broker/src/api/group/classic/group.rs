@@ -40,7 +40,6 @@ pub(crate) struct Waiter {
     pub(crate) version: i16,
 }
 
-/// A member of a classic group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Member {
     pub(crate) id: String,
@@ -83,7 +82,6 @@ impl JoinEnd {
     }
 }
 
-/// A group of the classic protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ClassicGroup {
     pub(crate) state: State,
@@ -217,7 +215,6 @@ impl ClassicGroup {
         Some(member)
     }
 
-    /// Returns the group's earliest deadline.
     pub(crate) fn deadline(&self) -> Option<Timestamp> {
         let sessions = self.members.values().filter_map(|member| member.expires);
         let own = [self.join_end.map(JoinEnd::at), self.sync_end].into_iter().flatten();

@@ -1,5 +1,4 @@
-//! Handles `JoinGroup` for new members, rejoining members, and static members that replace their previous member id
-//! (KIP-345).
+//! Handles `JoinGroup` for new members, rejoining members, and static members that replace their member id (KIP-345).
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;

@@ -24,7 +24,6 @@ impl ClassicGroup {
         }
     }
 
-    /// Starts a rebalance.
     pub(crate) fn prepare(&mut self, step: &mut Step) {
         if self.state == State::CompletingRebalance {
             self.drop_assignments(step, ResponseError::RebalanceInProgress);

@@ -9,7 +9,6 @@ use kafka_protocol::protocol::StrBytes;
 use super::group::{ClassicGroup, Waiter};
 use crate::protocol::text;
 
-/// Builds a `JoinGroup` error response.
 pub(crate) fn join_error(waiter: Waiter, member: &str, error: ResponseError) -> JoinGroupResponse {
     JoinGroupResponse::default()
         .with_error_code(error.code())
@@ -43,7 +42,6 @@ pub(crate) fn joined(group: &ClassicGroup, waiter: Waiter, member: &str, listing
         .with_members(members.collect())
 }
 
-/// Builds a `SyncGroup` error response.
 pub(crate) fn sync_error(error: ResponseError) -> SyncGroupResponse {
     SyncGroupResponse::default().with_error_code(error.code())
 }

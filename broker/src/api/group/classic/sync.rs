@@ -7,7 +7,6 @@ use super::group::{ClassicGroup, State, Step, Waiter};
 use super::response::{join_error, sync_error, synced};
 use crate::api::group::offsets::commit::Committer;
 
-/// A `SyncGroup` request.
 #[derive(Clone, Debug)]
 pub(crate) struct Sync {
     pub(crate) waiter: Waiter,
@@ -141,7 +140,6 @@ impl ClassicGroup {
         Ok(Departure::Member)
     }
 
-    /// Processes the expired timers.
     pub(crate) fn tick(&mut self, step: &mut Step) {
         let due: Vec<String> =
             self.pending.iter().filter(|(_, until)| **until <= step.now).map(|(id, _)| id.clone()).collect();
@@ -161,8 +159,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Handles an expired session. A member with a parked request cannot send heartbeats, so it is retained unless it
-    /// is new.
+    /// Handles an expired session. A member with a parked request cannot send heartbeats, so it stays unless it is new.
     fn on_session_timeout(&mut self, id: &str, step: &mut Step) {
         let Some(member) = self.members.get_mut(id) else { return };
         member.expires = None;

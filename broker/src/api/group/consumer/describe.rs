@@ -17,7 +17,6 @@ use crate::api::security::authorizer::authorized_operations;
 use crate::protocol::text;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
-/// Handles `ConsumerGroupDescribe`.
 pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: &ConsumerGroupDescribeRequest) -> Outcome {
     let machine = &*machine;
     let groups = invalid_first(&request.group_ids).map(|id| {

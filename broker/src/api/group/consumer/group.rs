@@ -54,7 +54,6 @@ pub(crate) struct ClassicMember {
     pub(crate) protocols: Vec<(String, Bytes)>,
 }
 
-/// A member of a consumer group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Member {
     pub(crate) id: String,
@@ -103,13 +102,11 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
-    /// Returns the earliest deadline.
     pub(crate) fn first(&self) -> Timestamp {
         [self.revocation, self.joining, self.syncing].into_iter().flatten().fold(self.session, Timestamp::min)
     }
 }
 
-/// A group of the consumer protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ConsumerGroup {
     pub(crate) epoch: i32,
@@ -170,7 +167,6 @@ impl ConsumerGroup {
         self.members.values().any(|member| member.topics.contains(topic) || member.matched.contains(topic))
     }
 
-    /// Returns the member with this instance id.
     pub(crate) fn static_member(&self, instance: &str) -> Option<&Member> {
         self.members.values().find(|member| member.instance.as_deref() == Some(instance))
     }
@@ -191,7 +187,6 @@ impl ConsumerGroup {
         if max == 0 { default } else { allowed.iter().copied().find(|one| votes(one) == max).unwrap_or(default) }
     }
 
-    /// Returns the group's earliest deadline.
     pub(crate) fn deadline(&self) -> Option<Timestamp> {
         self.timers.values().map(Timers::first).chain(self.assign_at).min()
     }

@@ -39,7 +39,6 @@ impl Heartbeat {
     }
 }
 
-/// The result of a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct HeartbeatResult {
     pub(crate) member: String,
@@ -201,7 +200,6 @@ impl ConsumerGroup {
         }
     }
 
-    /// Processes the expired timers.
     pub(crate) fn tick(&mut self, context: &StepContext<'_>) {
         let due: Vec<String> =
             self.timers.iter().filter(|(_, timers)| timers.first() <= context.now).map(|(id, _)| id.clone()).collect();
@@ -212,7 +210,6 @@ impl ConsumerGroup {
     }
 }
 
-/// Returns the error for a group that has reached its maximum size.
 pub(crate) fn full(max_size: usize) -> ApiError {
     let message = format!("The consumer group has reached its maximum capacity of {max_size} members.");
     ApiError::new(ResponseError::GroupMaxSizeReached, message)

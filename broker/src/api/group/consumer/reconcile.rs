@@ -26,8 +26,7 @@ impl ConsumerGroup {
         topics.map(|topic| (topic.id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect()
     }
 
-    /// Computes the target assignment for the current epoch, or postpones that until the assignment interval has
-    /// passed.
+    /// Computes the current epoch's target assignment, or postpones that until the assignment interval has passed.
     pub(crate) fn maybe_assign(&mut self, context: &StepContext<'_>) {
         self.assign_at = None;
         if self.epoch <= self.assignment_epoch || self.members.is_empty() {

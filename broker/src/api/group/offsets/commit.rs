@@ -133,8 +133,7 @@ pub(super) fn check_metadata(machine: &Machine, metadata: &str) -> Result<(), Re
     if length > limit { Err(ResponseError::OffsetMetadataTooLarge) } else { Ok(()) }
 }
 
-/// Checks that the group accepts a commit from this client. Creates the group for a consumer that assigns its own
-/// partitions.
+/// Checks that the group accepts a commit from this client. Creates the group for a consumer with manual assignment.
 pub(super) fn admit(
     machine: &mut Machine,
     key: TopicPartition,

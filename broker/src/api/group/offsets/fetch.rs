@@ -14,7 +14,6 @@ use crate::api::group::{Kind, access};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
-/// Handles `OffsetFetch`.
 pub(crate) fn offset_fetch(machine: &mut Machine, cx: &Context, request: OffsetFetchRequest) -> Outcome {
     if cx.version >= 8 {
         let groups =

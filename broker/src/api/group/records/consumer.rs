@@ -228,7 +228,6 @@ fn read_target(value: &[u8]) -> Option<Change> {
     Some(Change::Target { epoch, at: at.unwrap_or(0) })
 }
 
-/// Applies a decoded record to a group.
 pub(crate) fn apply(group: &mut ConsumerGroup, change: Change) {
     match change {
         Change::Deleted => *group = ConsumerGroup::default(),

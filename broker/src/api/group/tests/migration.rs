@@ -177,7 +177,6 @@ fn upgrade_fails_with_a_reason_if_member_metadata_is_malformed() {
     assert_eq!(upgrade_error(b"\0\x01\0\0\0\x01\0\x01t\xff\xff\xff\xff"), why);
 }
 
-/// A random event in the simulation.
 #[derive(Clone, Copy, Debug)]
 enum Event {
     Enter(bool),

@@ -169,8 +169,7 @@ impl Simulation {
             && self.clients.iter().all(|client| client.stage == Stage::Member)
     }
 
-    /// Advances the clock until the group has stabilized, which takes at most the longest session timeout plus a
-    /// rebalance.
+    /// Advances the clock until the group is stable, which takes at most the longest session timeout plus a rebalance.
     pub(super) fn settle(&mut self) {
         for _ in 0..200 {
             self.pass(500);

@@ -30,7 +30,6 @@ struct Client {
     owned: Vec<u8>,
 }
 
-/// A random event in the simulation.
 #[derive(Clone, Debug)]
 enum Event {
     Enter,

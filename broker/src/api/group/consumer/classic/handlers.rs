@@ -33,7 +33,6 @@ pub(crate) fn join(machine: &mut Machine, key: TopicPartition, id: &str, join: &
     }
 }
 
-/// Handles `SyncGroup`.
 pub(crate) fn sync(machine: &mut Machine, key: TopicPartition, id: &str, sync: &Sync) -> SyncGroupResponse {
     let synced = step(machine, key, id, |group, context| group.sync_classic(sync, context));
     match synced.unwrap_or(Err(ResponseError::UnknownMemberId)) {

@@ -23,7 +23,6 @@ struct Client {
     response_lost: bool,
 }
 
-/// A random event in the simulation.
 #[derive(Clone, Debug)]
 enum Event {
     Enter,
