@@ -1,5 +1,4 @@
-//! Broker-side schema validation: a topic can require that its records have the id of a schema that is registered for
-//! it.
+//! Broker-side schema validation: a topic can require that its records have the id of a schema registered for it.
 //!
 //! This makes third-party clients in development comply with the manifest. The registry stores its schemas in a topic
 //! of this cluster, so the broker reads that topic and needs no HTTP requests.

@@ -3,7 +3,6 @@
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
-/// An error code and its message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ApiError {
     pub(crate) error: ResponseError,
@@ -11,7 +10,6 @@ pub(crate) struct ApiError {
 }
 
 impl ApiError {
-    /// Creates an error with a custom message.
     pub(crate) fn new(error: ResponseError, message: impl Into<String>) -> Self {
         Self { error, message: message.into() }
     }

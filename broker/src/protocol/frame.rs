@@ -23,7 +23,6 @@ pub(crate) enum FrameError {
     Malformed(String),
 }
 
-/// A request's header and body.
 #[derive(Debug)]
 pub(crate) struct Request {
     pub(crate) api: ApiKey,

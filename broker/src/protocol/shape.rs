@@ -160,8 +160,7 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
-    /// Counts elements towards the limit. Each element takes at least one byte, so a count cannot exceed the remaining
-    /// bytes.
+    /// Counts elements towards the limit. Each takes at least one byte, so a count cannot exceed the remaining bytes.
     fn count(&mut self, count: usize) -> Result<(), ShapeError> {
         self.elements = self.elements.saturating_add(count);
         if count > self.rest.len() {

@@ -69,8 +69,7 @@ impl Logs {
             None => None,
             Some(folder) => {
                 let mut dir = LogDir::new(folder, topic, name, partition);
-                // A deleted topic of the same name may have left its directory behind. `find` marks that directory as
-                // stray.
+                // A deleted topic of the same name may have left its directory behind, which `find` marks as stray.
                 dir.find()?;
                 Some(dir)
             }

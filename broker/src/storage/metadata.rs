@@ -59,7 +59,6 @@ pub(crate) struct Broker {
     pub(crate) alive: bool,
 }
 
-/// A topic and its partitions.
 #[derive(Clone, Debug)]
 pub(crate) struct Topic {
     pub(crate) id: Uuid,
@@ -74,7 +73,6 @@ impl Topic {
     }
 }
 
-/// Whether this is the name of one of Kafka's internal topics.
 pub(crate) fn is_internal(name: &str) -> bool {
     matches!(name, "__consumer_offsets" | "__transaction_state" | "__share_group_state")
 }

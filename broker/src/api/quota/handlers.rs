@@ -181,7 +181,6 @@ fn validate(machine: &Machine, entity: &QuotaEntity, entry: &Alteration) -> Resu
     Ok(changes)
 }
 
-/// The type of a quota's value.
 #[derive(Clone, Copy)]
 enum Kind {
     Double,

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::storage::metadata::QuotaEntity;
 
-/// All configured quotas.
 pub(super) type QuotaConfigs = BTreeMap<QuotaEntity, BTreeMap<String, f64>>;
 
 /// A quota and the clients that share it. `user` and `client_id` are set if the quota is measured separately for each

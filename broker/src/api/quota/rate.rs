@@ -60,14 +60,12 @@ impl Rate {
         whole((rate - limit) / limit * seconds(span) * 1000.0)
     }
 
-    /// Whether all samples have expired.
     pub(super) fn is_empty(&mut self, windows: Windows, now: Timestamp) -> bool {
         self.expire(windows, now);
         self.samples.is_empty()
     }
 
-    /// Returns the period over which usage is averaged, which is at least the length of all windows except the current
-    /// one.
+    /// Returns the period over which usage is averaged: at least the length of all windows except the current one.
     fn span(&self, windows: Windows, now: Timestamp) -> Timestamp {
         let elapsed = self.samples.front().map_or(0, |(began, _)| now - began);
         let missing = (windows.count - 1 - elapsed / windows.size).max(0);

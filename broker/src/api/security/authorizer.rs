@@ -32,7 +32,6 @@ impl Authorizer {
         }
     }
 
-    /// Whether an authorizer is configured.
     pub(crate) fn is_enabled(&self) -> bool {
         self.enabled
     }
@@ -83,7 +82,6 @@ impl Authorizer {
     }
 }
 
-/// The principal and the address of a client.
 #[derive(Clone, Copy, Debug)]
 struct Client<'a> {
     principal: &'a Principal,
@@ -103,8 +101,7 @@ impl<'a> Client<'a> {
     }
 }
 
-/// Whether an ACL applies to an operation. An allow ACL also grants the implied describe operations; a deny ACL implies
-/// nothing.
+/// Whether an ACL applies to an operation. Only an allow ACL extends to the implied describe operations.
 fn covers(acl: &AclBinding, operation: Operation) -> bool {
     use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
     let implied = match operation {
@@ -115,7 +112,6 @@ fn covers(acl: &AclBinding, operation: Operation) -> bool {
     acl.operation == All || acl.operation == operation || acl.permission == ALLOW && implied
 }
 
-/// Whether a request's principal may perform the operation on the resource.
 pub(crate) fn allows(machine: &Machine, cx: &Context, operation: Operation, kind: ResourceType, name: &str) -> bool {
     machine.security.authorizer.decide(&machine.metadata.acls, Client::of(cx), operation, kind, name)
 }

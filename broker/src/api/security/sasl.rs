@@ -26,7 +26,6 @@ use crate::api::fault::error_response;
 use crate::api::machine::{Connection, Context, Machine, Outcome};
 use crate::protocol::Timestamp;
 
-/// A SASL mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mechanism {
     Plain,
@@ -49,7 +48,6 @@ impl Mechanism {
     }
 }
 
-/// A failed authentication.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum AuthFailure {
     /// A failure whose message is sent to the client.
@@ -92,7 +90,6 @@ enum Stage {
     OtherMechanism,
 }
 
-/// The authentication state of a connection.
 #[derive(Debug, Default)]
 pub(crate) struct Exchange {
     stage: Stage,
@@ -130,8 +127,7 @@ impl Exchange {
     }
 }
 
-/// Rejects a request that is not allowed in the connection's authentication state. Returns `None` if the request may
-/// proceed.
+/// Rejects a request that the connection's authentication state does not allow. Returns `None` if it may proceed.
 pub(crate) fn gate(
     machine: &Machine,
     connection: &mut Connection,

@@ -24,9 +24,7 @@ use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::change::Change;
 use crate::storage::metadata::scram::ScramCredential;
 
-/// The minimum iteration count of a credential.
 const MIN_ITERATIONS: i32 = 4096;
-/// The maximum iteration count of a credential.
 const MAX_ITERATIONS: i32 = 16384;
 
 impl ScramCredential {

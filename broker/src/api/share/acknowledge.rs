@@ -18,7 +18,6 @@ use crate::protocol::version_shims::{IS_RENEWAL, LOCK_TIMEOUT};
 use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
-/// Handles `ShareAcknowledge`.
 pub(crate) fn acknowledge(machine: &mut Machine, cx: &Context, request: &ShareAcknowledgeRequest) -> Outcome {
     let response = ShareAcknowledgeResponse::default();
     let (group, member) =

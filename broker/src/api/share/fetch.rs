@@ -41,7 +41,6 @@ pub(crate) struct Parked {
     until: Timestamp,
 }
 
-/// Handles `ShareFetch`.
 pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: &ShareFetchRequest) -> Outcome {
     let reject = |error: ResponseError| ShareFetchResponse::default().with_error_code(error.code()).into();
     let (group, member) =
@@ -265,8 +264,7 @@ fn milliseconds(text: &str) -> Option<i64> {
     number.is_empty().then_some(total)
 }
 
-/// Builds the response. A throttled client gets only the throttle time, and the records that were acquired for it are
-/// released.
+/// Builds the response. A throttled client gets only the throttle time, and its acquired records are released.
 fn respond(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFetchResponse {
     let bytes = found.values().flatten().map(|(records, _)| records.len()).sum();
     let throttle = enforce::fetched(machine, &parked.cx, bytes);
@@ -358,8 +356,7 @@ fn retry(machine: &mut Machine, request_id: RequestId, timed_out: bool) {
     machine.reply(request_id, response);
 }
 
-/// Releases the records whose acquisition locks have expired, and completes the fetches whose `max_wait_ms` has
-/// expired.
+/// Releases the records with expired acquisition locks, and completes the fetches whose `max_wait_ms` has expired.
 pub(super) fn tick(machine: &mut Machine) {
     let now = machine.now();
     if machine.shares.due.is_some_and(|due| due <= now) {

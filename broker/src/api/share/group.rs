@@ -12,7 +12,6 @@ use crate::protocol::Timestamp;
 /// Partition indexes by topic id.
 pub(super) type Partitions = BTreeMap<Uuid, Vec<i32>>;
 
-/// A member of a share group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Member {
     pub(super) epoch: i32,
@@ -27,7 +26,6 @@ pub(super) struct Member {
     pub(super) deadline: Timestamp,
 }
 
-/// A share group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Group {
     pub(super) epoch: i32,
@@ -72,7 +70,6 @@ impl Group {
         }
     }
 
-    /// Returns the members whose sessions have expired.
     pub(super) fn expired(&self, now: Timestamp) -> Vec<String> {
         self.members.iter().filter(|(_, member)| member.deadline <= now).map(|(id, _)| id.clone()).collect()
     }

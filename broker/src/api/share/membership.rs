@@ -18,7 +18,6 @@ use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::security::authorizer::authorized_operations;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
-/// An error code and its message.
 type GroupError = (ResponseError, String);
 
 /// Handles `ShareGroupHeartbeat`, with which members join, stay in and leave a group.
@@ -192,7 +191,6 @@ pub(super) fn tick(machine: &mut Machine) {
     }
 }
 
-/// Handles `ShareGroupDescribe`.
 pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: ShareGroupDescribeRequest) -> Outcome {
     let mut groups = Vec::new();
     for id in request.group_ids {

@@ -167,7 +167,6 @@ fn topic_error(allowed: bool) -> ResponseError {
     if allowed { ResponseError::UnknownTopicOrPartition } else { ResponseError::TopicAuthorizationFailed }
 }
 
-/// An error code and its optional message.
 type GroupError = (ResponseError, Option<StrBytes>);
 
 fn check_exists(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), GroupError> {

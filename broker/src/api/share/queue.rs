@@ -11,7 +11,6 @@ use kafka_protocol::error::ResponseError;
 
 use crate::protocol::Timestamp;
 
-/// The delivery state of one record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum State {
     Available,
@@ -110,7 +109,6 @@ impl Queue {
         Self { start, end: start, slots: BTreeMap::new() }
     }
 
-    /// Restores a queue from its persisted state.
     pub(super) fn restored(start: i64, state_batches: &[StateBatch]) -> Self {
         let mut queue = Self::new(start);
         for range in state_batches {

@@ -1,5 +1,4 @@
-//! Share sessions, which cache the partitions that a member fetches from one broker, so that requests list only the
-//! changes.
+//! Share sessions, which cache the partitions that a member fetches from one broker, so requests list only changes.
 
 use std::collections::BTreeSet;
 

@@ -54,7 +54,6 @@ pub(super) fn reset<'a>(machine: &'a Machine, group: &str) -> &'a str {
     own(machine, group, "share.auto.offset.reset").unwrap_or("latest")
 }
 
-/// Whether share groups are enabled.
 pub(super) fn enabled(machine: &Machine) -> bool {
     machine.metadata.features.get("share.version").is_some_and(|level| *level > 0)
         && !machine.config().broker_str("group.share.assignors").is_empty()

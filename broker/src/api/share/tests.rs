@@ -66,8 +66,7 @@ impl World {
         self.machine.handle(self.now, &mut connection, request).unwrap_reply()
     }
 
-    /// Sends a heartbeat that joins (epoch 0) or leaves (epoch −1) the group, on a separate connection to the
-    /// coordinator.
+    /// Sends a heartbeat that joins (epoch 0) or leaves (epoch −1) the group, on its own connection to the coordinator.
     fn beat(&mut self, member: &str, epoch: i32) {
         let request = ShareGroupHeartbeatRequest::default()
             .with_group_id(group())

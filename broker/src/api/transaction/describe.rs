@@ -20,7 +20,6 @@ use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
-/// Handles `DescribeTransactions`.
 pub(crate) fn describe_transactions(
     machine: &mut Machine,
     cx: &Context,

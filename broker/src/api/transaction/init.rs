@@ -14,7 +14,6 @@ use crate::storage::metadata::change::Change;
 /// The size of a block of producer ids, as allocated by Kafka's controller.
 const PRODUCER_ID_BLOCK_SIZE: i64 = 1_000;
 
-/// Handles `InitProducerId`.
 pub(crate) fn init_producer_id(machine: &mut Machine, cx: &Context, request: &InitProducerIdRequest) -> Outcome {
     let response = authorize(machine, cx, request).and_then(|()| init(machine, cx, request));
     let (producer, code) = match response {

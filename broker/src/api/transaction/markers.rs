@@ -15,7 +15,6 @@ use crate::protocol::records::build::{BatchBuilder, NewRecord};
 use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 
-/// The content of a transaction marker.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct End {
     pub(super) producer: Producer,

@@ -51,7 +51,6 @@ impl State {
 /// A partition, identified by topic name as in the transaction log.
 pub(super) type NamedPartition = (String, i32);
 
-/// A producer id with an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Producer {
     pub(super) id: i64,
@@ -92,7 +91,6 @@ pub(super) enum End {
     Prepared(Transaction),
 }
 
-/// The parameters of `EndTxn`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct EndRequest {
     pub(super) producer: Producer,
@@ -265,8 +263,7 @@ impl Transaction {
         }
     }
 
-    /// Returns the prepared state, with the epoch for its markers. A transaction without partitions starts and ends
-    /// now.
+    /// Returns the prepared state, with its markers' epoch. A transaction without partitions starts and ends now.
     fn prepare(
         &self,
         commit: bool,

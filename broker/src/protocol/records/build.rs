@@ -6,7 +6,6 @@ use super::compression;
 use super::header::{Compression, HEADER_LENGTH, Header, LENGTH_OVERHEAD, update_checksum};
 use super::walk::RecordView;
 
-/// One record to write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct NewRecord<'a> {
     pub(crate) timestamp: i64,
@@ -44,7 +43,6 @@ impl BatchBuilder {
         Self { attributes: 0b11_0000, producer: (producer_id, producer_epoch, -1), ..Self::default() }
     }
 
-    /// Adds a record.
     pub(crate) fn push(&mut self, record: &NewRecord<'_>) {
         if self.count == 0 {
             self.base_timestamp = record.timestamp;

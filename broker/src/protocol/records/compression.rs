@@ -17,7 +17,6 @@ const XERIAL_HEADER: usize = 16;
 /// The snappy block size of Kafka's producers.
 const XERIAL_BLOCK: usize = 32 * 1024;
 
-/// An error in decompressing records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum DecompressError {
     #[error("the compressed data is corrupt")]

@@ -7,7 +7,6 @@ pub(crate) const HEADER_LENGTH: usize = 61;
 /// The bytes that `batchLength` excludes: the base offset and the length itself. Kafka calls this `LOG_OVERHEAD`.
 pub(crate) const LENGTH_OVERHEAD: usize = 12;
 
-/// An error in parsing or verifying a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum BatchError {
     #[error("{0} bytes are too few for a batch header")]
@@ -22,7 +21,6 @@ pub(crate) enum BatchError {
     Checksum { declared: u32, computed: u32 },
 }
 
-/// The compression codec of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Compression {
     None,

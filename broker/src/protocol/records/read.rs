@@ -6,7 +6,6 @@ use super::compression::{self, MAX_DECOMPRESSED_BYTES};
 use super::header::{BatchError, Compression, HEADER_LENGTH, Header};
 use super::walk::{self, RecordView};
 
-/// One record of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) offset: i64,
@@ -16,7 +15,6 @@ pub(crate) struct Record {
     pub(crate) headers: Vec<(Bytes, Option<Bytes>)>,
 }
 
-/// An error in reading the records of a batch.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ReadError {
     #[error("cannot read the batch header")]

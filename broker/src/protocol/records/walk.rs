@@ -28,7 +28,6 @@ impl RecordView<'_> {
     }
 }
 
-/// The bytes are not a valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a record is truncated or malformed")]
 pub(crate) struct Malformed;

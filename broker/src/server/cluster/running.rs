@@ -49,7 +49,6 @@ impl Started {
     }
 }
 
-/// A running cluster.
 #[derive(Debug)]
 pub(crate) struct Running {
     pub(crate) shared: Arc<Shared>,
@@ -209,8 +208,7 @@ fn bootstrap_changes(machine: &Machine) -> Vec<Change> {
     let cluster_id = URL_SAFE_NO_PAD.encode(uuid::Uuid::new_v4().as_bytes());
     let features =
         FEATURES.iter().map(|(name, _, level)| Change::FeatureChanged { name: (*name).to_owned(), level: *level });
-    // Eligible leader replicas need a cluster-wide `min.insync.replicas`, so Kafka writes one when it enables the
-    // feature.
+    // Eligible leader replicas need a cluster-wide `min.insync.replicas`, so Kafka writes one when it enables them.
     let in_sync = Change::ConfigChanged {
         resource: ConfigResource { kind: ConfigResource::BROKER, name: String::new() },
         key: "min.insync.replicas".to_owned(),

@@ -38,7 +38,6 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
-    /// Reads the limits from the broker configs.
     pub(crate) fn of(config: ClusterConfig<'_>) -> Self {
         let frame = config.broker_i64("socket.request.max.bytes");
         let idle = config.broker_i64("connections.max.idle.ms");
@@ -144,7 +143,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
         self.connection.sasl.frame_limit().map_or(self.limits.frame, |limit| limit.min(self.limits.frame))
     }
 
-    /// Handles one frame.
     async fn handle_frame(&mut self, frame: Bytes) -> Result<NextStep, ConnectionError> {
         if self.connection.sasl.takes_raw_tokens() {
             return self.handle_raw_token(&frame).await;

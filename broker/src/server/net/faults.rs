@@ -73,18 +73,15 @@ impl Shared {
         }
     }
 
-    /// Returns the current status of the cluster.
     pub(crate) fn status(&self) -> Status {
         let status = self.with(|machine| crate::api::status::of(machine));
         Status { uptime_ms: u64::try_from(self.since.elapsed().as_millis()).unwrap_or(u64::MAX), ..status }
     }
 
-    /// Requests a shutdown of the cluster.
     pub(crate) fn request_stop(&self) {
         self.stop.notify_one();
     }
 
-    /// Waits until a shutdown is requested.
     pub(crate) async fn stop_requested(&self) {
         self.stop.notified().await;
     }

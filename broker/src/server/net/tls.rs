@@ -1,5 +1,4 @@
-//! The TLS configuration of a listener: its certificate, client authentication, and the principal of a client
-//! certificate.
+//! The TLS configuration of a listener: its certificate, client authentication, and a client certificate's principal.
 
 mod name;
 #[cfg(test)]
@@ -99,7 +98,6 @@ impl Tls {
         issue(params, ExtendedKeyUsagePurpose::ClientAuth, authority)
     }
 
-    /// Builds a TLS acceptor with this configuration.
     pub(crate) fn acceptor(&self) -> Result<TlsAcceptor, TlsError> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = rustls::ServerConfig::builder_with_provider(provider)

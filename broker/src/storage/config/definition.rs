@@ -116,7 +116,6 @@ impl Definitions {
     }
 }
 
-/// Returns the configs of a scope.
 pub(crate) fn definitions(scope: Scope) -> &'static Definitions {
     &TABLE[scope as usize]
 }

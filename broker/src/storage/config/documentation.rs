@@ -4,7 +4,6 @@
 use super::check::Check;
 use super::definition::Definition;
 
-/// Returns the documentation string of a config.
 pub(crate) fn of(definition: &Definition) -> String {
     match description(definition.name) {
         Some(default_message) => default_message.to_owned(),

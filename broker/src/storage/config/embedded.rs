@@ -104,8 +104,7 @@ pub(crate) fn of_broker(config: ClusterConfig<'_>, broker: i32, name: &str) -> O
     }
 }
 
-/// Returns the log directory that a broker reports. All brokers share one store, but tools expect a directory for each
-/// broker.
+/// Returns the log directory that a broker reports. All brokers share one store, but tools expect one directory each.
 pub(crate) fn log_dir(config: ClusterConfig<'_>, broker: i32) -> String {
     match &config.settings.folder {
         Some(folder) => folder.join(format!("broker-{broker}")).display().to_string(),

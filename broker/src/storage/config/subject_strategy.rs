@@ -11,7 +11,6 @@ pub(crate) enum Strategy {
     TopicRecord,
 }
 
-/// The key or the value of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
     Key,

@@ -16,7 +16,6 @@ pub(crate) type Overrides = BTreeMap<String, String>;
 /// The maximum length of a value in Kafka's metadata log.
 const MAX_VALUE_LENGTH: usize = 32_767;
 
-/// Validates a topic's configs.
 pub(crate) fn topic(config: ClusterConfig<'_>, set: &Overrides) -> Result<(), ApiError> {
     check_names(Scope::Topic, set, "Unknown topic config name: ")?;
     values(Scope::Topic, set)?;
@@ -87,7 +86,6 @@ const BOUNDED: [&str; 12] = [
     "streams.assignment.interval.ms",
 ];
 
-/// Validates the configs of a client metrics subscription.
 pub(crate) fn client_metrics(set: &Overrides) -> Result<(), ApiError> {
     for (name, value) in set {
         match name.as_str() {

@@ -83,7 +83,6 @@ impl Log {
     }
 }
 
-/// Whether a compaction needs more steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Progress {
     More,
@@ -156,8 +155,7 @@ impl Compaction {
         self.key
     }
 
-    /// Processes about `budget` bytes of the log. After an I/O error, each segment is either unchanged or fully
-    /// replaced.
+    /// Processes about `budget` bytes of the log. After an I/O error, each segment is unchanged or fully replaced.
     pub(crate) fn step(&mut self, log: &mut Log, budget: u64) -> io::Result<Progress> {
         // The topic may have been deleted and recreated since the last step.
         if log.id != self.log {
@@ -182,8 +180,7 @@ impl Compaction {
         }
     }
 
-    /// Adds the keys from offset `from` to the offset map. Returns the offset to resume at, or `None` when the map is
-    /// complete.
+    /// Adds the keys from offset `from` to the offset map. Returns the offset to resume at, or `None` when complete.
     fn add_to_offset_map(&mut self, log: &Log, from: i64, budget: u64) -> io::Result<Option<i64>> {
         let Some(segment) = log.segments.iter().find(|s| s.end > from && s.base < self.until) else { return Ok(None) };
         let mut walk = segment.walk();
@@ -246,8 +243,7 @@ impl Compaction {
         Ok(Progress::More)
     }
 
-    /// Copies the retained batches of a segment. Returns the position to resume at, or `None` at the end of the
-    /// segment.
+    /// Copies the retained batches of a segment. Returns the position to resume at, or `None` at the segment's end.
     fn copy(&mut self, old: &Segment, new: &mut CleanedSegment, from: u64, budget: u64) -> io::Result<Option<u64>> {
         let mut walk = BatchIter::new(old, from);
         let mut out = Vec::new();

@@ -104,8 +104,7 @@ impl Filter {
         replaced(&empty, Compression::None, &[]).unwrap_or(Decision::Keep)
     }
 
-    /// Rebuilds a batch from the retained records, and sets its delete horizon if it has tombstones or an obsolete
-    /// marker.
+    /// Rebuilds a batch from the retained records. Sets its delete horizon if it has tombstones or an obsolete marker.
     fn rewritten(
         &self,
         header: &Header,

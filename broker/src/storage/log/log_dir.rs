@@ -17,7 +17,6 @@ pub(super) const DELETED: &str = ".deleted";
 /// The suffix of a directory that belongs to no current partition.
 pub(super) const STRAY: &str = ".stray";
 
-/// The directory of one log.
 #[derive(Clone, Debug)]
 pub(crate) struct LogDir {
     logs: PathBuf,

@@ -33,7 +33,6 @@ impl Default for RollConfig {
     }
 }
 
-/// One partition's log.
 #[derive(Debug)]
 pub(crate) struct Log {
     pub(super) id: u64,
@@ -70,7 +69,6 @@ impl Log {
         }
     }
 
-    /// Returns the log start offset.
     pub(crate) fn start_offset(&self) -> i64 {
         self.start
     }
@@ -113,8 +111,7 @@ impl Log {
         self.epochs.begin(epoch, self.end);
     }
 
-    /// Returns the largest leader epoch that is at most `requested`, and its end offset. Returns `None` for a future
-    /// epoch.
+    /// Returns the largest leader epoch up to `requested` and its end offset, or `None` for a future epoch.
     pub(crate) fn epoch_end(&self, requested: i32) -> Option<(i32, i64)> {
         self.epochs.end(requested, self.end)
     }
@@ -168,8 +165,7 @@ impl Log {
         Ok(())
     }
 
-    /// Updates the index, the producer state and the log end offset for batches that were written to the active
-    /// segment.
+    /// Updates the index, the producer state and the log end offset for batches written to the active segment.
     fn index_appended(&mut self, headers: &[Header], bytes: &Bytes) {
         let (now, mut at) = (self.shared.now(), 0);
         let Some(active) = self.segments.last_mut() else { return };

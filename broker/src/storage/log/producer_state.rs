@@ -14,7 +14,6 @@ use crate::protocol::records::Header;
 /// The number of recent batches to retain for each producer, which is the most that a client has in flight.
 const RETAINED_BATCHES: usize = 5;
 
-/// The content of a transaction marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) commit: bool,
@@ -210,8 +209,7 @@ impl Producers {
         self.aborted[first..].iter().filter(|aborted| aborted.first_offset < to).copied().collect()
     }
 
-    /// Drops the aborted transactions before a new log start offset. Producers are retained, so that their sequences
-    /// continue.
+    /// Drops the aborted transactions before a new log start offset. Producers stay, so that their sequences continue.
     pub(crate) fn trim(&mut self, start_offset: i64) {
         self.start = self.start.max(start_offset);
         let deleted = self.aborted.partition_point(|aborted| aborted.last_offset < start_offset);

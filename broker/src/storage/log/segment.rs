@@ -111,7 +111,6 @@ impl Segment {
         self.data.read(at, length.min(left))
     }
 
-    /// Reads the bytes of a batch.
     pub(crate) fn batch(&self, located: &BatchPosition) -> io::Result<Bytes> {
         self.bytes(located.position, located.header.size)
     }

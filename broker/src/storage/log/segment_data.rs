@@ -64,7 +64,6 @@ impl SegmentData {
         }
     }
 
-    /// Truncates the data to `to` bytes.
     pub(crate) fn truncate(&mut self, to: u64) -> io::Result<()> {
         match self {
             Self::Memory(chunks) => chunks.truncate(to),
@@ -97,7 +96,6 @@ impl SegmentData {
         }
     }
 
-    /// Deletes the data.
     pub(crate) fn remove(self) -> io::Result<()> {
         self.close();
         match self {

@@ -39,8 +39,7 @@ impl TailCache {
         }
     }
 
-    /// Evicts a log's oldest entry if it starts at `first_offset`. The log may have been invalidated and refilled
-    /// since.
+    /// Evicts a log's oldest entry if it starts at `first_offset`. The log may have been invalidated and refilled.
     fn drop_oldest(&mut self, log: u64, first_offset: i64) {
         let Some(entries) = self.logs.get_mut(&log) else { return };
         if entries.front().is_none_or(|entry| entry.first_offset != first_offset) {
@@ -65,7 +64,6 @@ impl TailCache {
         Some(slices::whole_batches(parts, from, bound, max_bytes))
     }
 
-    /// Removes all entries of a log.
     pub(crate) fn invalidate(&mut self, log: u64) {
         for entry in self.logs.remove(&log).unwrap_or_default() {
             self.size -= entry.bytes.len() + ENTRY_OVERHEAD;

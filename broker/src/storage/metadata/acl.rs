@@ -42,7 +42,6 @@ impl Operation {
         Self::TwoPhaseCommit,
     ];
 
-    /// Looks up an operation by Kafka's code.
     pub(crate) fn from_code(code: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|operation| *operation as i8 == code)
     }
@@ -63,7 +62,6 @@ impl ResourceType {
     const ALL: [Self; 6] =
         [Self::Topic, Self::Group, Self::Cluster, Self::TransactionalId, Self::DelegationToken, Self::User];
 
-    /// Looks up a resource type by Kafka's code.
     pub(crate) fn from_code(code: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| *kind as i8 == code)
     }
@@ -81,7 +79,6 @@ pub(crate) const PREFIXED: i8 = 4;
 pub(crate) const DENY: i8 = 2;
 pub(crate) const ALLOW: i8 = 3;
 
-/// One ACL.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub(crate) struct AclBinding {
     pub(crate) resource_type: ResourceType,
@@ -95,7 +92,6 @@ pub(crate) struct AclBinding {
     pub(crate) permission: i8,
 }
 
-/// All ACLs of the cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Acls {
     all: BTreeSet<AclBinding>,

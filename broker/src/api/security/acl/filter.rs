@@ -10,8 +10,7 @@ const ANY: i8 = 1;
 /// The pattern type that matches every ACL that applies to the name: literal, prefixed or wildcard.
 const MATCH: i8 = 2;
 
-/// An ACL filter, like Kafka's `AclBindingFilter`. `ANY` and `None` match everything, and an unassigned code matches
-/// nothing.
+/// An ACL filter, like Kafka's `AclBindingFilter`. `ANY` and `None` match everything; unassigned codes match nothing.
 #[derive(Debug)]
 pub(super) struct Filter {
     resource_type: i8,
@@ -24,7 +23,6 @@ pub(super) struct Filter {
 }
 
 impl Filter {
-    /// Parses the filter of a `DescribeAcls` request.
     pub(super) fn describe(request: DescribeAclsRequest) -> Result<Self, UnknownCode> {
         Ok(Self {
             resource_type: code(request.resource_type_filter)?,
@@ -37,7 +35,6 @@ impl Filter {
         })
     }
 
-    /// Parses one filter of a `DeleteAcls` request.
     pub(super) fn delete(filter: DeleteAclsFilter) -> Result<Self, UnknownCode> {
         Ok(Self {
             resource_type: code(filter.resource_type_filter)?,
@@ -50,7 +47,6 @@ impl Filter {
         })
     }
 
-    /// Whether the filter matches an ACL.
     pub(super) fn matches(&self, acl: &AclBinding) -> bool {
         self.matches_resource(acl)
             && self.principal.as_ref().is_none_or(|principal| *principal == acl.principal)

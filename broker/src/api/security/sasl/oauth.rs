@@ -57,7 +57,6 @@ enum TokenError {
     Scope(String),
 }
 
-/// The server side of an OAUTHBEARER exchange.
 #[derive(Debug, Default)]
 pub(super) struct OauthServer {
     /// The error that was sent as a challenge. Authentication fails after the client has acknowledged it with one byte.

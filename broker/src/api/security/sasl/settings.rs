@@ -9,7 +9,6 @@ use crate::api::security::jaas;
 use crate::protocol::Timestamp;
 use crate::storage::config::secret::Secret;
 
-/// The SASL settings of one listener.
 #[derive(Debug)]
 pub(crate) struct SaslSettings {
     pub(super) mechanisms: Vec<Mechanism>,

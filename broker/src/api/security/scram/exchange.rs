@@ -14,7 +14,6 @@ use super::hash::Hash;
 use crate::api::security::sasl::{AuthFailure, Mechanism, Step};
 use crate::storage::metadata::scram::ScramCredential;
 
-/// The server state of a SCRAM exchange.
 #[derive(Debug)]
 pub(crate) struct ScramServer {
     hash: Hash,
@@ -40,7 +39,6 @@ impl ScramServer {
         Self { hash, nonce: uuid::Uuid::new_v4().simple().to_string(), state: None }
     }
 
-    /// Evaluates the client's next message.
     pub(crate) fn evaluate(
         &mut self,
         users: &BTreeMap<(String, i8), ScramCredential>,

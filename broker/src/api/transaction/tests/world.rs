@@ -194,7 +194,6 @@ impl World {
         own.filter_map(|found| record::read_value(found.value.as_deref()?)).collect()
     }
 
-    /// Simulates a restart.
     pub(super) fn restart(&mut self) {
         let contents = self.contents();
         self.rebuild(&contents);

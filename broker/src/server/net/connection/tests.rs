@@ -72,8 +72,7 @@ async fn idle_connection_is_closed() {
 #[tokio::test(start_paused = true)]
 async fn client_that_does_not_read_responses_gets_backpressure() {
     let (mut client, server) = connect(&[("connections.max.idle.ms", "60000")], 1024);
-    // Each 14-byte request has a response of several hundred bytes. The client reads none, so the pipe fills in both
-    // directions.
+    // Each 14-byte request has a response of several hundred bytes. The client reads none, so the pipe fills both ways.
     let flood = async {
         loop {
             client.write_all(&api_versions(1)).await.unwrap();
