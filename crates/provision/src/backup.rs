@@ -59,8 +59,7 @@ pub struct ImportPlan {
     pub settings: BTreeMap<String, Settings>,
     /// The number of versions that already exist.
     pub present: usize,
-    /// Versions that differ from the registry's or have missing references. Nothing can be imported while there are
-    /// any.
+    /// Versions that differ from the registry's or have missing references. Any conflict blocks the import.
     pub conflicts: Vec<String>,
     /// Subjects that are in IMPORT mode in the registry but not in the archive. A killed import leaves them in that
     /// mode, and this import resets it.

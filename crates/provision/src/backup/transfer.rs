@@ -13,7 +13,6 @@ use crate::client::registry::Client;
 use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaVersion, Scope};
 use crate::model::error::Reason;
 
-/// The number of concurrent requests.
 const CONCURRENCY: usize = 16;
 
 impl Client {

@@ -34,7 +34,6 @@ use crate::model::error::Error;
 /// The `client.id`, which brokers use in their logs and for throttling.
 const CLIENT_ID: &str = "topology-provision";
 
-/// An open connection to a cluster.
 pub(crate) struct Cluster {
     pub(crate) kafka: Kafka,
     pub(crate) admin: Arc<AdminClient>,
@@ -71,7 +70,6 @@ impl Cluster {
         })
     }
 
-    /// The id of the cluster.
     pub(crate) fn id(&self) -> String {
         krafka::__private::kafka_metadata(&self.kafka).cluster_id().unwrap_or_default()
     }

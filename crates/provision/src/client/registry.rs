@@ -20,7 +20,6 @@ use self::wire::{Against, Listing, NewSchema, Refusal, Registration, SchemaVersi
 use super::connection::{Connection, RegistryEndpoint, Timeouts};
 use crate::model::error::{Error, Reason};
 
-/// The page size of list requests.
 const PAGE_SIZE: usize = 1000;
 
 /// A registry client. Cheap to clone; clones share their connections.

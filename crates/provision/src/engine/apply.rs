@@ -82,7 +82,6 @@ pub async fn apply_in_turn(
     run(connection, plan, (Options { parallelism, invocation: Some(invocation) }, Some(replan)), &progress).await
 }
 
-/// How a plan is executed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Options<'a> {
     pub(crate) parallelism: Parallelism,

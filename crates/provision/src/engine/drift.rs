@@ -22,7 +22,6 @@ use crate::resource::state::{Desired, Observed};
 use crate::resource::topic::drift::changed;
 use crate::resource::{Applied, Claimed};
 
-/// The version of the JSON form.
 const FORMAT_VERSION: u32 = 1;
 
 /// The differences from the last applied state.

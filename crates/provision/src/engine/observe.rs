@@ -34,7 +34,8 @@ pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> 
 
 type Observation<'a> = Pin<Box<dyn Future<Output = Result<(Observed, Claims), Error>> + Send + 'a>>;
 
-/// A future is compiled in each crate that polls it. Boxed here, it is compiled once, with the optimisation level of this crate.
+/// Boxes the future, so that it is compiled once, at this crate's optimisation level, and not in each crate that polls
+/// it.
 fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observation<'a> {
     Box::pin(async move {
         let (cluster, registry) =
@@ -163,8 +164,7 @@ async fn observe_authorization(
     Ok(())
 }
 
-/// Reads the state of owned resources that were removed from the manifest. Usually there are none, and no request is
-/// sent.
+/// Reads the state of owned resources that were removed from the manifest. Sends no request if there are none.
 async fn observe_removed(
     cluster: &Cluster,
     desired: &Desired,

@@ -6,8 +6,7 @@
 /// The maximum number of metadata records that one request may cause. Kafka's own limit is 10,000.
 pub(crate) const RECORDS_PER_REQUEST: usize = 8_000;
 
-/// Splits items into batches whose cost stays within [`RECORDS_PER_REQUEST`]. An item that costs more is a batch of its
-/// own.
+/// Splits items into batches whose cost stays within [`RECORDS_PER_REQUEST`]. A costlier item gets its own batch.
 pub(crate) fn batches<T>(items: Vec<T>, cost: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     let mut batches: Vec<Vec<T>> = Vec::new();
     let mut room = 0;

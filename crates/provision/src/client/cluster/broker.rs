@@ -83,7 +83,6 @@ async fn each_server(
     tasks.join_all().await.into_iter().flatten().collect()
 }
 
-/// Opens a connection to one server.
 pub(crate) async fn connect(
     server: &str,
     connection: &Connection,

@@ -60,7 +60,6 @@ impl Cluster {
             .collect())
     }
 
-    /// The end offset of a partition.
     pub(crate) async fn end_offset(&self, topic: &str, partition: i32) -> Result<i64, Error> {
         let id = (topic.to_owned(), partition);
         self.ends(&[id.clone()].into()).await?.remove(&id).ok_or_else(|| leader_unavailable(&id))
@@ -97,7 +96,6 @@ impl Cluster {
         Some(offsets)
     }
 
-    /// Fetches the committed offsets of a group.
     pub(crate) async fn committed_offsets(&self, group: &str) -> Result<CommittedOffsets, Error> {
         let offsets = fetch_each(&self.admin, &[group]).await.remove(group);
         offsets

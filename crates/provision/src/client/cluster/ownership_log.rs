@@ -72,8 +72,7 @@ impl Cluster {
         let builder =
             self.kafka.consumer_without_group().metrics_push(false).max_poll_records(-1).max_buffered_records(0);
         let (consumer, _) = CompactedTopicConsumer::from_consumer_builder(builder, CLAIMS_TOPIC).await?.into_parts();
-        // The consumer retries an unauthorized fetch until its deadline, so a separate fetch checks for that error
-        // meanwhile.
+        // The consumer retries an unauthorized fetch until its deadline, so a concurrent fetch checks for that error.
         let scanned = tokio::select! {
             scanned = read_to_end(&consumer, visit) => scanned,
             Ok(true) = self.denies_fetch() => Err(read_denied()),

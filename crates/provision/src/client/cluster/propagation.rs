@@ -42,8 +42,7 @@ impl Cluster {
 
     /// Waits until every live broker reports these overrides of a topic, or until the timeout.
     ///
-    /// Brokers apply metadata changes in the controller's order, so waiting for the last change covers all earlier
-    /// ones.
+    /// Brokers apply metadata changes in the controller's order, so waiting for the last change covers earlier ones.
     pub(crate) async fn wait_until_altered(&self, topic: &str, changes: &ConfigChanges<'_>, timeout: Duration) {
         let mut polling = Polling::backoff(POLL_INTERVAL, MAX_POLL_INTERVAL).timeout(timeout);
         while !self.is_altered_everywhere(topic, changes).await && polling.wait().await {}

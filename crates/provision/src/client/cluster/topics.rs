@@ -22,7 +22,6 @@ const TOPICS_PER_REQUEST: usize = 2_000;
 /// The new value of each changed override. `None` resets a config to the broker's default.
 pub(crate) type ConfigChanges<'a> = BTreeMap<&'a str, Option<&'a str>>;
 
-/// A topic to create.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicToCreate<'a> {
     pub(crate) name: &'a str,
@@ -32,8 +31,7 @@ pub(crate) struct TopicToCreate<'a> {
 }
 
 impl Cluster {
-    /// Creates topics in one request, which the caller keeps below the controller's limit. Returns a response for each
-    /// topic.
+    /// Creates topics in one request, which the caller keeps below the controller's limit. Returns a response for each.
     pub(crate) async fn create_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<ItemResponse> {
         self.send_topics(topics, CreateTopicsOptions::default()).await.into_iter().map(ItemResponse::of).collect()
     }
@@ -132,8 +130,7 @@ pub(crate) fn operations(changes: &ConfigChanges<'_>) -> Vec<ConfigOp> {
     changes.iter().map(|(key, value)| operation((key, *value))).collect()
 }
 
-/// The config without the key that `error` reports as unknown, if brokers that lack the key already behave as its value
-/// says.
+/// The config without the key that `error` reports as unknown, if its value is how old brokers behave anyway.
 fn without_unknown(config: &BTreeMap<String, String>, error: &KrafkaError) -> Option<BTreeMap<String, String>> {
     let KrafkaError::Broker { code: ErrorCode::InvalidConfig, message } = error else { return None };
     let unknown = message.strip_prefix("Unknown topic config name: ")?.trim();

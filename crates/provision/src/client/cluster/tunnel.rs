@@ -44,7 +44,6 @@ struct Dialer {
     password: String,
     /// Why the last connection to each address failed. SOCKS cannot pass this on to the library.
     failures: Mutex<BTreeMap<String, Reason>>,
-    /// Whether the tunnel has been dropped.
     is_closed: AtomicBool,
 }
 

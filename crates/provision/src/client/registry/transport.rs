@@ -32,7 +32,6 @@ const DEFAULT_RETRY_AFTER: Duration = Duration::from_secs(1);
 /// The size of the connection pool, which equals the maximum number of concurrent requests.
 const MAX_IDLE_CONNECTIONS: usize = 64;
 
-/// The connections to a registry.
 #[derive(Clone)]
 pub(crate) struct Transport {
     http: Arc<HttpClient>,
@@ -77,8 +76,7 @@ impl Transport {
                 // A redirected request would lose its credentials, and a write would become a read.
                 .max_redirects(0)
                 .timeout_connect(Some(request))
-                // A registry responds to a write only after Kafka has acknowledged it, which takes seconds right after
-                // startup.
+                // A registry responds to a write only after Kafka acknowledges it, which takes seconds after startup.
                 .timeout_recv_response(Some(call))
                 .timeout_global(Some(call))
                 .max_idle_connections(MAX_IDLE_CONNECTIONS)

@@ -125,7 +125,6 @@ impl LeaseGuard {
         }
     }
 
-    /// How often the lease is renewed.
     pub(super) fn renewal_interval(&self) -> Duration {
         self.lease.lasts() / 10
     }
@@ -169,8 +168,7 @@ impl LeaseGuard {
     }
 }
 
-/// The first contender that may be alive. Fails if a run of the same manifest has renewed its lease, which proves that
-/// it is alive.
+/// The first contender that may be alive. Fails if a run of the same manifest renews its lease, and so is alive.
 fn first_alive<'r>(
     contenders: &'r [Contender],
     own: &Invocation,

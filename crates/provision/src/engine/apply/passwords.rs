@@ -36,7 +36,6 @@ impl Passwords {
         }
     }
 
-    /// Checks that every password that a plan needs is present.
     pub(crate) fn check(&self, plan: &Plan) -> Result<(), Error> {
         let absent = wanted(plan).filter(|(user, _)| !self.users.contains_key(*user));
         let missing: Vec<MissingPassword> = absent

@@ -35,7 +35,6 @@ pub(super) struct Recorder {
     task: JoinHandle<Result<(), LeaseLost>>,
 }
 
-/// The state of the task that writes the run record.
 struct RunWriter {
     lease_guard: LeaseGuard,
     /// The number of entries written so far.
@@ -91,8 +90,7 @@ impl RunWriter {
         loop {
             tokio::select! {
                 count = sender.recv_many(&mut pending, MAX_OUTCOMES) => {
-                    // A closed channel means that the run was cancelled. No end is recorded, so the next run finds it
-                    // interrupted.
+                    // A closed channel means a cancelled run. No end is recorded, so the next run finds it interrupted.
                     let is_over = count == 0 || pending.iter().any(|message| matches!(message, Progress::End));
                     let has_ended = count > 0;
                     self.write(&mut pending).await?;

@@ -72,7 +72,7 @@ impl Ownership<'_> {
     }
 }
 
-/// The problem that a protected topic cannot be deleted.
+/// The problem to report for the deletion of a protected topic.
 pub(super) fn refusal(name: &str, claim: &Claim) -> Problem {
     let entries = || claim.protected_by.iter();
     let protector = |entry: &String| match entry.split_once('/') {

@@ -97,8 +97,7 @@ impl Ownership<'_> {
         Some(Notice::SubjectsNotCompared { subjects: self.undeclared_subjects().cloned().collect(), why })
     }
 
-    /// The removed DENY ACLs, and the ACLs of principals that the manifest no longer names. The ACL diff covers all
-    /// others.
+    /// The removed DENY ACLs, and the ACLs of principals that the manifest no longer names. The ACL diff has the rest.
     fn removed_acls(&self) -> impl Iterator<Item = &Acl> {
         let seen = self.existing_acls();
         let named = self.desired.access.as_ref().map(DesiredAccess::principals).unwrap_or_default();

@@ -49,7 +49,7 @@ impl Ownership<'_> {
                     && same_config(&applied.config, &declared.config)
             }
 
-            // It cannot be observed whether a password was set, so that step is planned again instead.
+            // A password change cannot be observed, so that step is planned again instead.
             Claimed::User(_) => true,
             // Subjects and ACLs have no applied state, so their records are never out of date.
             _ => claim.applied.as_ref() == Some(&Applied::seen(claimed, self.observed)?),

@@ -204,8 +204,7 @@ impl Ownership<'_> {
         }
     }
 
-    /// Refuses a config reset that would delete records of an unowned topic merely because the manifest omits the
-    /// config.
+    /// Refuses a config reset that would delete records of an unowned topic only because the manifest omits the config.
     fn implicit_loss(&self, change: &Change) -> Option<Problem> {
         let Change::AlterConfig(AlterConfig { topic, config }) = change else { return None };
         let details = destructive_resets(self.observed.topics.get(topic.as_str())?, config);
