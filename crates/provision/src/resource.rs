@@ -155,7 +155,6 @@ impl Applied {
         }
     }
 
-    /// The declared state of a resource.
     pub(crate) fn declared(claimed: &Claimed, desired: &Desired) -> Option<Self> {
         let access = desired.access.as_ref()?;
         match claimed {

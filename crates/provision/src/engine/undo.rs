@@ -25,8 +25,7 @@ pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) 
     let mut planned = Vec::new();
     match Ownership::of(desired, observed, claims) {
         Some(view) => {
-            // Any run can be named, so accepting the loss of its topics does not prove that they belong to this
-            // manifest.
+            // Any run can be named, so accepting the loss of its topics does not prove that this manifest owns them.
             let claimant = Claimant { deletion: None, ..view.claimant.clone() };
             let view = Ownership { lineage: Lineage::of(desired, &claimant, view.records), ..view };
             Undo { run, view, findings: &mut findings, planned: &mut planned, not_reverted: Vec::new() }.plan();

@@ -74,7 +74,6 @@ impl Outcome {
 }
 
 impl RunId {
-    /// Generates a random run id.
     pub(crate) fn random() -> Self {
         // Each `RandomState` has its own keys, seeded by the operating system.
         let number = RandomState::new().build_hasher().finish();

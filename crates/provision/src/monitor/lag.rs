@@ -116,7 +116,6 @@ pub(super) struct GroupDescription {
 }
 
 impl GroupDescription {
-    /// A group without members.
     fn empty(state: String) -> Self {
         Self { state, ..Self::default() }
     }

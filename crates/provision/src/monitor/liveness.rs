@@ -140,7 +140,6 @@ impl LivenessProbe {
         self.liveness()
     }
 
-    /// Updates the known brokers from a Metadata response.
     fn update(&mut self, response: &MetadataResponse) {
         self.controller = Some(response.controller_id).filter(|id| *id >= 0);
         for broker in &response.brokers {

@@ -84,8 +84,7 @@ impl ClusterPoller {
         })
     }
 
-    /// Reads the brokers and their replicas. This queries every broker and every partition, so do not call it in a
-    /// loop.
+    /// Reads the brokers and their replicas. This queries every broker and partition, so do not call it in a loop.
     pub async fn layout(&self) -> Result<Layout, Error> {
         self.current().await?.layout().await
     }

@@ -20,8 +20,7 @@ pub struct TopicLog {
 }
 
 impl Cluster {
-    /// Reads the sizes of these topics. A topic is omitted if it does not exist or one of its partitions does not
-    /// respond.
+    /// Reads the sizes of these topics. Omits a topic that does not exist or has an unresponsive partition.
     pub(super) async fn logs(&self, topics: &BTreeSet<&str>) -> Result<BTreeMap<String, TopicLog>, Error> {
         let sizes = self.sizes(topics).await?;
         let begins = self.offsets(&sizes, OffsetSpec::Earliest).await?;

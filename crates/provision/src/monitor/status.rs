@@ -43,7 +43,6 @@ pub async fn subscription_lag(
     Ok(groups)
 }
 
-/// The connection with its timeouts limited to [`LAG_TIMEOUTS`].
 pub(super) fn with_lag_timeouts(connection: &Connection) -> Connection {
     let Timeouts { request, call } = connection.timeouts;
     let timeouts = Timeouts { request: request.min(LAG_TIMEOUTS.request), call: call.min(LAG_TIMEOUTS.call) };

@@ -30,7 +30,6 @@ impl fmt::Display for SilentBroker {
     }
 }
 
-/// Lists the brokers that do not respond.
 pub(crate) async fn silent(connection: &Connection) -> Vec<SilentBroker> {
     let mut probe = LivenessProbe::new(connection);
     probe.probe().await;

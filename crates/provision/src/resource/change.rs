@@ -202,7 +202,6 @@ impl Change {
         }
     }
 
-    /// The resource that is changed.
     pub(crate) fn resource(&self) -> Claimed {
         match self {
             Self::CreateTopic(CreateTopic { topic, .. })

@@ -167,7 +167,6 @@ impl<'a> Journal<'a> {
         self.finish(step, response.into());
     }
 
-    /// Marks the outcome of a step as unknown.
     pub(super) fn mark_in_doubt(&mut self, step: &'a Step) {
         self.in_doubt.insert(&step.id);
     }

@@ -47,8 +47,7 @@ pub struct Claim {
     /// `MANIFEST/ENVIRONMENT`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub protected_by: BTreeSet<String>,
-    /// Distinguishes manifests of the same name; see [`Origin`](crate::plan::Origin). Absent in records of earlier
-    /// releases.
+    /// Distinguishes manifests of the same name; see [`Origin`](crate::plan::Origin). Earlier releases omit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
     /// The environments of the manifest that have applied the resource. Empty in records of earlier releases.
@@ -138,7 +137,6 @@ pub struct ClaimRepair {
     pub after: Option<Claim>,
 }
 
-/// The stored form of an ownership record.
 #[derive(Serialize)]
 struct Stored {
     format_version: u32,

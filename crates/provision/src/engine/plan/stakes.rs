@@ -1,8 +1,6 @@
-//! Records the data loss and lockout that each step can cause, and detects whether these risks have grown since the
-//! review.
+//! Records the data loss and lockout that each step can cause, and detects risks that have grown since the review.
 //!
-//! The risk sentences of a step are for its reviewer. A [`Stake`] is the same assessment as data, and is saved with the
-//! plan.
+//! The risk sentences of a step are for its reviewer. A [`Stake`] is the same assessment as data, saved with the plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -174,8 +172,7 @@ impl Plan {
                 |cause| known.is_some_and(|known| known.data_loss.contains(cause) || known.lockout.contains(cause));
             return causes.find(|cause| !is_known(*cause)).cloned();
         }
-        // Earlier releases saved risks only as differently worded sentences, and did not compare the settings of a
-        // rename.
+        // Earlier releases saved risks only as differently worded sentences, and did not compare a rename's settings.
         match &step.change {
             Change::DeleteTopic(change) if change.accepted => None,
             Change::DeleteTopic(_) => causes.find(|cause| *cause != TOPIC_DELETED).cloned(),

@@ -56,7 +56,6 @@ fn registered(version: u32, schema: &str) -> Registered {
     Registered { id: version + 100, version, schema: schema.into(), metadata: None, rules: None }
 }
 
-/// A registry whose default level is `BACKWARD`.
 fn registry(subjects: BTreeMap<Subject, ObservedSubject>) -> ObservedRegistry {
     let url = "http://127.0.0.1:8081".into();
     ObservedRegistry { url, compatibility: Level::Backward, policy: Policy::Strict, subjects }

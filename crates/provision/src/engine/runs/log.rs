@@ -31,7 +31,6 @@ const MAX_STEPS: usize = 20_000;
 pub(crate) enum Key {
     /// An entry of a run, by its number from 0.
     Run(RunId, u32),
-    /// The end of a run.
     RunEnd(RunId),
     /// The lease request of a run.
     Lease(RunId),
@@ -108,7 +107,6 @@ struct RunRecords {
     end: Option<Bytes>,
 }
 
-/// Why a run record cannot be read.
 enum ReadError {
     NewerFormat,
     Corrupt,

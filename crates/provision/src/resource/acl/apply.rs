@@ -73,8 +73,7 @@ enum AclAction {
     Delete,
 }
 
-/// Splits the steps into those for this connection's own ACLs and the others. Fails all steps if any has an unreviewed
-/// risk.
+/// Splits the steps into those for this connection's ACLs and the others. Fails all if any has an unreviewed risk.
 async fn reassessed<'a>(
     cluster: &Cluster,
     action: AclAction,

@@ -26,8 +26,7 @@ impl Cluster {
         self.access_naming(|_| false).await
     }
 
-    /// Like [`Self::access`]. `is_named` selects the Confluent Cloud principals that the caller refers to by numeric
-    /// ID.
+    /// Like [`Self::access`]. `is_named` selects the Confluent Cloud principals that the caller names by numeric ID.
     pub(crate) async fn access_naming(&self, is_named: impl Fn(&str) -> bool) -> Result<ObservedAccess, Error> {
         let code = match self.acls(is_named).await {
             Ok(acls) => return Ok(ObservedAccess::Told(acls)),
@@ -59,8 +58,7 @@ impl Cluster {
         }
     }
 
-    /// Sends a request to the first reachable broker. Every broker has all ACLs, and forwards changes to the
-    /// controller.
+    /// Sends a request to the first reachable broker. Each has all ACLs, and forwards changes to the controller.
     pub(super) async fn send_to_any(&self, api: ApiKey, request: &[u8]) -> Result<Bytes, KrafkaError> {
         send_request(&*self.any_broker().await?, api, request).await
     }

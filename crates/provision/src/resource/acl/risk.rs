@@ -92,8 +92,8 @@ impl<'a> AclTransition<'a> {
     /// Starts from these ACLs, with no change yet.
     pub(crate) fn new(acls: impl IntoIterator<Item = &'a Acl>, authorizer: &'a ObservedAuthorizer) -> Self {
         let (before, may_allow_everyone) = (AclIndex::of(acls), authorizer.may_allow_everyone);
-        // This connection has read the ACLs. If no ACL allows that, it is a super user, or its principal differs from
-        // its login.
+        // This connection has read the ACLs. If no ACL allows that, it is a super user or is mapped to another
+        // principal.
         let describe = Right::of(Resource::Cluster, Resource::CLUSTER_NAME, Operation::Describe);
         let has_acl =
             |principal: &&str| before.allows_from_some_host(principal, &describe).unwrap_or(may_allow_everyone);
@@ -131,7 +131,7 @@ impl<'a> AclTransition<'a> {
         self.unstated([closes, denies, own])
     }
 
-    /// The risks of deleting one of the deleted ACLs, in full sentences.
+    /// The risks of deleting one of the removed ACLs, in full sentences.
     pub(super) fn risks_of_deleting(&mut self, acl: &Acl) -> Vec<String> {
         let effect = if acl.is_denial {
             Some(format!("Without the denial, any ACL that allows `{}` {} takes effect.", acl.principal, action(acl)))

@@ -45,13 +45,11 @@ pub(super) const OPERATIONS: [(Operation, i8); 14] = [
     (Operation::TwoPhaseCommit, 15),
 ];
 
-/// The result of one ACL change.
 pub(crate) type AclResult = Result<(), KrafkaError>;
 
 /// Decodes the result of each change from a response.
 pub(super) type DecodeResults = fn(&mut Bytes) -> Result<Vec<AclResult>, KrafkaError>;
 
-/// The DescribeAcls request for all ACLs.
 pub(super) fn describe_all() -> Vec<u8> {
     let any = ANY.cast_unsigned();
     // Null for names, principals and hosts.
@@ -104,13 +102,11 @@ pub(super) fn decode_described(response: &mut Bytes) -> Result<Vec<Acl>, KrafkaE
     Ok(resources.into_iter().flatten().flatten().collect())
 }
 
-/// Decodes a CreateAcls response.
 pub(super) fn decode_created(response: &mut Bytes) -> Result<Vec<AclResult>, KrafkaError> {
     i32::decode(response)?;
     list(response, outcome)
 }
 
-/// Decodes a DeleteAcls response.
 pub(super) fn decode_deleted(response: &mut Bytes) -> Result<Vec<AclResult>, KrafkaError> {
     i32::decode(response)?;
     list(response, |response| {

@@ -12,7 +12,6 @@ use crate::client::cluster::errors::{ItemResponse, cluster_response};
 use crate::resource::journal::Journal;
 use crate::resource::step::Step;
 
-/// Sets and removes quotas in batches.
 pub(crate) async fn apply<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a SetQuota)>, journal: &mut Journal<'a>) {
     for batch in batches(steps, |(_, change)| change.limits.len()) {
         journal.start(batch.iter().map(|(step, _)| *step)).await;

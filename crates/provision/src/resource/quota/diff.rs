@@ -38,7 +38,6 @@ pub(super) fn limits_of(clients: &Clients, observed: &Observed) -> Limits {
     seen.map(|seen| seen.limits.clone()).unwrap_or_default()
 }
 
-/// The limits that differ between `before` and `after`.
 fn changes(before: Limits, after: &Limits) -> BTreeMap<Usage, LimitChange> {
     let mut limits: BTreeMap<Usage, LimitChange> = BTreeMap::new();
     for (usage, limit) in before {

@@ -180,8 +180,7 @@ pub(crate) async fn finish<'a>(
     }
 }
 
-/// Completes a finished reassignment: waits until every broker has the new assignment, and elects the preferred
-/// leaders.
+/// Completes a finished reassignment: waits until every broker has the new assignment, and elects preferred leaders.
 async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), ItemResponse> {
     let wanted = partition_ids(change).map(|(id, partition)| (id, partition.after.clone())).collect();
     let is_assigned = cluster.wait_until_placed(&wanted, PROPAGATION_TIMEOUT).await;
@@ -202,7 +201,6 @@ async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), ItemResponse
     Ok(())
 }
 
-/// Reports the number of bytes copied so far.
 async fn report_progress<'a>(cluster: &Cluster, steps: &Steps<'a, Reassign>, journal: &Journal<'a>) {
     if steps.is_empty() {
         return;

@@ -76,8 +76,7 @@ pub(super) fn reassign(
     let fewest = partitions.iter().map(|partition| partition.before.len()).min().unwrap_or_default();
     let before = u32::try_from(fewest).unwrap_or(u32::MAX);
     let after = wanted.replication_factor;
-    // Brokers count replicas that are still copying, so the declared minimum would immediately exceed the in-sync
-    // replicas.
+    // Brokers count replicas that are still copying, so the declared minimum would at once exceed the ISR.
     let is_deferred = in_sync(wanted, seen).min(after) > before;
     let min_in_sync = is_deferred.then(|| Override {
         before: seen.config.get(MIN_ISR).cloned(),
