@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::change::Change;
 use crate::model::config::{Override, same_value};
 
-/// The inverse of a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reversal {
     /// The change that restores the previous state, if there is one.

@@ -228,7 +228,6 @@ impl Desired {
         nothing
     }
 
-    /// A topic, if it is declared.
     pub(crate) fn topic(&self, name: &str) -> Option<&DesiredTopic> {
         self.topics.get(&name.parse().ok()?)
     }

@@ -86,7 +86,6 @@ impl Cluster {
         sizes
     }
 
-    /// The partitions that are being reassigned.
     pub(crate) async fn reassignments(&self) -> Result<HashMap<TopicPartition, PartitionReassignment>, Error> {
         let running = self.admin.list_partition_reassignments(ListPartitionReassignmentsOptions::default()).await;
         running.map_err(|error| failed("list its partition reassignments", error))

@@ -91,8 +91,7 @@ impl<'c> Throttler<'c> {
                 recorded.brokers.retain(|broker, _| !other.brokers.contains(broker));
             }
         }
-        // The topic configs are removed even if a rate cannot be restored. That broker's record then stays for a later
-        // run.
+        // Topic configs are removed even if a rate cannot be restored. That broker's record then stays for a later run.
         let restored = self.restore_rates(&recorded, names).await;
         let lists = lifted.iter().filter_map(|(name, own)| {
             let list = throttled_replicas(&topics.get(name)?.config);

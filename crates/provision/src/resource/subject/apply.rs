@@ -81,7 +81,6 @@ pub(crate) async fn apply<'a>(
     }
 }
 
-/// A change of a subject.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum SubjectChange<'a> {
     Compatibility(&'a SetCompatibility),
@@ -172,7 +171,6 @@ pub(crate) fn failure(refusal: &Refusal) -> Outcome {
     Outcome::Failed { why: refusal.reason.to_string(), help: help.into() }
 }
 
-/// A subject or a version to delete.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum SubjectDeletion<'a> {
     Subject(&'a Subject),

@@ -19,7 +19,6 @@ use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaR
 use crate::model::error::{Error, Reason};
 use crate::resource::state::{Desired, Observed};
 
-/// The number of concurrent read requests.
 const CONCURRENCY: usize = 8;
 
 /// The number of subjects that are queued at a time, each with a copy of its schema.
@@ -31,7 +30,6 @@ const READY_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Subjects are requested one by one if the registry has more than this many subjects per declared subject.
 const MAX_BULK_RATIO: usize = 8;
 
-/// The global settings of a registry.
 #[derive(Clone, Copy, Debug)]
 struct GlobalSettings {
     level: Level,
@@ -45,7 +43,6 @@ struct Overview {
     latest: BTreeMap<String, SchemaVersion>,
 }
 
-/// A subject to read.
 struct SubjectQuery {
     subject: Subject,
     wanted: DesiredSubject,

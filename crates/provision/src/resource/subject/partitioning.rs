@@ -103,8 +103,7 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
     }
 }
 
-/// Registers the pin before the new versions: once they are registered, no later plan knows which id partitioned the
-/// state.
+/// Registers the pin before the new versions, after which no plan can tell which id partitioned the state.
 fn insert_pin(pin: &Subject, id: u32, subjects: &BTreeSet<Subject>, steps: &mut Vec<Step>) {
     let mut first = steps.len();
     for (index, step) in steps.iter_mut().enumerate() {

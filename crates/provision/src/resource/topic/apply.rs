@@ -165,7 +165,6 @@ impl TopicChange for CreateTopic {
 }
 
 impl<'a> TopicToCreate<'a> {
-    /// The topic as a step creates it.
     pub(crate) fn planned(change: &'a CreateTopic) -> Self {
         let CreateTopic { topic, partitions, replication_factor, config } = change;
         Self { name: topic.as_str(), partitions: *partitions, replication_factor: *replication_factor, config }

@@ -211,7 +211,7 @@ pub(super) fn overrides(desired: &DesiredTopic, observed: &ObservedTopic) -> BTr
     set.chain(reset).map(with_default).collect()
 }
 
-/// The problem that a topic has active consumers. `action` is a participle, such as `deleted`.
+/// The problem to report for a topic with active consumers. `action` is a participle, such as `deleted`.
 pub(crate) fn has_active_consumers(name: &str, action: &str, seen: &TopicUse) -> Problem {
     let readers = seen.reading();
     Problem {

@@ -80,7 +80,6 @@ fn refused(topic: &str, why: &str) -> Error {
 }
 
 impl<'a> TopicToCreate<'a> {
-    /// The topic as the manifest declares it.
     pub(crate) fn of(name: &'a str, declared: &'a DesiredTopic) -> Self {
         let DesiredTopic { partitions, replication_factor, config, .. } = declared;
         Self { name, partitions: *partitions, replication_factor: *replication_factor, config }

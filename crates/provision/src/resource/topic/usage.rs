@@ -41,8 +41,7 @@ impl Cluster {
         Ok(uses.collect())
     }
 
-    /// Counts the records of each topic. Fails if a partition does not respond, because its topic must then not be
-    /// deleted.
+    /// Counts the records of each topic. Fails if a partition does not respond, so that its topic is not deleted.
     async fn records_in(&self, topics: &BTreeMap<String, u32>) -> Result<BTreeMap<String, u64>, Error> {
         let numbers = |partitions: u32| (0..partitions).filter_map(|number| i32::try_from(number).ok());
         let partitions: BTreeMap<(String, i32), u64> = topics

@@ -23,7 +23,6 @@ use crate::model::run::Outcome;
 use crate::resource::journal::Journal;
 use crate::resource::step::Step;
 
-/// The length of the random salt in bytes.
 const SALT_BYTES: usize = 32;
 
 /// How long to wait until every broker has a change to a user.
@@ -61,8 +60,7 @@ pub(crate) async fn apply<'a>(
                 _ => true,
             });
         }
-        // Brokers apply metadata changes in order, so waiting for the last one is enough. A changed password is not
-        // observable.
+        // Brokers apply metadata changes in order, so only the last is awaited. A changed password is not observable.
         if let Some((_, last)) = done.iter().rfind(|(_, change)| change.adds() || change.destroys()) {
             cluster.wait_for_user(&last.user, !last.destroys()).await;
         }
@@ -85,13 +83,10 @@ fn credentials<'p>(change: &SetUser, passwords: &'p Passwords) -> VecDeque<Crede
 /// A change to one SCRAM credential of a user.
 #[derive(Clone, Copy)]
 pub(crate) enum Credential<'p> {
-    /// Sets the password for a mechanism.
     Set { mechanism: ScramMechanism, iterations: u32, password: &'p str },
-    /// Removes the credential of a mechanism.
     Remove(ScramMechanism),
 }
 
-/// A user name, and a change to one of that user's credentials.
 pub(crate) type CredentialChange<'a> = (&'a str, Credential<'a>);
 
 impl Cluster {

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use super::{BrokerCounts, Placer, count};
 use crate::resource::replica::model::{PlacedPartition, Placement};
 
-/// A replica to move to another broker.
 struct Move {
     partition: usize,
     /// The index of the replica in the partition's replica list.

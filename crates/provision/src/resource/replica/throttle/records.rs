@@ -78,7 +78,6 @@ impl Throttles {
         throttles
     }
 
-    /// The records that store these throttles.
     pub(crate) fn entries(&self) -> Vec<LogEntry> {
         let topics = self.topics.iter().map(|(name, topic)| entry(&Key::ThrottledTopic(name.clone()), topic));
         topics.chain(self.brokers.iter().map(|(id, broker)| entry(&Key::ThrottledBroker(*id), broker))).collect()

@@ -75,7 +75,7 @@ fn reference(to: &DesiredReference, latest: &Earlier, registry: &ObservedRegistr
     (old.version != version).then(|| Difference::Changed(text()))
 }
 
-/// The problem that the mode of a subject will forbid registering its schema.
+/// The problem to report if the mode of a subject will forbid registering its schema.
 fn forbidden_by_mode(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>) -> Option<Problem> {
     let mode = match desired.mode {
         Some(mode @ (Mode::ReadWrite | Mode::Import)) => mode.as_str(),

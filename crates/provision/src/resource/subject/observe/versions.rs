@@ -61,8 +61,7 @@ impl Client {
         if let Some(found) = found {
             return Ok(Some(found.version));
         }
-        // A lookup by schema alone does not find a version with metadata, although a registration would return that
-        // version.
+        // A lookup by schema alone misses a version with metadata, although a registration would return that version.
         let has_more = latest.metadata.is_some() || latest.rule_set.is_some();
         if has_same_contract && has_more && latest.references == *references {
             let texts = self.referenced(&latest.references)?;

@@ -18,7 +18,6 @@ use crate::resource::topic::model::active_reader;
 /// The maximum number of offsets that a batch spans.
 const BATCH_OFFSETS: i64 = 10_000;
 
-/// Copies the records of one renamed topic.
 pub(crate) async fn apply<'a>(cluster: &Cluster, step: &'a Step, change: &CopyRecords, journal: &mut Journal<'a>) {
     journal.start([step]).await;
     let report_progress =
@@ -34,7 +33,6 @@ pub(crate) async fn apply<'a>(cluster: &Cluster, step: &'a Step, change: &CopyRe
     journal.finish(step, outcome);
 }
 
-/// The copy of one partition.
 struct PartitionCopy<'a> {
     cluster: &'a Cluster,
     change: &'a CopyRecords,
@@ -100,7 +98,7 @@ fn active_clients(now: &ObservedRename, planned: &CopyRecords) -> Option<String>
 }
 
 impl PartitionCopy<'_> {
-    /// `checkpointed_end` is the end offset of the new partition at the last checkpoint, if there is one.
+    /// `checkpointed` is the end offset of the new partition at the last checkpoint, if there is one.
     async fn copy(
         mut self,
         range: Stretch,
@@ -148,10 +146,10 @@ impl PartitionCopy<'_> {
         let (old, new) = (self.change.from.as_str(), self.change.topic.as_str());
         for (group, offset) in self.waiting.extract_if(.., |(_, offset)| *offset <= checkpoint.old).collect::<Vec<_>>()
         {
-            // An offset in an earlier batch cannot be translated. Such a group restarts at offset 0, so that it misses
-            // no record.
+            // An offset in an earlier batch cannot be translated, so its group restarts at 0 and misses no record.
             let offset = if offset == checkpoint.old { checkpoint.new } else { 0 };
-            // A processor records its stages there. The metadata of other consumers may refer to offsets of the old topic.
+            // A processor records its stages in the metadata. That of other consumers may refer to offsets of the old
+            // topic.
             let metadata = self.cluster.offset_metadata_in(group, old).await?.remove(&self.number);
             match metadata.filter(|metadata| metadata.contains(CHANGELOGS_LABEL)) {
                 Some(metadata) => {

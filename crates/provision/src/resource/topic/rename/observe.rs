@@ -18,8 +18,7 @@ use crate::model::error::Error;
 pub(crate) const PROGRESS_GROUP_PREFIX: &str = "__topology_rename.1.";
 
 impl Cluster {
-    /// Reads the state of the old topic of a rename, and how much of it has been copied. The new topic need not exist
-    /// yet.
+    /// Reads the old topic of a rename, and how much of it has been copied. The new topic need not exist yet.
     pub(crate) async fn rename(&self, old: &str, new: &str) -> Result<ObservedRename, Error> {
         let count = self.partition_count(old);
         let ends = self.bounds(old, OffsetSpec::Latest, ListOffsetsOptions::default()).await?;

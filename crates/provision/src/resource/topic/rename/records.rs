@@ -99,8 +99,7 @@ impl Cluster {
                 sent.push(producer.enqueue(copy_of(record, destination.topic)).await.map_err(fail)?);
                 continue;
             }
-            // A record that may be rejected is sent alone: if later records overtook it, a second run would reorder
-            // them.
+            // A record that may be rejected is sent alone: if later ones overtook it, a rerun would reorder them.
             for earlier in sent.drain(..) {
                 drop(earlier.await.map_err(fail)?);
             }

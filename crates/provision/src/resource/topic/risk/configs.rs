@@ -116,7 +116,6 @@ fn in_sync(values: &ConfigTransition<'_>) -> Option<String> {
 }
 
 impl ConfigTransition<'_> {
-    /// The risks of all changed configs.
     pub(crate) fn risks(&self) -> Vec<Risk> {
         self.changed.keys().filter_map(|key| risk(key, self)).collect()
     }

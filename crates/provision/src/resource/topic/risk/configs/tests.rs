@@ -6,7 +6,6 @@ use super::ConfigTransition;
 use crate::model::config::Override;
 use crate::resource::topic::model::ObservedTopic;
 
-/// The broker defaults of the test cluster.
 const DEFAULTS: [(&str, &str); 7] = [
     ("retention.ms", "604800000"),
     ("retention.bytes", "-1"),
