@@ -34,8 +34,7 @@ pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> 
 
 type Observation<'a> = Pin<Box<dyn Future<Output = Result<(Observed, Claims), Error>> + Send + 'a>>;
 
-/// Boxes the future, so that it is compiled once, at this crate's optimisation level, and not in each crate that polls
-/// it.
+/// Boxes the future, so that it is compiled once, at this crate's optimisation level, not in each crate that polls it.
 fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observation<'a> {
     Box::pin(async move {
         let (cluster, registry) =

@@ -92,8 +92,7 @@ impl<'a> AclTransition<'a> {
     /// Starts from these ACLs, with no change yet.
     pub(crate) fn new(acls: impl IntoIterator<Item = &'a Acl>, authorizer: &'a ObservedAuthorizer) -> Self {
         let (before, may_allow_everyone) = (AclIndex::of(acls), authorizer.may_allow_everyone);
-        // This connection has read the ACLs. If no ACL allows that, it is a super user or is mapped to another
-        // principal.
+        // This connection has read the ACLs. If no ACL allows that, it is a super user or has a mapped principal.
         let describe = Right::of(Resource::Cluster, Resource::CLUSTER_NAME, Operation::Describe);
         let has_acl =
             |principal: &&str| before.allows_from_some_host(principal, &describe).unwrap_or(may_allow_everyone);

@@ -148,8 +148,7 @@ impl PartitionCopy<'_> {
         {
             // An offset in an earlier batch cannot be translated, so its group restarts at 0 and misses no record.
             let offset = if offset == checkpoint.old { checkpoint.new } else { 0 };
-            // A processor records its stages in the metadata. That of other consumers may refer to offsets of the old
-            // topic.
+            // A processor records its stages in the metadata. Other consumers' metadata may refer to the old offsets.
             let metadata = self.cluster.offset_metadata_in(group, old).await?.remove(&self.number);
             match metadata.filter(|metadata| metadata.contains(CHANGELOGS_LABEL)) {
                 Some(metadata) => {
