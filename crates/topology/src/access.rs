@@ -92,7 +92,6 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
     needs
 }
 
-/// Collects the ACLs that one service needs.
 struct Collector<'t, 'n> {
     topology: &'t Topology,
     service: &'t Service,

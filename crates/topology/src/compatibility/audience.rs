@@ -64,7 +64,6 @@ pub fn audiences(topology: &Topology) -> BTreeMap<String, Audience> {
     audiences
 }
 
-/// The services that write and that read each topic.
 #[derive(Default)]
 struct Users {
     writers: BTreeMap<TopicId, Vec<String>>,
