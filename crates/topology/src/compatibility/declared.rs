@@ -33,9 +33,7 @@ impl<'t> Declared<'t> {
         Self { topology, subjects: subjects.collect() }
     }
 
-    /// -
-    /// @214x -
-    /// @--help -
+    /// The subjects of a topology and those of its external topics.
     pub(super) fn with_external(topology: &'t Topology) -> Self {
         let subjects = topology.external_subjects().into_iter().chain(topology.subjects());
         Self { topology, subjects: subjects.map(|subject| (subject.name.clone(), subject)).collect() }
