@@ -43,7 +43,6 @@ impl Findings {
         self.truncated.push(file);
     }
 
-    /// The files that were read only up to a syntax error.
     pub(crate) fn truncated(&self) -> &[FileId] {
         &self.truncated
     }
@@ -71,12 +70,10 @@ impl Findings {
         self.concealed.push(place);
     }
 
-    /// The locations of secrets.
     pub(crate) fn concealed(&self) -> &[Location] {
         &self.concealed
     }
 
-    /// Whether there are no findings yet.
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty()
     }

@@ -230,7 +230,6 @@ impl Node {
 }
 
 impl Edge {
-    /// The label of the edge, with its amount.
     fn text(&self) -> String {
         let parts = [self.label.as_str(), self.amount.as_str()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")

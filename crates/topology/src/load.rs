@@ -29,8 +29,7 @@ pub struct Loaded {
     ///
     /// Nodes that an error made unresolvable are omitted, so the topology is complete only if there is no error
     /// ([`Loaded::is_whole`]). Nothing may be generated or applied from an incomplete topology, and checks for
-    /// *missing*
-    /// declarations, such as a topic without a consumer, are meaningless for it.
+    /// *missing* declarations, such as a topic without a consumer, are meaningless for it.
     pub topology: Option<Topology>,
     /// All findings, in source order.
     pub diagnostics: Vec<Diagnostic>,

@@ -31,8 +31,7 @@ pub(super) fn topics(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         let (mut added, removed) = (now.topics_not_in(before), before.topics_not_in(now));
         for topic in &removed {
             let candidates = added.iter().enumerate().filter(|(_, new)| now.can_read(new, before, topic));
-            // Of equally similar candidates, the first is chosen, so that stages which are renamed together pair up in
-            // order.
+            // Of equally similar candidates, the first is chosen, so that stages renamed together pair up in order.
             let best = candidates.rev().max_by_key(|(_, new)| now.resemblance(new, before, topic));
             let successor = best.map(|(index, _)| index).map(|index| now.stage(&added.remove(index)));
             findings.push(finding(now.service, before.stage(topic).origin(), topic, successor));

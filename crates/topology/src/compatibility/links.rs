@@ -20,7 +20,6 @@ pub(super) struct Link<'t> {
 /// two revisions.
 pub(super) struct TopicGraph<'t>(BTreeMap<&'t str, Vec<&'t str>>);
 
-/// The links of all processors.
 pub(super) fn links(topology: &Topology) -> Vec<Link<'_>> {
     let mut links = Vec::new();
     for (service, processor) in topology.processors() {

@@ -188,7 +188,6 @@ fn taken_over(
     })
 }
 
-/// The names of the topics that have gained a writing processor since the earlier revision.
 fn topics_with_new_writer(new: &Topology, old: &Topology) -> BTreeSet<String> {
     writers(new).difference(&writers(old)).map(|&(topic, _)| topic.to_owned()).collect()
 }

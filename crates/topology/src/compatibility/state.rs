@@ -294,8 +294,7 @@ impl StatefulStage<'_> {
         (self.functions() != earlier.functions()).then_some(("different aggregate functions", follows))
     }
 
-    /// Whether the properties of a JSON key are reordered. That changes the bytes of the key, by which state is looked
-    /// up.
+    /// Whether the properties of a JSON key are reordered, which changes the bytes by which state is looked up.
     fn reorders_key(&self, earlier: &Self) -> bool {
         let (now, before) =
             (key_properties(self.topology, self.stage.key), key_properties(earlier.topology, earlier.stage.key));

@@ -222,8 +222,7 @@ fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (mut found, mut unpaired) = (Vec::new(), Vec::new());
     for added in candidates(new, is_new) {
         let scores = removed.iter().enumerate().filter_map(|(index, old)| Some((index, added.resemblance(old)?)));
-        // Of equally similar candidates, the first is chosen, so that topics which are renamed together pair up in
-        // order.
+        // Of equally similar candidates, the first is chosen, so that topics renamed together pair up in order.
         if let Some((index, _)) = scores.rev().max_by_key(|(_, score)| *score) {
             found.push(renamed(added.topic, &removed.remove(index).topic.name));
         } else {

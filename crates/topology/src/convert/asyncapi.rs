@@ -232,7 +232,6 @@ fn describe_topic(topic: &str) -> String {
     format!("topic `{topic}`")
 }
 
-/// Joins a multi-line string into one line.
 fn line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -70,7 +70,6 @@ impl Node {
         Self { place, kind: Kind::Word { text: text.into(), is_plain: true } }
     }
 
-    /// The value, if it is a string.
     pub(super) fn as_text(&self) -> Option<&str> {
         match &self.kind {
             Kind::Word { text, .. } => Some(text),
@@ -93,7 +92,6 @@ impl Node {
         path.iter().try_fold(self, |node, key| node.get(key))
     }
 
-    /// The value under `key`, if this node is a mapping with that key.
     pub(super) fn get(&self, key: &str) -> Option<&Self> {
         match &self.kind {
             Kind::Map(entries) => entries.iter().find(|(known, _)| known.text == key).map(|(_, value)| value),
@@ -123,7 +121,6 @@ impl Node {
     }
 }
 
-/// A mapping that is read key by key.
 #[derive(Debug)]
 pub(super) struct Section {
     /// The declaration that the mapping describes, for messages: ``topic `orders` ``.
@@ -251,7 +248,6 @@ impl Section {
 }
 
 impl From<&Node> for Value {
-    /// Converts the node to JSON.
     fn from(node: &Node) -> Self {
         match &node.kind {
             Kind::Null => Self::Null,

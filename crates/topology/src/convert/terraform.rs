@@ -38,7 +38,6 @@ pub(super) fn recognizes(document: &Node) -> bool {
     document.get("terraform_version").is_some()
 }
 
-/// The contents of a file.
 enum Input {
     Configuration(Body),
     Variables(Body),

@@ -34,7 +34,6 @@ impl Provider {
         }
     }
 
-    /// Adds the provider's charges to a bill.
     pub(super) fn charge(self, load: &Load, bill: &mut Bill<'_>) -> Shape {
         let shape = match self {
             Self::AwsMsk => msk(load, bill),

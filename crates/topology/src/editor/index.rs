@@ -18,7 +18,6 @@ use crate::grammar::{MANIFEST, MapKey, Shape, Symbol, Type};
 use crate::source::{FileId, Location};
 use crate::syntax::{self, Kind, Tree, Value};
 
-/// The names of a project.
 #[derive(Default)]
 pub(crate) struct Index<'t> {
     /// A name in an anchored YAML node occurs once for each use of the node, always with the same location.
@@ -40,7 +39,6 @@ pub(crate) struct Name<'t> {
     pub(super) scope: &'t str,
 }
 
-/// A place where a name is written.
 #[derive(Clone, Copy)]
 pub(crate) struct Occurrence<'t> {
     pub(crate) name: Name<'t>,
@@ -201,7 +199,6 @@ pub(super) fn touches(location: Location, file: FileId, offset: usize) -> bool {
     location.contains(Location { file, span: Span::from(offset..offset) })
 }
 
-/// The entry of a mapping that has this key.
 pub(super) fn entry<'t>(mapping: Value<'t>, key: &str) -> Option<(Value<'t>, Value<'t>)> {
     let Kind::Mapping(entries) = mapping.kind() else { return None };
     entries.iter().find(|(own, _)| own.text() == key)

@@ -1,10 +1,8 @@
 //! Recovers the structure of YAML that may not parse, because the user is still typing.
 //!
 //! Indentation takes precedence over punctuation: an unclosed bracket or quote ends at the next line that is not
-//! indented
-//! deeper than its key, and a word without a colon is a key. Aliases and escapes are not resolved, so an outline must
-//! not
-//! be used to compute edits.
+//! indented deeper than its key, and a word without a colon is a key. Aliases and escapes are not resolved, so an
+//! outline must not be used to compute edits.
 
 use std::ops::Range;
 

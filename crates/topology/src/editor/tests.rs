@@ -7,7 +7,6 @@ use super::Project;
 use crate::load::{DirectoryEntry, ProjectFiles};
 use crate::source::FileId;
 
-/// The files of a project, in memory.
 pub(crate) struct Files(pub(crate) BTreeMap<&'static str, String>);
 
 impl ProjectFiles for Files {

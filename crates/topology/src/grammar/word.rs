@@ -25,7 +25,6 @@ pub(crate) trait Word: Clone + 'static {
     const LATER: &'static [&'static str] = &[];
 }
 
-/// The word for a value.
 pub(crate) fn text_of<W: Word + PartialEq>(value: &W) -> &'static str {
     W::WORDS.iter().find(|(_, known)| known == value).expect("every value has a word").0
 }
@@ -53,7 +52,6 @@ pub(crate) enum Cleanup {
     Compact,
 }
 
-/// The version of the manifest format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Grammar;
 

@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// The height that an edge occupies in a layer that it passes through.
 const DUMMY_HEIGHT: i64 = 6;
 
-/// A node to lay out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Item {
     pub(super) height: i64,
@@ -32,7 +31,6 @@ pub(super) struct Slot {
     pub(super) neighbours: [Vec<usize>; 2],
 }
 
-/// The computed layout.
 #[derive(Debug, Default)]
 pub(super) struct Layout {
     /// The items in input order, followed by the dummy nodes.
@@ -41,7 +39,6 @@ pub(super) struct Layout {
     pub(super) routes: Vec<Vec<usize>>,
 }
 
-/// A side of an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Side {
     Left,

@@ -72,7 +72,6 @@ fn arrow(edge: &Edge) -> String {
     format!("{} {line}|{}| {}", edge.from, Quoted(&text), edge.to)
 }
 
-/// A string in double quotes.
 struct Quoted<'a>(&'a str);
 
 /// A string with special characters escaped as entity codes, because Mermaid interprets HTML and Markdown in labels.

@@ -13,7 +13,6 @@ pub const SCRIPT: &str = concat!(include_str!("page/viewport.js"), include_str!(
 /// The style sheet for [`Graph::fragment`] and [`Graph::diagram`].
 pub const STYLE: &str = concat!(include_str!("svg/drawing.css"), include_str!("page/diagram.css"));
 
-/// The style sheet of the standalone page.
 const STANDALONE_STYLE: &str = include_str!("page/standalone.css");
 
 /// The content security policy: the page loads nothing, and runs only inline code.

@@ -10,7 +10,6 @@ const MAX_WIDTH: i64 = 230;
 /// The maximum number of lines, which fits the longest topic name. Longer text is truncated.
 const MAX_LINES: usize = 9;
 
-/// One line of a label, and its width.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Line {
     pub(super) text: String,

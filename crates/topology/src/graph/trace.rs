@@ -94,7 +94,6 @@ impl Graph {
     }
 }
 
-/// The direction in which edges are followed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Direction {
     Back,

@@ -28,7 +28,6 @@ pub(super) fn written(key: &str, value: &str) -> (String, Yaml, bool) {
     (key.to_owned(), Yaml::Text(text), false)
 }
 
-/// Formats a duration with a unit.
 fn duration(milliseconds: &str) -> String {
     match milliseconds.parse::<i64>() {
         Ok(mut left) if left > 0 => {

@@ -235,7 +235,6 @@ fn selects_nothing(topology: &Topology, policy: &Policy, findings: &mut Vec<Diag
     }
 }
 
-/// Reports each rule for a setting that no service has.
 fn unknown_settings(topology: &Topology, policy: &Policy, findings: &mut Vec<Diagnostic>) {
     for constraint in policy.services.iter().flat_map(|rules| &rules.constraints) {
         let Constraint::Value(Property::Setting(name), _) = &constraint.value else { continue };

@@ -121,7 +121,6 @@ fn places<'t>(all: &[&'t Topic]) -> impl Iterator<Item = (Location, &'t Topic)> 
     })
 }
 
-/// Whether a topic has the built-in default replication factor.
 fn is_default(topic: &Topic) -> bool {
     topic.replication_factor.location == topic.declared
 }

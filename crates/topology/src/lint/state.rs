@@ -232,7 +232,6 @@ fn stateful_retry_topics(service: &Service, reading: &Reading) -> Option<Diagnos
     })
 }
 
-/// Reports stages that would share an internal topic.
 fn shared_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut owners: BTreeMap<TopicName, &Stage> = BTreeMap::new();
     for (service, processor) in topology.processors() {

@@ -5,9 +5,7 @@ use crate::source::Location;
 
 /// The writers and readers of each topic, each with the location of its reference to the topic.
 pub(super) struct TopicUsers {
-    /// The writers, by topic.
     pub(super) writers: Vec<Vec<(ServiceId, Location)>>,
-    /// The readers, by topic.
     pub(super) readers: Vec<Vec<(ServiceId, Location)>>,
 }
 

@@ -120,8 +120,7 @@ impl<'a, 't> Lineage<'a, 't> {
             (only_forwards, self.is_rekeyed) = (false, true);
         }
         let (definition, input_need) = match (&stage.operation, need) {
-            // A store retracts the rows that it has stored, regardless of how they were computed, so the lineage ends
-            // here.
+            // A store retracts its stored rows however they were computed, so the lineage ends here.
             (Operation::Aggregate(aggregate), Need::Values) => {
                 let results = self.results(id, aggregate, |outcome| match outcome {
                     Outcome::Shared(expression) => Some(vec![Some(expression)]),

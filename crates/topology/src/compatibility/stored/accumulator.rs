@@ -109,7 +109,6 @@ impl Topology {
         self[schema].avro_root().map(Type::Named)
     }
 
-    /// The names and types of the fields of a record.
     fn field_types<'t>(&'t self, record: &Type) -> impl Iterator<Item = (&'t str, &'t Type)> + use<'t> {
         let kind = if let Type::Named(id) = record { Some(&self.avro.get(*id).kind) } else { None };
         let fields = if let Some(NamedKind::Record(fields)) = kind { &fields[..] } else { &[] };

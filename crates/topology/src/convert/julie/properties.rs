@@ -83,12 +83,10 @@ impl Properties {
         ["true", "yes", "on"].iter().any(|word| self.get(key).eq_ignore_ascii_case(word))
     }
 
-    /// Whether JulieOps creates this topic.
     pub(super) fn manages_topic(&self, name: &str) -> bool {
         self.has_prefix(TOPIC_PREFIXES, name)
     }
 
-    /// Whether JulieOps creates this ACL.
     pub(super) fn manages_acl(&self, acl: &Acl) -> bool {
         let name = &acl.right.name;
         self.has_prefix(PRINCIPAL_PREFIXES, &acl.principal)

@@ -27,7 +27,6 @@ pub(super) fn is_read(kind: &str) -> bool {
     READERS.iter().any(|(known, _)| *known == kind)
 }
 
-/// Reads one instance of a resource.
 pub(super) fn read(kind: &str, address: &str, arguments: Node, draft: &mut Draft) {
     let Some((_, reader)) = READERS.iter().find(|(known, _)| *known == kind) else { return };
     let mut resource = Section::of(format!("`{address}`"), arguments, draft);

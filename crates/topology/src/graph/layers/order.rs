@@ -8,7 +8,6 @@ use super::{Rows, Slot};
 /// The number of passes. More passes change little.
 const SWEEPS: usize = 16;
 
-/// Reorders the rows to reduce crossings.
 pub(super) fn find(slots: &mut [Slot], rows: &Rows) -> Rows {
     let mut rows = rows.clone();
     for row in &rows {

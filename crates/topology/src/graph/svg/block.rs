@@ -24,7 +24,6 @@ enum Content<'g> {
     Group { id: &'g str, title: &'g str, nodes: Vec<Block<'g>>, columns: usize },
 }
 
-/// A position in the diagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Point {
     pub(super) x: i64,

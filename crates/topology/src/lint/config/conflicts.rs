@@ -39,7 +39,6 @@ const BOUNDS: [(&str, &str, &str); 3] = [
     ("min.compaction.lag.ms", "max.compaction.lag.ms", "Kafka rejects the topic."),
 ];
 
-/// A setting that contradicts another.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Conflict {
     locations: [Location; 2],

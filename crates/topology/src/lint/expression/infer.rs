@@ -114,7 +114,6 @@ fn is_open(rust: &RustType) -> bool {
 }
 
 impl Inferred {
-    /// Whether the type is an `Option`.
     pub(super) fn is_nullable(&self) -> bool {
         matches!(self, Self::Nothing | Self::Something(_) | Self::Rust(RustType::Option(..)))
     }
@@ -129,7 +128,6 @@ impl Inferred {
         }
     }
 
-    /// Describes the type for a message.
     pub(super) fn describe(&self, types: &Types<'_>) -> String {
         match self {
             Self::Integer => "an integer".to_owned(),

@@ -8,7 +8,6 @@ use super::rules::{SYNTAX, TOO_COMPLEX};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 
-/// Parses an expression, or returns the finding for its error.
 pub(super) fn parse(expression: &Expression) -> Result<syn::Expr, Box<Diagnostic>> {
     let text = &expression.text;
     if let Some(excess) = expression.excess() {

@@ -24,8 +24,7 @@ impl Policies {
                 let Some(violation) = violation(policy, &crossing) else { continue };
                 match self.unless_exempt((index, policy), violation) {
                     Some(finding) => found.push(finding),
-                    // An exemption in a team's own policy does not suppress the warning, so that a team cannot exempt
-                    // itself.
+                    // An exemption in a team's own policy does not suppress the warning: a team cannot exempt itself.
                     None => is_exempt |= !teams.contains(policy.name.location.file),
                 }
             }

@@ -23,8 +23,7 @@ pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation>
             if shared.is_empty() {
                 continue;
             }
-            // Use the same message as the check of `other`, so that a value that both environments have gives one
-            // finding.
+            // Use the same message as the check of `other`, so that a value in both environments gives one finding.
             let mut all = all_violations(topology, policy, &suffix(&[format!("`{}`", other.name)]));
             all.retain(|violation| !protections.contains(&violation.rule));
             for mut violation in all.into_iter().filter(|it| it.exempt_as.iter().any(|one| shared.contains(one))) {
