@@ -50,8 +50,7 @@ pub const FEWER_PARTITIONS: &str = "topic::fewer-partitions";
 /// Whether `allow` can suppress a finding.
 ///
 /// Only three errors can be suppressed. They are harmless if the topic is empty or the state is rebuilt, and lint
-/// cannot
-/// tell whether that is the case.
+/// cannot tell whether that is the case.
 pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
     severity != Severity::Error || [PRIMITIVE_CHANGED, STATE_CHANGED, FEWER_PARTITIONS].contains(&code)
 }

@@ -1,10 +1,8 @@
 //! Finds secrets in the text of a manifest without parsing it.
 //!
 //! The resolver conceals the values that it reads as secrets, but an excerpt also shows the lines around a finding.
-//! Those
-//! lines may contain secrets that the resolver never read: a password in a URL, under a misspelt or repeated key, or
-//! after
-//! a syntax error.
+//! Those lines may contain secrets that the resolver never read: a password in a URL, under a misspelt or repeated key,
+//! or after a syntax error.
 
 use std::ops::Range;
 

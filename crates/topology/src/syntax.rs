@@ -92,9 +92,7 @@ pub(crate) enum Kind<'t> {
     Null,
     /// Any other scalar.
     Scalar(&'t Scalar<'t>),
-    /// Keys and values.
     Mapping(Entries<'t>),
-    /// A list.
     Sequence(Items<'t>),
     /// A node for which an error has already been reported.
     Unusable,

@@ -55,7 +55,6 @@ pub fn comment(line: &str) -> String {
     if line.is_empty() { "#".to_owned() } else { format!("# {}", line.chars().map(shown).collect::<String>()) }
 }
 
-/// A value to write.
 #[derive(Clone, Debug)]
 pub(crate) enum Yaml {
     Text(String),

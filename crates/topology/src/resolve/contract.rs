@@ -41,7 +41,6 @@ use draft::Draft;
 pub(crate) struct Project<'p> {
     /// The source files. Resolution adds each file that it reads.
     pub(crate) sources: &'p mut Sources,
-    /// Reads and lists files.
     pub(crate) files: &'p dyn ProjectFiles,
     /// The rules whose codes `allow` can name.
     pub(crate) rules: &'p [&'p Rule],

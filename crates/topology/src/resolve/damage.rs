@@ -2,8 +2,7 @@
 //! declaration.
 //!
 //! An unknown key normally affects nothing, because it is either read as the valid key that it resembles or ignored. In
-//! a
-//! flow it does count as an error, because it may be the operation of a stage.
+//! a flow it does count as an error, because it may be the operation of a stage.
 
 use std::collections::{BTreeMap, BTreeSet};
 

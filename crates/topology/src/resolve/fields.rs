@@ -41,7 +41,6 @@ pub(super) struct Fields<'t> {
 /// A present key with its value.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Field<'t> {
-    /// The declaration that it belongs to.
     pub(super) subject: Subject<'t>,
     pub(super) key: Value<'t>,
     pub(super) value: Value<'t>,

@@ -84,7 +84,6 @@ fn ready(field: &Field<'_>, findings: &mut Findings) -> Option<String> {
     field.mismatch(EXPECTED, findings)
 }
 
-/// Reads the name of a container image.
 pub(super) fn image(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
     let text = field.text("the name of a container image", findings)?;
     let is_allowed = |character: char| character.is_ascii_alphanumeric() || "._-/:@".contains(character);

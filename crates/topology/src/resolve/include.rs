@@ -1,8 +1,7 @@
 //! Finds and parses the files that `include` names, recursively.
 //!
 //! Files are read depth first, and the matches of a pattern in path order, so the result is the same on every machine.
-//! A
-//! file that is included twice is read once. After any failure, findings about missing declarations are suppressed,
+//! A file that is included twice is read once. After any failure, findings about missing declarations are suppressed,
 //! because the unread file may contain those declarations.
 
 mod parent;
@@ -29,7 +28,6 @@ use crate::syntax::{self, Kind, Tree};
 /// repeats.
 const MAX_DEPTH: usize = 32;
 
-/// An included file.
 #[derive(Debug)]
 pub(crate) struct Included<'t> {
     pub(super) source: FileId,

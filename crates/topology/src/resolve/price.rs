@@ -45,7 +45,6 @@ pub(crate) fn prices(tree: &Tree<'_>, findings: &mut Findings) -> Option<Prices>
     Some(Prices(prices))
 }
 
-/// The item that a key names.
 fn item(entry: &Field<'_>, findings: &mut Findings) -> Option<String> {
     let text = entry.key.text();
     if ITEMS.iter().any(|(item, _)| *item == text) {

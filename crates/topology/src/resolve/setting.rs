@@ -8,7 +8,6 @@ use crate::ir::{Service, Setting, SettingKind};
 use crate::secret::literal_text;
 use crate::syntax::Kind;
 
-/// Reads `settings` of a service.
 pub(super) fn settings(fields: &Fields<'_>, findings: &mut Findings) -> Vec<Setting> {
     let entries = fields.get("settings").and_then(|field| field.named_entries(findings)).unwrap_or_default();
     entries.iter().filter_map(|entry| setting(entry, findings)).collect()

@@ -26,7 +26,6 @@ use payload::{strategies, validate};
 const MAX_PARTITIONS: u32 = i32::MAX.unsigned_abs();
 const MAX_REPLICAS: u32 = i16::MAX.unsigned_abs() as u32;
 
-/// Kafka's topic configuration.
 type Config = IndexMap<String, Spanned<String>>;
 
 /// The keys that an external topic cannot have, because only its owner can set them.

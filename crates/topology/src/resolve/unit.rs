@@ -11,16 +11,13 @@ use time::format_description::well_known::Rfc3339;
 /// Why a string is not a quantity. The message completes the sentence "it ...".
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(super) enum UnitError {
-    /// A number is missing.
     #[error("does not begin with a number")]
     NoNumber,
-    /// A number has no unit.
     #[error("has no unit")]
     NoUnit,
     /// The value is not a whole number of the smallest unit, such as `1.5ms`. The field is the name of that unit.
     #[error("is not a whole number of {0}")]
     Fraction(&'static str),
-    /// The unit is unknown.
     #[error("has the unknown unit `{0}`")]
     UnknownUnit(String),
     /// The number does not fit 64 bits.

@@ -140,8 +140,7 @@ pub(super) fn memory(text: &str) -> Option<MemorySize> {
     MemorySize::UNITS.iter().find_map(|(unit, bytes)| scaled(text.strip_suffix(unit)?, *bytes)).map(MemorySize)
 }
 
-/// Multiplies a positive decimal number by a factor, and rounds up. `None` unless the result fits a signed 64-bit
-/// integer.
+/// Multiplies a positive decimal number by a factor, and rounds up. `None` unless the result fits an `i64`.
 fn scaled(number: &str, factor: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits: u64 = format!("0{whole}{fraction}").parse().ok()?;

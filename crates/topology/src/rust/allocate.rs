@@ -105,7 +105,6 @@ fn reserved() -> impl Iterator<Item = String> {
     PRELUDE_VALUES.into_iter().map(str::to_owned)
 }
 
-/// A namespace as its parts.
 type Namespace = Vec<String>;
 
 /// The modules of the namespaces.

@@ -1,8 +1,8 @@
 //! Decides which Avro defaults can be expressed in Rust.
 //!
 //! Three kinds of default cannot: a decimal on a `fixed`, because its Rust type validates its input; a string that is
-//! not
-//! valid for its logical type; and an infinitely recursive record. A field with such a default is treated as required.
+//! not valid for its logical type; and an infinitely recursive record. A field with such a default is treated as
+//! required.
 
 use std::collections::BTreeMap;
 

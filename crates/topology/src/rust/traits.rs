@@ -62,7 +62,6 @@ fn parts<'a>(avro: &Schemas, shapes: &'a Shapes) -> BTreeMap<Item, Vec<&'a RustT
     parts
 }
 
-/// The items that lack a trait.
 fn without(parts: &BTreeMap<Item, Vec<&RustType>>, has: impl Fn(&RustType, &BTreeSet<Item>) -> bool) -> BTreeSet<Item> {
     let mut lacking = BTreeSet::new();
     loop {

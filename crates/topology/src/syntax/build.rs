@@ -59,7 +59,6 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
     builder.finish()
 }
 
-/// The reason why the builder stops reading events.
 enum Stop {
     /// The document is complete.
     Finished(Box<Diagnostic>),

@@ -24,7 +24,6 @@ pub(super) struct Avro {
     uses: BTreeMap<FileId, BTreeSet<FileId>>,
 }
 
-/// Reads the Avro files of the entries.
 pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings) -> Avro {
     let mut files: Vec<FileId> = Vec::new();
     let mut seen = BTreeSet::new();

@@ -14,7 +14,6 @@ use crate::name::SchemaName;
 use crate::source::{FileId, Spanned};
 use crate::syntax::{Kind, Value};
 
-/// A schema whose file has been read but not parsed.
 pub(super) struct Draft<'t> {
     pub(super) key: Value<'t>,
     pub(super) name: SchemaName,

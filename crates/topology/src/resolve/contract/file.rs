@@ -25,7 +25,6 @@ impl<'f, 'p> Files<'f, 'p> {
         Self { project, known: IndexMap::new() }
     }
 
-    /// The contents of a file that has been read.
     pub(super) fn text(&self, file: FileId) -> &str {
         &self.project.sources.get(file).text
     }
@@ -36,8 +35,7 @@ impl<'f, 'p> Files<'f, 'p> {
             return *known;
         }
         let read = read_named(self.project, path, field, findings);
-        // A failure is not cached, so that every entry which names a broken file gets a finding. Identical findings are
-        // merged.
+        // A failure is not cached, so that each entry that names a broken file gets a finding. Duplicates are merged.
         if read.is_some() {
             self.known.insert(path.to_owned(), read);
         }

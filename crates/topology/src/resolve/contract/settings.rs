@@ -11,7 +11,6 @@ use crate::grammar::schema::METADATA;
 use crate::ir::{Metadata, Settings};
 use crate::source::Spanned;
 
-/// Reads the settings among the keys of an entry.
 pub(super) fn read(fields: &Fields<'_>, format: Format, findings: &mut Findings) -> Settings {
     let flag = |field: Field<'_>, findings: &mut Findings| {
         field.flag(findings).map(|flag| Spanned::new(flag, field.location()))

@@ -13,7 +13,6 @@ use crate::ir::{Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCl
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};
 
-/// The default Kafka version.
 const DEFAULT_VERSION: &str = "4.3.1";
 /// The maximum number of embedded brokers. Each broker needs a port, and no test needs more brokers.
 const MAX_EMBEDDED_BROKERS: u32 = 100;

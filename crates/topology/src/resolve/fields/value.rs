@@ -15,8 +15,7 @@ use crate::source::{Location, Spanned};
 use crate::syntax::{Items, Kind, look_alike};
 
 impl<'t> Field<'t> {
-    /// The location for findings about the value. For a list, a mapping or an empty value, it is the location of the
-    /// key.
+    /// The location for findings about the value: that of the key for a list, a mapping or an empty value.
     pub(in crate::resolve) fn location(&self) -> Location {
         match self.value.kind() {
             Kind::Scalar(_) => self.value.location(),

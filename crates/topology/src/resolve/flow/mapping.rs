@@ -15,7 +15,6 @@ use crate::rust::record::{self, RecordField};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-/// The primitive types.
 const PRIMITIVES: [(&str, Payload); 4] =
     [("string", Payload::String), ("bytes", Payload::Bytes), ("int", Payload::Int), ("long", Payload::Long)];
 
@@ -293,8 +292,7 @@ impl<'c> Target<'c> {
         }
     }
 
-    /// Reports required fields that have no expression. A field is not reported if a misspelt key probably refers to
-    /// it.
+    /// Reports required fields that have no expression, except those that a misspelt key probably refers to.
     fn check_missing(&self, operation: &Field<'_>, entries: &[Field<'_>], findings: &mut Findings) {
         let mut mapped: IndexSet<&str> = IndexSet::with_capacity(entries.len());
         for entry in entries {

@@ -200,7 +200,6 @@ impl<'s, 't> Order<'s, 't> {
         Some(Spanned::new(id, input.location()))
     }
 
-    /// Reports a cycle of stages.
     fn report_cycle(&mut self, members: &[usize]) {
         const SHOWN: usize = 6;
         let stages: Vec<_> = members.iter().filter_map(|index| self.drafts.get_index(*index)).collect();

@@ -185,7 +185,6 @@ impl<'t> Subject<'_, 't> {
         Some((topic, expected))
     }
 
-    /// The topics that the processor writes.
     fn written(&self) -> impl Iterator<Item = TopicId> {
         self.flow.iter().flat_map(|stage| stage.operation.sinks()).map(|topic| topic.value)
     }

@@ -1,9 +1,8 @@
 //! Chooses the parent of a file that several files include. A parent controls the declarations of its children.
 //!
 //! The choice must not depend on the reading order, or a team could take over another team's file by including it
-//! first.
-//! The candidates are the `include` entries whose file is in the included file's directory or above it. If there is no
-//! such entry, all entries are candidates. The parent is the nearest common ancestor of the candidates.
+//! first. The candidates are the `include` entries whose file is in the included file's directory or above it. If there
+//! is no such entry, all entries are candidates. The parent is the nearest common ancestor of the candidates.
 
 use std::collections::BTreeMap;
 use std::iter::successors;

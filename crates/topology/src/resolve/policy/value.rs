@@ -79,8 +79,7 @@ pub(super) fn rule(field: &Field<'_>, property: Property, findings: &mut Finding
         return None;
     }
     let matching = fields.get("matching").and_then(|field| pattern(&field, findings)).map(|regex| regex.value);
-    // Drop the whole rule if any condition is invalid, because the remaining conditions would give misleading
-    // violations.
+    // Drop the whole rule if any condition is invalid, because the others would give misleading violations.
     let were_read = [one_of.is_some(), excluded.is_some(), matching.is_some(), min.is_some(), max.is_some()];
     let mut conditions = ["one_of", "not", "matching", "min", "max"].into_iter().zip(were_read);
     if conditions.any(|(key, was_read)| fields.get(key).is_some() && !was_read) {
@@ -98,8 +97,7 @@ fn limit(field: &Field<'_>, property: &Property, findings: &mut Findings) -> Opt
     Some((number, text.to_owned()))
 }
 
-/// Reads one value or a list. Returns `None` if any value is invalid, because an incomplete list would cause false
-/// violations.
+/// Reads one value or a list; `None` if any is invalid, because an incomplete list would cause false violations.
 fn values(field: &Field<'_>, property: &Property, findings: &mut Findings) -> Option<Vec<String>> {
     let items = match field.value.kind() {
         Kind::Sequence(_) => non_empty(field, "a list of values", findings),

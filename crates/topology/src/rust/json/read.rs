@@ -78,8 +78,7 @@ impl Reader {
     pub(super) fn root(&mut self, schema: &Schema, document: &Document) -> DefinitionId {
         let at = At { schema, node: document.root(), wanted: schema.name.as_str(), depth: 0, unnamed: 0 };
         match self.shape(at) {
-            // If the root is a reference, use the type that it refers to. A type from another file gets a wrapper
-            // instead.
+            // If the root is a reference, use its target type. A type from another file gets a wrapper instead.
             Shape::Named(id) if self.key(at).0 == self.definitions[id].module => id,
             shape => self.add(at, Kind::Wrapper(shape)),
         }
