@@ -218,9 +218,8 @@ impl Topology {
     /// partitioned.
     ///
     /// The subject name depends only on the group and the record name. Co-partitioned topics therefore share the
-    /// subject,
-    /// and it survives the renaming of a stage. The list is empty if the topic is co-partitioned with a declared topic,
-    /// because the producers of that topic use the current schema id.
+    /// subject, and it survives the renaming of a stage. The list is empty if the topic is co-partitioned with a
+    /// declared topic, because the producers of that topic use the current schema id.
     pub fn partitioning_subjects(&self, service: &Service, topic: &FlowTopic) -> Vec<(SchemaId, String)> {
         let Some(processor) = service.processor() else { return Vec::new() };
         let follows_declared =

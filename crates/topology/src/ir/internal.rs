@@ -9,7 +9,6 @@ use super::{FailureRole, Service, TopicId, Topology};
 use crate::name::TopicName;
 use crate::source::Spanned;
 
-/// A kind of internal topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum InternalKind {
     DeadLetter,

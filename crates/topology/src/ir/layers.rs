@@ -2,8 +2,7 @@
 //!
 //! The topics and services of a [`Topology`] hold the effective values of the selected environment, if any. The values
 //! as written are stored separately, so that [`Topology::select`] can switch to another environment. Ids are the same
-//! in
-//! all environments, except that service ids shift in an environment that lacks a service; see [`Namespace`].
+//! in all environments, except that service ids shift in an environment that lacks a service; see [`Namespace`].
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -242,7 +241,6 @@ impl Topic {
     }
 }
 
-/// Whether a `cleanup.policy` includes compaction.
 fn is_compacting(policy: &str) -> bool {
     policy.split(',').any(|policy| policy.trim() == "compact")
 }

@@ -143,8 +143,7 @@ impl Topology {
         if topic.is_prefixed { self.prefix() } else { "" }
     }
 
-    /// The subject of a schema that the subject `referrer` references by `name`. The result is prefixed if `referrer`
-    /// is.
+    /// The subject of a schema that the subject `referrer` references by `name`; prefixed if `referrer` is.
     pub(super) fn referenced_subject(&self, referrer: &str, name: &str) -> String {
         format!("{}{name}", if referrer.starts_with(self.prefix()) { self.prefix() } else { "" })
     }

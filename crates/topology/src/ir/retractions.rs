@@ -1,8 +1,7 @@
 //! Decides which stages emit retractions.
 //!
 //! An aggregate can always retract its previous result, but that costs a second evaluation of every downstream stage
-//! and
-//! larger records in repartition topics. Retractions are therefore emitted only where they change a result:
+//! and larger records in repartition topics. Retractions are therefore emitted only where they change a result:
 //!
 //! * upstream of an aggregate or a join that applies them;
 //! * upstream of a filter whose deletions reach a compacted topic or a table.
@@ -74,8 +73,7 @@ impl Topology {
                 emits[input.value.0] = true;
             }
         }
-        // A filter and its `else` split the same update, so the `else` needs retractions exactly if the filter emits
-        // them.
+        // A filter and its `else` split one update, so the `else` needs retractions exactly if the filter emits them.
         for (index, stage) in processor.flow.iter().enumerate() {
             if let (Operation::Else, Some(filter)) = (&stage.operation, stage.inputs.first()) {
                 (emits[index], consumes[index]) = (emits[filter.value.0], emits[filter.value.0]);

@@ -86,10 +86,8 @@ impl Schedule<'_> {
     /// for other stages.
     ///
     /// In a diamond, one change reaches several inputs of a stage. If the stage processed its inputs one after the
-    /// other,
-    /// it would see them in an inconsistent state. It therefore computes its old and new rows in one step, from the
-    /// change
-    /// at the top of the diamond.
+    /// other, it would see them in an inconsistent state. It therefore computes its old and new rows in one step, from
+    /// the change at the top of the diamond.
     pub fn subscriptions(&self, stage: StageId) -> &BTreeSet<StageId> {
         &self.subscriptions[stage.0]
     }

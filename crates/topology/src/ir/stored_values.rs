@@ -1,9 +1,7 @@
-//! Decides when `min`, `max`, `count_distinct`, `min_by` and `max_by` store all their input values in order to support
-//! retraction.
+//! Decides when `min`, `max`, `count_distinct`, `min_by` and `max_by` store all their inputs to support retraction.
 //!
 //! Storing the values costs state for every row. It is avoided where earlier versions of a row cannot change the
-//! result,
-//! as in the `max` of a count.
+//! result, as in the `max` of a count.
 
 use super::{
     Aggregate, ChangelogMode, Deletion, Function, Mapping, Operation, Outcome, Processor, RowKey, Stage, StageId,

@@ -158,8 +158,7 @@ impl Processor {
     /// delay its input or accept it out of order.
     ///
     /// Each internal topic on the way adds `idle`: the time that the upstream sub-topology may take to advance its
-    /// stream
-    /// time.
+    /// stream time.
     pub fn delays(&self, idle: Duration) -> Vec<Duration> {
         self.lags(idle).into_iter().zip(&self.flow).map(|(lag, stage)| lag.of_watermark(&stage.operation)).collect()
     }

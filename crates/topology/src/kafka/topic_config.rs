@@ -81,7 +81,6 @@ pub(crate) fn find(key: &str) -> Option<&'static Setting> {
     SETTINGS.binary_search_by(|setting| setting.key.cmp(key)).ok().map(|position| &SETTINGS[position])
 }
 
-/// The names of all topic settings.
 pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
     SETTINGS.iter().map(|setting| setting.key)
 }
