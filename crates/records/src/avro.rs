@@ -18,7 +18,6 @@ use crate::validation::{ValidationError, describe_value};
 
 pub(crate) use sample::sample;
 
-/// Creates the codec of a schema.
 pub(crate) fn codec(document: &Document) -> JsonCodec {
     let (arena, root) = arena::arena(document);
     JsonCodec { arena, root, dialect: Dialect::Lenient { parse_time } }

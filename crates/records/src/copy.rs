@@ -8,8 +8,7 @@ use crate::partitions::PartitionId;
 use crate::read::{Reader, Record};
 use crate::write::NewRecord;
 
-/// The maximum number of records in a batch, and the maximum total size of their values. The last record may take the
-/// batch over the size limit.
+/// Limits on the record count and total value size of a batch. The last record may exceed the size limit.
 const MAX_BATCH_RECORDS: usize = 500;
 const MAX_BATCH_BYTES: usize = 8 << 20;
 

@@ -12,7 +12,6 @@ use crate::validation::ValidationError;
 /// The depth beyond which samples have only required content, so that recursive schemas terminate.
 const MAX_DEPTH: usize = 6;
 
-/// A compiled JSON Schema.
 #[derive(Clone, Debug)]
 pub(crate) struct SchemaValidator(Validator);
 
@@ -54,8 +53,7 @@ impl Retrieve for ReferenceRetriever {
     }
 }
 
-/// Generates a sample value. Patterns and most schema combinations are not supported, so [`SchemaValidator`] may reject
-/// the result.
+/// Generates a sample, which may be invalid: patterns and most schema combinations are not supported.
 pub(crate) fn sample(document: &Document, rng: &mut Rng) -> Value {
     let root = json(&document.source().text);
     Sampler { root: &root, rng }.value(&root, "", 0)

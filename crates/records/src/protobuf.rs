@@ -30,7 +30,6 @@ pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, Validat
         .map_err(|error| ValidationError::new(error.to_string()))
 }
 
-/// The full name of the message in a payload.
 pub(crate) fn message_name(document: &Document, payload: &[u8]) -> Option<String> {
     let indexes = indexes(&mut codec::Cursor::new(payload)).ok()?;
     Some(message(document, &indexes)?.full_name().to_owned())
@@ -85,7 +84,6 @@ fn mismatch(path: &Path, value: &Value, error: &serde_json::Error) -> Validation
     ValidationError::at(place, format!("{error}; found {}", describe_value(found.unwrap_or(value))))
 }
 
-/// Generates a sample value of a message type.
 pub(crate) fn sample(document: &Document, message: &str, rng: &mut Rng) -> Result<Value, ValidationError> {
     find_message(document, message).map(|(descriptor, _)| sample_message(&descriptor, rng, 0))
 }

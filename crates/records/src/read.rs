@@ -140,7 +140,6 @@ impl Reader {
         Ok(None)
     }
 
-    /// Starts reading a new partition from its beginning.
     fn add(&mut self, partition: PartitionId) -> Result<(), Error> {
         let failed = |error| self.errors.error("return the records", error);
         let mut added = TopicPartitionList::new();

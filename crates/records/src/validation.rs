@@ -22,7 +22,6 @@ impl ValidationError {
         Self { place: place.into(), reason: reason.into(), is_missing_field: false }
     }
 
-    /// Creates an error for a missing required field.
     pub(crate) fn missing_field(reason: impl Into<String>) -> Self {
         Self { is_missing_field: true, ..Self::new(reason) }
     }

@@ -31,7 +31,6 @@ pub struct NewRecord {
 }
 
 impl NewRecord {
-    /// The size of the value in bytes.
     pub(crate) fn size(&self) -> usize {
         self.value.as_ref().map_or(0, Vec::len)
     }

@@ -123,7 +123,6 @@ const MAX_QUEUED_CHECKS: usize = 64;
 const MAX_PASSWORD_BYTES: usize = 72;
 
 impl Users {
-    /// Reads the users file.
     pub(crate) fn load(path: &Path) -> Result<Self, AuthError> {
         let contents = UsersFile::read(path)?;
         let (contents, limiter) =
@@ -131,7 +130,6 @@ impl Users {
         Ok(Self { path: path.to_owned(), contents, limiter })
     }
 
-    /// The number of users.
     pub(crate) fn count(&self) -> usize {
         self.current().entries.len()
     }

@@ -33,7 +33,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// A registry that does not respond to a liveness probe within this time is considered dead.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A client's request, to be forwarded to the leader.
 #[derive(Clone)]
 pub(crate) struct ForwardedRequest {
     pub(crate) method: Method,
@@ -60,7 +59,6 @@ impl ForwardedRequest {
     }
 }
 
-/// The leader's response, to be returned to the client.
 #[derive(Clone, Debug)]
 pub(crate) struct LeaderResponse {
     pub(crate) status: u16,
@@ -131,7 +129,6 @@ impl Forwarder {
         Ok(self.https.get_or_init(|| client))
     }
 
-    /// Forwards a request to the registry at `url`.
     pub(crate) async fn send(
         &self,
         url: &str,

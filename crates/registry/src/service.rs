@@ -108,7 +108,6 @@ impl Service {
         query(&self.replica.snapshot())
     }
 
-    /// Whether this registry is the leader or a follower.
     pub(crate) fn role(&self) -> InstanceRole {
         if self.committer.leads() {
             return InstanceRole::Leader;

@@ -103,7 +103,6 @@ pub(crate) struct Content {
     equivalence: OnceLock<Box<Identity>>,
 }
 
-/// The references and data contract of a schema.
 #[derive(Debug)]
 struct Extras {
     references: Box<[Reference]>,

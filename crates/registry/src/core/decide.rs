@@ -33,7 +33,6 @@ pub(crate) struct Decision<T> {
 pub(crate) type Outcome<T> = Result<Decision<T>, ApiError>;
 
 impl<T> Decision<T> {
-    /// A decision that writes nothing.
     pub(crate) fn without_records(response: T) -> Self {
         Self { response, records: Vec::new() }
     }

@@ -48,7 +48,6 @@ impl Default for Engine {
 
 #[cfg(test)]
 impl Engine {
-    /// The number of cached compatibility results.
     pub(in crate::core) fn cached_comparisons(&self) -> usize {
         self.compatibility_cache.count()
     }

@@ -39,8 +39,8 @@ pub(crate) enum Record {
     Context { context: Context, exists: bool },
     /// Changes nothing. Its offset tells the writer where the log ends.
     Noop,
-    /// The highest assigned id of each context in which the schema with that id was permanently deleted. After
-    /// compaction, no other record has that id.
+    /// The highest assigned id of each context, if that id's schema was permanently deleted. After compaction, no other
+    /// record has that id.
     HighestIds(BTreeMap<Context, SchemaId>),
     /// A record type that other registries write and this registry ignores.
     Unknown,

@@ -61,7 +61,6 @@ impl SchemaResponse {
         }
     }
 
-    /// The response for one version of a subject.
     pub(crate) fn version(subject: &Subject, entry: &Entry) -> Self {
         Self { subject: Some(subject.clone()), ..Self::registered(entry) }
     }
@@ -85,21 +84,18 @@ impl SchemaResponse {
     }
 }
 
-/// A version of a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct SubjectVersion {
     pub(crate) subject: Subject,
     pub(crate) version: Version,
 }
 
-/// A schema id with its context.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct ContextId {
     pub(crate) context: Context,
     pub(crate) id: SchemaId,
 }
 
-/// The result of a compatibility check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct CompatibilityResponse {
     pub(crate) is_compatible: bool,
@@ -132,7 +128,6 @@ impl Page {
         Self { offset: number(offset).unwrap_or(0), limit: limit.or(max_limit) }
     }
 
-    /// Returns the items on this page.
     pub(crate) fn select<T>(self, items: impl IntoIterator<Item = T>) -> Vec<T> {
         items.into_iter().skip(self.offset).take(self.limit.unwrap_or(usize::MAX)).collect()
     }

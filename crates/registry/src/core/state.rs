@@ -49,7 +49,6 @@ const NODE_SIZE: usize = 32;
 
 type Persistent<K, V> = Map<K, V, NODE_SIZE>;
 
-/// The registry's contents.
 #[derive(Clone, Default)]
 pub(crate) struct State {
     subjects: Persistent<Subject, Arc<Versions>>,
@@ -69,7 +68,6 @@ impl std::fmt::Debug for State {
     }
 }
 
-/// The state of one context.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct ContextState {
     highest_id: Option<SchemaId>,
@@ -164,7 +162,6 @@ impl State {
         self.contexts.get(context).is_some_and(|context_state| context_state.declared)
     }
 
-    /// The schema with this id.
     pub(crate) fn schema(&self, context: &Context, id: SchemaId) -> Option<&Arc<Content>> {
         self.schemas.get(&(context.clone(), id))
     }
@@ -261,12 +258,10 @@ impl State {
         target.unwrap_or_else(|| subject.clone())
     }
 
-    /// The subjects that are aliases of this subject.
     pub(crate) fn aliases_of<'a>(&'a self, subject: &'a Subject) -> impl Iterator<Item = &'a Subject> {
         self.index.aliases(subject)
     }
 
-    /// The numbers of subjects, versions and schemas.
     pub(crate) fn size(&self) -> Size {
         self.size
     }

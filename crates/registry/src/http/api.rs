@@ -52,7 +52,6 @@ impl Api {
         }
     }
 
-    /// Handles a request.
     pub(crate) async fn reply(&self, request: &ApiRequest) -> Result<Reply, HttpError> {
         if request.endpoint.requires_ready()
             && let Some(reason) = health::not_ready(&self.service, &self.status)

@@ -12,7 +12,6 @@ use super::reply::Reply;
 use crate::ServerConfig;
 use crate::log::client_config;
 
-/// The timeout for fetching the cluster id.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The minimum interval between two attempts.

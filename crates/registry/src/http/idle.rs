@@ -10,7 +10,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
-/// The idle connections of a server.
 #[derive(Debug, Default)]
 pub(super) struct IdleConnections {
     queue: Mutex<IdleQueue>,

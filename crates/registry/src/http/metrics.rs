@@ -44,13 +44,11 @@ struct Series {
 }
 
 impl Requests {
-    /// Records the start of a request.
     pub(crate) fn begin(&self) -> InFlightGuard<'_> {
         self.in_flight.fetch_add(1, Ordering::Relaxed);
         InFlightGuard(&self.in_flight)
     }
 
-    /// Records a completed request.
     pub(crate) fn record(&self, route: &'static str, method: &'static str, status: u16, latency: Duration) {
         let mut requests = self.completed.lock().unwrap_or_else(PoisonError::into_inner);
         let empty = || Series { statuses: BTreeMap::new(), latency: Histogram::new(LATENCY_BUCKETS) };

@@ -7,7 +7,6 @@ use std::borrow::Cow;
 use super::error::HttpError;
 use crate::core::error::truncated;
 
-/// The query parameters of a request.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Query(Vec<(String, String)>);
 

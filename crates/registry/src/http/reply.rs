@@ -14,7 +14,6 @@ use super::error::HttpError;
 use super::media_type::MediaType;
 use super::settings::ApiLevel;
 
-/// A complete HTTP response.
 pub(crate) type HttpResponse = Response<Full<Bytes>>;
 
 /// The result of a handler, before content negotiation.
@@ -37,7 +36,6 @@ enum Kind {
 }
 
 impl Reply {
-    /// A JSON body.
     pub(crate) fn json(value: &impl Serialize) -> Self {
         let body = serde_json::to_vec(value).expect("responses have string keys and infallible serializers");
         Self::registry(body.into())
@@ -57,7 +55,6 @@ impl Reply {
         Self { status: StatusCode::OK, body: body.into(), kind: Kind::Other(media_type), cacheable: false }
     }
 
-    /// A response with status 204.
     pub(crate) fn no_content() -> Self {
         Self { status: StatusCode::NO_CONTENT, body: Bytes::new(), kind: Kind::Empty, cacheable: false }
     }

@@ -106,7 +106,6 @@ impl ApiRequest {
         Ok(Page::new(self.query.number("offset")?, self.query.number("limit")?, max_limit))
     }
 
-    /// The path parameter at `index`.
     pub(super) fn parameter(&self, index: usize) -> &str {
         self.parameters.get(index).map_or("", String::as_str)
     }

@@ -5,7 +5,6 @@
 
 use hyper::Method;
 
-/// An endpoint of the REST API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Endpoint {
     Root,
@@ -110,7 +109,6 @@ const LOOK_UP: &[(Method, Access)] = &[(Method::POST, Access::Read)];
 const SETTING: &[(Method, Access)] =
     &[(Method::GET, Access::Read), (Method::PUT, Access::Admin), (Method::DELETE, Access::Admin)];
 
-/// All routes.
 pub(crate) static ROUTES: &[Route] = &[
     route(Endpoint::Id, "/schemas/ids/{id}", READ),
     route(Endpoint::Root, "/", &[(Method::GET, Access::Read), (Method::POST, Access::Read)]),

@@ -27,7 +27,6 @@ use crate::tls::Tls;
 /// The maximum size of the request line and headers. hyper rejects a larger request with status 431.
 const MAX_HEAD_BYTES: usize = 32 * 1024;
 
-/// The timeout of the TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How often the certificate and the users file are checked for changes.
@@ -155,8 +154,7 @@ fn builder(settings: &HttpSettings) -> Builder<TokioExecutor> {
     builder
 }
 
-/// Backs off after a failed `accept`, unless the client caused it. The process has probably run out of file
-/// descriptors.
+/// Backs off after a failed `accept` that the client did not cause: file descriptors have probably run out.
 async fn back_off_after(error: &io::Error) {
     use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
     if !matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset) {
@@ -189,8 +187,8 @@ impl ReloadLog {
         Self { what, last_error: None }
     }
 
-    /// A failed reload is retried at every interval, because the file may only lack a permission. The same error is
-    /// logged once.
+    /// Logs a repeated error only once. A failed reload is retried at every interval, because the file may only lack a
+    /// permission.
     fn report(&mut self, reloaded: Result<bool, String>) {
         let what = self.what;
         match reloaded {

@@ -168,7 +168,6 @@ const CLAIM_RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
 
 type Jobs = Vec<Box<dyn Job>>;
 
-/// The outcome of a transaction.
 enum TransactionOutcome {
     Written,
     /// None of its records is committed, or ever will be.

@@ -97,7 +97,6 @@ impl Replica {
         self.leader_state.borrow().claim.clone()
     }
 
-    /// Subscribes to changes of the leader state.
     pub(crate) fn watch_leader_state(&self) -> watch::Receiver<LeaderState> {
         self.leader_state.subscribe()
     }

@@ -28,7 +28,6 @@ const MAX_BACKOFF: Duration = Duration::from_millis(500);
 /// ACL.
 const DESCRIBE_CONFIGS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The result of one attempt to prepare the topic.
 enum Attempt {
     Done,
     /// The attempt must be retried, for the given reason.

@@ -55,7 +55,6 @@ const IN_FLIGHT_POLL_INTERVAL: Duration = Duration::from_micros(20);
 /// The maximum time that the thread of a session blocks in one poll.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// A message for the log.
 #[derive(Debug)]
 pub(crate) struct Message {
     pub(crate) encoded: Encoded,
@@ -199,7 +198,6 @@ pub(crate) struct Unconfirmed {
 pub(crate) enum Failure {
     /// Another registry opened a session.
     Fenced,
-    /// The deadline passed.
     TimedOut,
     /// An ACL is missing. Holds the advice on how to create it.
     Denied(String),

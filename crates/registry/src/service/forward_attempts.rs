@@ -22,7 +22,6 @@ pub(super) enum Trust {
     Denied(i64),
 }
 
-/// The state of the attempts to forward one write.
 #[derive(Debug, Default)]
 pub(super) struct ForwardAttempts {
     trust: Trust,
@@ -32,10 +31,8 @@ pub(super) struct ForwardAttempts {
     may_be_applied: bool,
 }
 
-/// What to do after an attempt.
 #[derive(Debug)]
 pub(super) enum NextStep {
-    /// Return the leader's response.
     Respond(LeaderResponse),
     /// Fail, because the write may have been applied and is not safe to retry.
     Fail(ApiError),

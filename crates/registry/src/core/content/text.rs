@@ -28,7 +28,6 @@ pub(crate) enum Text {
     Compressed { compressed: Box<[u8]>, len: u32, dictionary: Dictionary },
 }
 
-/// The dictionary with which a text was compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Dictionary {
     None,

@@ -69,7 +69,6 @@ impl CompatibilityCache {
         }
     }
 
-    /// The number of cached comparisons.
     #[cfg(test)]
     pub(super) fn count(&self) -> usize {
         self.lock().comparisons.len()

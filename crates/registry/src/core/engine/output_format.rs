@@ -6,7 +6,6 @@ use crate::core::names::Context;
 use crate::core::response::SchemaResponse;
 use crate::core::state::State;
 
-/// The parameters `format` and `referenceFormat`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct OutputFormat {
     /// `resolved` for Avro, `ignore_extensions` and `serialized` for Protobuf. Others are ignored, so that newer

@@ -10,7 +10,6 @@ pub(crate) enum Scope {
     Global,
     /// A named context (`:.name:`), or all contexts (`:.__GLOBAL:`).
     Context(Context),
-    /// One subject.
     Subject(Subject),
 }
 

@@ -18,8 +18,7 @@ use crate::core::error::{ApiError, truncated};
 pub(crate) struct Subject(Arc<str>);
 
 impl Subject {
-    /// The maximum length of a name, which bounds the size of listings. Confluent is limited only by the size of a
-    /// Kafka record.
+    /// The name length limit, which bounds listings. Confluent's only limit is the size of a Kafka record.
     pub(crate) const MAX_BYTES: usize = 32 * 1024;
 
     /// The qualified name, as it is listed and stored.
@@ -36,7 +35,6 @@ impl Subject {
         split(&self.0).0.and_then(Context::named).unwrap_or(Context::DEFAULT)
     }
 
-    /// Whether the subject is in the default context.
     pub(crate) fn is_unqualified(&self) -> bool {
         split(&self.0).0.is_none()
     }

@@ -94,7 +94,6 @@ impl Registry {
         self.check_with(name, version, body, true)
     }
 
-    /// Runs a compatibility check.
     pub(super) fn check_with(
         &self,
         name: &str,
@@ -167,7 +166,6 @@ pub(super) fn describe(state: &State) -> String {
     text
 }
 
-/// The body of a request.
 pub(super) struct Body(Value);
 
 impl From<Value> for Body {
@@ -228,7 +226,6 @@ pub(super) fn fields(names: &[&str]) -> String {
     format!(r#"{{"type":"record","name":"R","fields":[{}]}}"#, fields.join(","))
 }
 
-/// A schema reference in JSON.
 pub(super) fn reference(name: &str, subject: &str, version: i64) -> Value {
     json!({ "name": name, "subject": subject, "version": version })
 }
