@@ -67,7 +67,6 @@ impl<'a> Node<'a> {
         }
     }
 
-    /// The symbols of an enum.
     fn symbols(self) -> &'a [Symbol] {
         match self.named().map(|named| &named.kind) {
             Some(NamedKind::Enum { symbols, .. }) => symbols,

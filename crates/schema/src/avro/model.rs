@@ -211,7 +211,6 @@ impl Schemas {
         self.tree(place.file).and_then(|tree| tree.at(place.span)).expect("definitions are objects of their trees")
     }
 
-    /// The field index of a type.
     pub(super) fn field_index(&self, id: TypeId) -> &FieldIndex {
         &self.field_indexes.get_or_init(|| FieldIndex::all(self))[id.0 as usize]
     }
@@ -235,7 +234,6 @@ impl Type {
 }
 
 impl Logical {
-    /// The name of the underlying primitive type.
     pub(super) fn base_name(self) -> &'static str {
         match self {
             Self::Date | Self::TimeMillis => "int",

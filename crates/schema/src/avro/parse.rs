@@ -179,8 +179,7 @@ impl Parser<'_> {
         self.findings.push(finding);
     }
 
-    /// Reports a violation of the specification that Java's parser may accept. Its severity depends on the
-    /// `Validation`.
+    /// Reports a violation of the specification that Java may accept. The `Validation` decides its severity.
     fn report_if(&mut self, java_rejects: JavaRejects, finding: Finding) {
         self.findings.push(self.validation.adjust_severity(java_rejects, finding));
     }

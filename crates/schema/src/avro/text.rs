@@ -18,7 +18,6 @@ use super::model::{Field, FullName, NamedKind, Schemas, Type, TypeId};
 use crate::Span;
 use crate::json::{Json, JsonKind, write_quoted};
 
-/// The variant of the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Style {
     /// The output of Java's `Schema.toString`.

@@ -68,7 +68,6 @@ impl Tree {
         Self { items, root, namespace, notation: Notation::Protocol }
     }
 
-    /// The main schema of the file.
     pub(super) fn root(&self) -> Option<&Json> {
         self.items.get(self.root?)
     }
@@ -80,10 +79,8 @@ impl Tree {
     }
 }
 
-/// How duplicate keys are handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Duplicates {
-    /// A duplicate key is an error, as in a project's files.
     Rejected,
     /// The last value wins, as in Java's parser.
     LastWins,

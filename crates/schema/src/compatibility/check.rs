@@ -75,7 +75,6 @@ pub fn differences(new: &Document, old: &Document, direction: Direction, policy:
 /// The differences that a check must find.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Search {
-    /// Only breaking differences.
     Failures,
     /// Breaking and risky differences.
     Everything,

@@ -8,12 +8,9 @@ use std::fmt::Write;
 use super::scan::plain_length;
 use super::{Json, JsonKind, Member};
 
-/// The order of the members of objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keys {
-    /// In source order.
     SourceOrder,
-    /// Sorted by key.
     Sorted,
 }
 

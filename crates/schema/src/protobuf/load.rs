@@ -85,13 +85,12 @@ struct Loader<'a> {
     suggestions: usize,
 }
 
-/// One parsed file.
 struct LoadedFile {
     /// 0 for the schema, `n` for the reference at index `n - 1`, and `None` for a well-known import.
     file: Option<usize>,
     descriptor: FileDescriptorProto,
     spans: Spans,
-    /// For each dependency, the index of its `import` statement. They differ once an import has been dropped.
+    /// For each dependency, the index of its `import` statement. The two indexes differ once an import is dropped.
     imports: Vec<usize>,
     /// The indexes of unresolved dependencies in ascending order, which are dropped after all imports are visited.
     missing: Vec<usize>,

@@ -19,7 +19,6 @@ use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto, Ser
 use layout::{block, sections};
 use options::OptionLine;
 
-/// The settings for printing a file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Printer<'a> {
     /// The linked descriptor to read options from. Without it, options are printed as they were written.

@@ -57,7 +57,6 @@ impl Spans {
         self.spans.get(position).map(|(_, span)| *span)
     }
 
-    /// The number of spans.
     pub(super) fn len(&self) -> usize {
         self.spans.len()
     }

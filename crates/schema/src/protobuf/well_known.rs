@@ -5,7 +5,6 @@
 
 use protox::file::{File, FileResolver, GoogleFileResolver};
 
-/// Import names and their definitions.
 const DEFINITIONS: &[(&str, &str)] = &[
     ("confluent/meta.proto", include_str!("well_known/confluent/meta.proto")),
     ("confluent/type/decimal.proto", include_str!("well_known/confluent/type/decimal.proto")),

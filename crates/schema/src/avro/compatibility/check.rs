@@ -52,7 +52,6 @@ pub(super) fn differences(reader: &Document, writer: &Document, direction: Direc
     differences
 }
 
-/// One incompatibility.
 #[derive(Clone)]
 pub(super) struct Incompatibility<'a> {
     pub(super) problem: Problem<'a>,
@@ -61,7 +60,6 @@ pub(super) struct Incompatibility<'a> {
     pub(super) at: Location,
 }
 
-/// The cause of an incompatibility.
 #[derive(Clone)]
 pub(super) enum Problem<'a> {
     Name,

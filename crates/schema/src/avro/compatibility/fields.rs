@@ -18,7 +18,6 @@ pub(in crate::avro) struct FieldIndex {
     by_name: Box<[(u64, u32)]>,
 }
 
-/// The source spans of one field.
 #[derive(Clone, Copy, Debug, Default)]
 struct FieldSpans {
     name: Span,

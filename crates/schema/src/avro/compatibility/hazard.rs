@@ -53,7 +53,6 @@ struct Walk<'a> {
     path_segments: usize,
 }
 
-/// The message and source locations of a hazard.
 struct Hazard {
     what: String,
     help: Option<String>,

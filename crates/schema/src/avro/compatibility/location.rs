@@ -4,7 +4,6 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Location(usize);
 
-/// One segment of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// An attribute, such as `items`.
@@ -31,7 +30,6 @@ impl Locations {
         Location(self.steps.len())
     }
 
-    /// The number of segments in a path.
     pub(super) fn depth(&self, location: Location) -> usize {
         location.0.checked_sub(1).map_or(0, |index| self.depths[index])
     }

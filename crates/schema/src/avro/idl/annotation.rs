@@ -15,7 +15,6 @@ pub(super) const RESERVED_ON_DEFINITIONS: &[&str] =
 /// The reserved attributes of enums, which also include `default`.
 pub(super) const RESERVED_ON_ENUMS: &[&str] =
     &["default", "doc", "fields", "items", "name", "size", "symbols", "values", "type"];
-/// The reserved attributes of fields.
 pub(super) const RESERVED_ON_FIELDS: &[&str] = &["default", "doc", "name", "type"];
 
 impl Cursor<'_> {

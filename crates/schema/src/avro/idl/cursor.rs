@@ -12,7 +12,6 @@ pub(super) type SyntaxError = Box<Finding>;
 pub(super) struct Cursor<'t> {
     file: usize,
     text: &'t str,
-    /// The token that comes next.
     pub(super) next: Token<'t>,
     /// The end offset of the previous token.
     end: u32,

@@ -27,8 +27,7 @@ pub(super) enum Kind {
     Invalid(&'static str),
 }
 
-/// Returns the first token at or after `at`. Documentation comments that are superseded by a later one are added to
-/// `ignored`.
+/// Returns the first token at or after `at`, and adds superseded documentation comments to `ignored`.
 pub(super) fn next<'t>(text: &'t str, mut at: usize, ignored: &mut Vec<Span>) -> Token<'t> {
     let mut documentation: Option<Span> = None;
     loop {

@@ -28,7 +28,6 @@ impl Parser<'_> {
         value
     }
 
-    /// Reads an array.
     pub(super) fn list<'j>(&mut self, value: &'j Json, what: &str, scope: Scope<'_>) -> &'j [Json] {
         let items = value.as_array();
         if items.is_none() {
@@ -123,7 +122,6 @@ struct Grammar {
     java_rejects: JavaRejects,
 }
 
-/// The finding for a value with the wrong JSON type.
 pub(super) fn wrong_kind(value: &Json, what: &str, expected: &str, scope: Scope<'_>) -> Finding {
     let found = match &value.kind {
         JsonKind::Number(text) => format!("`{text}`"),
@@ -133,7 +131,6 @@ pub(super) fn wrong_kind(value: &Json, what: &str, expected: &str, scope: Scope<
         .label(format!("{found} here"))
 }
 
-/// The value, if it is an integer that fits in a `u32`.
 pub(super) fn as_u32(value: &Json) -> Option<u32> {
     match &value.kind {
         JsonKind::Number(text) => text.parse().ok(),

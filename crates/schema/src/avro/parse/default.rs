@@ -84,7 +84,6 @@ enum StringCheck {
     Any,
 }
 
-/// An index of a record's fields.
 struct RecordIndex<'a> {
     by_name: BTreeMap<&'a str, usize>,
     /// The positions of the fields without a default.

@@ -170,7 +170,6 @@ impl<'a> Writer<'a> {
         self.properties_after(json, reserved, None);
     }
 
-    /// Writes the properties of a primitive.
     pub(super) fn primitive_properties(&mut self, schema: &Type, json: &Json) {
         let logical = match schema {
             Type::Logical(logical) => Some(matches!(logical, Logical::Decimal { .. })),

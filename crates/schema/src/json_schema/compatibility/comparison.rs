@@ -54,7 +54,6 @@ struct Finished {
     is_summary: bool,
 }
 
-/// The comparison of two documents.
 #[derive(Debug)]
 pub(super) struct Comparison<'a> {
     policy: Policy,

@@ -29,13 +29,10 @@ pub(super) enum Aspect {
     Whole,
     /// The target of this reference keyword.
     Reference(&'static str),
-    /// The `enum` keyword.
     Enumeration,
-    /// The `const` keyword.
     Constant,
     /// The `allOf`, `anyOf` or `oneOf` keyword.
     Combination(Criterion),
-    /// The `not` keyword.
     Negation,
     /// The `if`, `then` and `else` keywords.
     Condition,
@@ -111,7 +108,6 @@ pub(super) enum Kind<'a> {
     Conditional,
 }
 
-/// A combination of subschemas.
 #[derive(Debug)]
 pub(super) struct Combined<'a> {
     pub(super) criterion: Criterion,

@@ -74,7 +74,6 @@ const SAFE_IF_LENIENT: &[&str] = &[
     "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
 ];
 
-/// The effect of a rule under a policy.
 pub(super) fn effect(rule: &Rule, policy: Policy) -> Effect {
     match policy {
         Policy::Lenient if SAFE_IF_LENIENT.contains(&rule.name) => Effect::Safe,

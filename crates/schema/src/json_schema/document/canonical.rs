@@ -6,7 +6,6 @@
 
 use crate::json::{Json, Keys, write_with};
 
-/// Serializes a value.
 pub(super) fn print(json: &Json, keys: Keys) -> String {
     let mut out = String::new();
     write_with(&mut out, json, keys, number);

@@ -9,9 +9,7 @@ use crate::json::{Json, JsonKind};
 pub(super) enum ValueShape {
     /// No schemas.
     Data,
-    /// One schema.
     Schema,
-    /// A list of schemas.
     Schemas,
     /// One schema or a list of schemas: `items` up to 2019-09.
     SchemaOrSchemas,

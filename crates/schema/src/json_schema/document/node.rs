@@ -176,7 +176,6 @@ impl<'a> Node<'a> {
         Some(node)
     }
 
-    /// The anchor names of this resource.
     pub(super) fn anchors(self) -> impl Iterator<Item = &'a str> {
         self.index.anchors(self.resource)
     }

@@ -17,7 +17,6 @@ pub(super) struct Sides<T> {
 }
 
 impl<T> Sides<T> {
-    /// Applies a function to both sides.
     pub(super) fn map<'a, U>(&'a self, function: impl Fn(&'a T) -> U) -> Sides<U> {
         Sides { reader: function(&self.reader), writer: function(&self.writer) }
     }
@@ -220,27 +219,22 @@ impl Locator {
         Self { parts: parts.to_vec(), ..Self::new(file, path) }
     }
 
-    /// The name of a message.
     pub(super) fn message(message: &MessageDescriptor) -> Self {
         Self::element(&message.parent_file(), message.path(), &[1])
     }
 
-    /// The name of an enum.
     pub(super) fn enumeration(enum_type: &EnumDescriptor) -> Self {
         Self::element(&enum_type.parent_file(), enum_type.path(), &[1])
     }
 
-    /// A field's number.
     pub(super) fn number(field: &FieldDescriptor) -> Self {
         Self::element(&field.parent_file(), field.path(), &[3])
     }
 
-    /// A field's name.
     pub(super) fn name(field: &FieldDescriptor) -> Self {
         Self::element(&field.parent_file(), field.path(), &[1])
     }
 
-    /// A field's type.
     pub(super) fn kind(field: &FieldDescriptor) -> Self {
         Self::element(&field.parent_file(), field.path(), &[6, 5, 1])
     }

@@ -100,7 +100,6 @@ impl Loader<'_> {
         }
     }
 
-    /// Suggests a file name for a missing import.
     fn suggest_name(&mut self, import: &str) -> Option<String> {
         self.suggestions += 1;
         if self.suggestions > MAX_SUGGESTIONS {

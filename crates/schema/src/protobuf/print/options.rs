@@ -58,7 +58,6 @@ pub(super) fn list(options: &[OptionLine]) -> String {
     }
 }
 
-/// Converts an uninterpreted option.
 pub(super) fn uninterpreted(option: &UninterpretedOption) -> OptionLine {
     let part = |part: &prost_types::uninterpreted_option::NamePart| {
         if part.is_extension { format!("({})", part.name_part) } else { part.name_part.clone() }

@@ -9,7 +9,6 @@ use crate::compatibility::{Direction, Effect};
 use crate::protobuf::compatibility::compare;
 use crate::{Format, Source, Strictness};
 
-/// The codes of a file's findings.
 fn codes(text: &str) -> Vec<&'static str> {
     let (_, findings) = try_parse(&source(text, &[]), Strictness::Lenient);
     findings.iter().map(|finding| finding.code).collect()

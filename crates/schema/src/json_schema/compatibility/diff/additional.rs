@@ -7,7 +7,6 @@ use crate::json_schema::compatibility::finding::Findings;
 use crate::json_schema::compatibility::model::Rest;
 use crate::json_schema::compatibility::rule::{array, object};
 
-/// A keyword and its rules.
 #[derive(Debug)]
 pub(super) struct KeywordRules {
     /// The keyword as it appears in paths.

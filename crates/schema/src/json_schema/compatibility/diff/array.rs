@@ -9,7 +9,6 @@ use crate::json_schema::compatibility::model::{Array, Rest};
 use crate::json_schema::compatibility::rule::{Bounds, array, extra};
 use crate::json_schema::compatibility::value::Decimal;
 
-/// An array schema with its node.
 pub(super) type Side<'s, 'a> = (Node<'a>, &'s Array<'a>);
 
 pub(super) fn compare<'a>(

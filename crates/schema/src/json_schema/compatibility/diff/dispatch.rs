@@ -19,7 +19,6 @@ pub(in super::super) fn compare<'a>(context: &mut Comparison<'a>, from: Part<'a>
     out.finish()
 }
 
-/// Two schemas that have been loaded.
 struct Pair<'p, 'a> {
     from: Part<'a>,
     to: Part<'a>,

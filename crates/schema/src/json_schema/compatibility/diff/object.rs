@@ -7,7 +7,6 @@ use crate::json_schema::compatibility::finding::Findings;
 use crate::json_schema::compatibility::model::{Object, Rest};
 use crate::json_schema::compatibility::rule::{Bounds, extra};
 
-/// An object schema with its node.
 pub(super) type Side<'s, 'a> = (Node<'a>, &'s Object<'a>);
 
 pub(super) fn compare<'a>(

@@ -4,7 +4,6 @@ use super::{Part, Rest};
 use crate::json::Json;
 use crate::json_schema::{Draft, Node};
 
-/// The constraints on an array.
 #[derive(Debug)]
 pub(crate) struct Array<'a> {
     pub(crate) items: Items<'a>,
@@ -17,7 +16,6 @@ pub(crate) struct Array<'a> {
 /// The constraints on items by position.
 #[derive(Debug)]
 pub(crate) enum Items<'a> {
-    /// No constraint.
     Any,
     /// One schema for all items.
     All(Part<'a>),

@@ -7,7 +7,6 @@ use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Draft, Node};
 use crate::span::Place;
 
-/// The constraints on an object.
 #[derive(Debug)]
 pub(crate) struct Object<'a> {
     pub(crate) properties: Names<'a>,

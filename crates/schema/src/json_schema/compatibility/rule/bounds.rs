@@ -33,7 +33,6 @@ macro_rules! word {
     };
 }
 
-/// One rule of a bound.
 macro_rules! rule {
     (added $name:ident $keyword:literal $side:ident $measured:literal) => {
         Rule::new(concat!(stringify!($name), "_ADDED"), Format::Json, Breaking, &[

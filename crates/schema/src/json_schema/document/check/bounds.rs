@@ -6,7 +6,6 @@ use super::super::{Draft, Node};
 use crate::Finding;
 use crate::json::{Json, JsonKind};
 
-/// Pairs of a lower and an upper bound.
 const PAIRS: [(&str, &str); 5] = [
     ("minimum", "maximum"),
     ("minLength", "maxLength"),
@@ -37,7 +36,7 @@ pub(super) fn check(node: Node<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Reports an empty range. `at_least` is the smallest result of comparing `low` with `high` for which it is empty.
+/// Reports an empty range. The range is empty if comparing `low` with `high` gives `at_least` or a greater `Ordering`.
 fn contradiction(node: Node<'_>, low: &str, high: &str, at_least: Ordering) -> Option<Finding> {
     let (lower, upper) = (node.get(low)?, node.get(high)?);
     let order = compare(lower, upper)?;

@@ -1,5 +1,4 @@
-//! Reports keywords that have no effect: those of another draft or of `OpenAPI`, misspelled ones, and siblings of
-//! `$ref`.
+//! Reports keywords without effect: those of another draft or of `OpenAPI`, misspellings, and siblings of `$ref`.
 
 use super::super::Node;
 use super::super::keyword::{self, Keyword};

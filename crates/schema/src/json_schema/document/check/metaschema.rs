@@ -66,7 +66,6 @@ fn causes<'a>(error: &'a ValidationError<'a>) -> Vec<&'a ValidationError<'a>> {
     }
 }
 
-/// The location of a validation error.
 struct Located<'a> {
     /// The innermost enclosing schema.
     node: Node<'a>,

@@ -38,7 +38,6 @@ struct Frame<'a> {
     steps: usize,
 }
 
-/// The search state of a schema.
 enum State {
     /// The schema is on the stack, at this index.
     Open(usize),
