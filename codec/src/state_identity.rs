@@ -257,8 +257,7 @@ impl Dependency {
             changed(&self.properties, &recorded.properties)?.to_owned()
         } else {
             let is_new = |(_, own): &&(String, String)| recorded.steps.iter().all(|(_, digest)| digest != own);
-            // Prefer to name an added stage: by reading an upstream store's values, it can change that store's digest
-            // too.
+            // Prefer to name an added stage: by reading an upstream store's values, it can change that store's digest.
             let is_added = |(own, _): &&(String, String)| recorded.steps.iter().all(|(stage, _)| stage != own);
             match self.steps.iter().filter(is_new).find(is_added).or_else(|| self.steps.iter().find(is_new)) {
                 Some((stage, _)) if *stage != self.stage => format!("stage `{stage}` or its input"),

@@ -65,7 +65,6 @@ fn diff(path: &str, old: &str, new: &str) -> String {
 }
 
 impl fmt::Display for Difference {
-    /// Writes the kind of difference and the path, followed by the diff if there is one.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path = &self.path;
         match &self.kind {

@@ -62,7 +62,6 @@ pub(crate) fn events_package(topology: &Topology) -> String {
     format!("{}-events", topology.name.value)
 }
 
-/// The crate name of a package in Rust code.
 pub(crate) fn rust_name(package: &str) -> String {
     package.replace('-', "_")
 }

@@ -73,7 +73,6 @@ pub fn locate(topology: &Topology, path: &str, generated: &str, range: Range<usi
 /// The function of an expression in a generated file.
 struct Function<'a> {
     site: Site<'a>,
-    /// The whole file.
     text: String,
     /// The byte range of the expression.
     body: Range<usize>,

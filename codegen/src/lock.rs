@@ -21,7 +21,6 @@ pub const PATH: &str = "generated/topology.lock";
 struct Lock<'a> {
     /// The version of this format.
     version: u32,
-    /// The version of the generator.
     generator: &'static str,
     /// The hash of each schema, by its name in the manifest: the CRC-64-AVRO of the canonical form for Avro, and the
     /// SHA-256 of the normalised form otherwise.

@@ -7,9 +7,7 @@ use crate::render::HEADER;
 
 /// The content of a `Cargo.toml`.
 pub(crate) struct Package<'a> {
-    /// The package's name.
     pub(crate) name: String,
-    /// A one-sentence description.
     pub(crate) description: &'a str,
     /// The dependencies, in file order.
     pub(crate) dependencies: Vec<Dependency>,
@@ -17,11 +15,8 @@ pub(crate) struct Package<'a> {
 
 /// A dependency of a package.
 pub(crate) struct Dependency {
-    /// Its name.
     pub(crate) name: String,
-    /// Where it comes from.
     pub(crate) origin: Origin,
-    /// The enabled features.
     pub(crate) features: Vec<&'static str>,
 }
 
@@ -34,12 +29,10 @@ pub(crate) enum Origin {
 }
 
 impl Dependency {
-    /// A path dependency.
     pub(crate) fn path(name: impl Into<String>, path: impl Into<String>) -> Self {
         Self { name: name.into(), origin: Origin::Path(path.into()), features: Vec::new() }
     }
 
-    /// A registry dependency.
     pub(crate) fn version(name: &str, version: &'static str, features: &[&'static str]) -> Self {
         Self { name: name.to_owned(), origin: Origin::Version(version), features: features.to_vec() }
     }

@@ -45,7 +45,6 @@ fn is_grouped_with(first: &Item, second: &Item) -> bool {
     }
 }
 
-/// Whether a `use` imports from the standard library.
 fn is_std(tree: &UseTree) -> bool {
     matches!(tree, UseTree::Path(path) if path.ident == "std")
 }

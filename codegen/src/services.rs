@@ -65,7 +65,6 @@ pub fn files(topology: &Topology) -> Vec<File> {
     topology.generated_services().zip(&crates).flat_map(|(service, crates)| library(&names, service, crates)).collect()
 }
 
-/// The files of one service's library.
 fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<File> {
     let mut modules = match &service.kind {
         ServiceKind::Producer(producer) => producer::modules(names, service, producer),

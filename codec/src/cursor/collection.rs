@@ -6,8 +6,7 @@ use super::Cursor;
 use crate::error::DecodeError;
 use crate::view::{Collection, Entries, Later, List};
 
-/// The maximum number of bytes to preallocate from an untrusted block count. Beyond it, a collection grows as items are
-/// read.
+/// The most bytes to preallocate from an untrusted block count. Beyond that, collections grow as items are read.
 const RESERVE_LIMIT: usize = 1 << 20;
 
 impl<'a> Cursor<'a> {

@@ -40,8 +40,7 @@ impl<'a> Cursor<'a> {
         Ok(length)
     }
 
-    /// Reads an index that must be less than `count`. Otherwise, `unknown` builds the error from the offset and the
-    /// index.
+    /// Reads an index below `count`. For any other index, `unknown` builds the error from its offset and value.
     #[inline(always)]
     pub(super) fn index(
         &mut self,
@@ -84,8 +83,7 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// Decodes the varint at the start of `bytes`, and returns it with its size. The size is 0 if it is truncated or too
-/// long.
+/// Decodes the leading varint of `bytes`. Also returns its size, which is 0 if it is truncated or too long.
 #[inline(never)]
 fn varint(bytes: &[u8]) -> (i64, usize) {
     let mut value = 0;

@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use super::{Arena, Field, Logical, Name, Node, NodeId, Primitive, Time};
 
-/// The maximum nesting depth of a schema.
 const MAX_DEPTH: usize = 128;
 
 impl Arena {

@@ -11,9 +11,9 @@ use super::{CHANGELOGS_LABEL, hash, ids_after};
 
 /// Precedes the ids, at the end of the metadata. The number is the version of the format.
 pub(super) const RETIRED_LABEL: &str = " retired1=";
-/// How many ids fit beside the other parts. A stateful flow that loses more is detected by its checkpoints.
+/// The maximum number of ids beside the other parts. Beyond it, the service detects stale state from checkpoints.
 const MAX_IDS: usize = 16;
-/// How many ids fit alone: more than the metadata lists for any flow.
+/// The maximum number of ids without other parts: more than the metadata lists for any flow.
 const MAX_IDS_ALONE: usize = 250;
 
 /// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and the hash of its topic id in
@@ -37,8 +37,7 @@ impl RetiredChangelogs {
     pub fn add<'o>(&mut self, metadata: &str, own: impl IntoIterator<Item = &'o str>) {
         let own: Vec<u64> = own.into_iter().map(|name| hash(name.as_bytes()).into()).collect();
         for id in ids_after(CHANGELOGS_LABEL, metadata).chain(ids_after(RETIRED_LABEL, metadata)) {
-            // Brokers before Kafka 2.8 have no topic ids, so a recreated changelog could not be distinguished from the
-            // retired one.
+            // Before Kafka 2.8, topics have no ids, so a recreated changelog would look like the retired one.
             let has_topic_id = id & 0xffff_ffff != u64::from(hash(&[0; 16]));
             if has_topic_id && !own.contains(&(id >> 32)) && !self.0.contains(&id) {
                 self.0.push(id);
@@ -54,7 +53,6 @@ impl RetiredChangelogs {
             metadata.push_str(if other_parts.contains(CHANGELOGS_LABEL) { "" } else { CHANGELOGS_LABEL });
             metadata.push_str(RETIRED_LABEL);
             for id in self.0.iter().take(if other_parts.is_empty() { MAX_IDS_ALONE } else { MAX_IDS }) {
-                // Writing to a String cannot fail.
                 write!(metadata, "{id:016x}").ok();
             }
         }

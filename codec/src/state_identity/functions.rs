@@ -23,8 +23,7 @@ struct Item<'s> {
     /// being named.
     names: Vec<&'s str>,
     tokens: Vec<&'s str>,
-    /// Whether the item is a trait implementation. Its names are then the types and traits in its header that the files
-    /// define.
+    /// Whether the item is a trait implementation. Its names are then the local types and traits in its header.
     is_implementation: bool,
 }
 

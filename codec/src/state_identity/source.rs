@@ -157,8 +157,7 @@ fn quoted_length(text: &str, quote: char) -> usize {
     text.len()
 }
 
-/// The length of the raw string at the start of `text`, whose first word has `prefix` bytes; `None` if it is not a raw
-/// string.
+/// The length of the raw string that starts `text`, if any. `prefix` is the length of its first word.
 fn raw_string_length(text: &str, prefix: usize) -> Option<usize> {
     let rest = matches!(&text[..prefix], "r" | "br" | "cr").then(|| &text[prefix..])?;
     let hashes = &rest[..rest.len() - rest.trim_start_matches('#').len()];

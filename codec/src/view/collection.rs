@@ -8,7 +8,6 @@ use crate::{Cursor, DecodeError};
 pub(crate) struct Collection<'a> {
     /// The input bytes, starting at the first byte of the collection.
     pub(crate) bytes: &'a [u8],
-    /// The number of its items.
     pub(crate) length: usize,
 }
 
@@ -26,12 +25,10 @@ impl<'a> Collection<'a> {
 }
 
 impl<'a> Position<'a> {
-    /// The number of remaining items.
     pub(super) fn left(&self) -> usize {
         self.left
     }
 
-    /// The next item.
     #[inline]
     pub(super) fn next<T>(&mut self, read: impl FnOnce(&mut Cursor<'a>) -> Result<T, DecodeError>) -> Option<T> {
         self.left = self.left.checked_sub(1)?;

@@ -147,12 +147,10 @@ impl Catalog {
         self.json.types.root(schema).is_some_and(|root| matches!(root.kind, Kind::Struct { rest: Some(_), .. }))
     }
 
-    /// The path of a multi-schema enum.
     pub(crate) fn choice(&self, id: ChoiceId) -> Option<&TypePath> {
         self.choices.get(&id)
     }
 
-    /// The path of a multi-schema enum's view.
     pub(super) fn choice_view(&self, id: ChoiceId) -> &TypePath {
         &self.choice_views[&id]
     }
@@ -299,8 +297,7 @@ impl Catalog {
         }
         if !self.json.is_empty() {
             dependencies.push(Dependency::version("serde", "1", &["derive"]));
-            // `Value` implements `Hash` since 1.0.118. Without `float_roundtrip`, about 10 % of doubles do not
-            // round-trip.
+            // `Value` is `Hash` since 1.0.118. Without `float_roundtrip`, about 10 % of doubles do not round-trip.
             dependencies.push(Dependency::version("serde_json", "1.0.118", &["float_roundtrip"]));
         }
         dependencies

@@ -55,7 +55,6 @@ impl Companions {
         &self.paths[&Companion::View(id)]
     }
 
-    /// The borrowing view of a union.
     pub(super) fn view_of_union(&self, id: UnionId) -> &TypePath {
         &self.paths[&Companion::ViewOfUnion(id)]
     }

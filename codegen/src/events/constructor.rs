@@ -33,7 +33,6 @@ pub(crate) struct Signature<'a> {
     pub(crate) parameters: Option<&'a TypePath>,
 }
 
-/// The signature of a record's `new`.
 pub(crate) fn signature<'a>(
     avro: &Schemas,
     types: &RustTypes,

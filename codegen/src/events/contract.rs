@@ -11,7 +11,6 @@ use topology::source::FileId;
 
 use super::record::text_literal;
 
-/// The `Contract` of a schema.
 pub(super) fn of(topology: &Topology, id: SchemaId) -> TokenStream {
     let schema = &topology[id];
     let (format, indexes) = match &schema.kind {

@@ -46,7 +46,6 @@ impl<'a> Defaults<'a> {
         Self { scope, known: BTreeMap::new() }
     }
 
-    /// The expression for a default.
     fn value(&mut self, rust_type: &RustType, json: &Json) -> Option<TokenStream> {
         match (rust_type, &json.kind) {
             (RustType::Unit, JsonKind::Null) => Some(quote!(())),

@@ -131,7 +131,6 @@ impl Fixed {
         }
     }
 
-    /// Implements `Display` by delegating to the inner value.
     fn display(&self) -> TokenStream {
         let name = &self.name;
         quote! {

@@ -26,18 +26,13 @@ use topology::rust::json::{DefinitionId, Field, JsonTypes, Kind, Shape};
 use super::source::ident;
 use crate::render;
 
-/// A property of an object.
 #[derive(Clone, Debug)]
 pub(crate) struct ObjectMember {
-    /// Its name in the schema.
     pub(crate) key: String,
-    /// The field of the struct.
     pub(crate) ident: String,
     /// Its shape; an `Option` if the property is optional.
     pub(crate) shape: Shape,
-    /// The type of the field.
     pub(crate) rust_type: TokenStream,
-    /// Whether the type is `Copy`.
     pub(crate) is_copy: bool,
 }
 

@@ -16,9 +16,7 @@ use super::{attributes, doc};
 
 /// One variant of a multi-schema enum.
 pub(crate) struct Alternative {
-    /// The schema.
     pub(crate) schema: SchemaId,
-    /// The name of the variant.
     pub(crate) variant: String,
     path: TypePath,
 }

@@ -100,7 +100,6 @@ impl Protobuf {
         self.fields.extend(names.fields);
     }
 
-    /// Whether the topology has no Protobuf schemas.
     pub(crate) fn is_empty(&self) -> bool {
         self.packages.is_empty()
     }
@@ -129,8 +128,7 @@ impl Protobuf {
             let Some((child, parent)) = path.split_last() else { continue };
             let items = packages.get(&path).cloned().unwrap_or_default();
             let siblings = packages.get_mut(parent).expect("every parent package was inserted above");
-            // A package can have the same name as the module for a message's nested declarations. The two are then
-            // merged.
+            // If a package is named like the module of a message's nested declarations, the two are merged.
             let nested = siblings.iter_mut().find_map(|item| module_of(item, child));
             if let Some((_, nested)) = nested.and_then(|module| module.content.as_mut()) {
                 nested.extend(items);

@@ -54,7 +54,6 @@ struct Module {
     types: BTreeMap<String, Item>,
 }
 
-/// A type that gets a definition.
 #[derive(Clone, Copy)]
 enum Item {
     Named(TypeId),
@@ -189,7 +188,6 @@ impl<'a> Scope<'a> {
     }
 }
 
-/// The path of a module's file.
 fn file_path(modules: &[String]) -> String {
     if modules.is_empty() { "src/lib.rs".to_owned() } else { format!("src/{}.rs", modules.join("/").replace("r#", "")) }
 }

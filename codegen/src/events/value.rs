@@ -13,9 +13,7 @@ use super::source::{Scope, ident};
 pub(super) struct Place {
     /// The unmodified expression: `self.id`, or `value` for a reference.
     plain: TokenStream,
-    /// An expression that borrows the value.
     borrowed: TokenStream,
-    /// An expression that copies the value.
     copied: TokenStream,
 }
 

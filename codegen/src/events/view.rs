@@ -17,7 +17,6 @@ use super::source::Scope;
 use super::value::{option, option_function};
 
 impl Scope<'_> {
-    /// The type of a value in a view.
     fn view_type(&self, rust_type: &RustType) -> TokenStream {
         if self.types().is_copy(rust_type) {
             return self.rust_type(rust_type);

@@ -72,7 +72,6 @@ fn unknown_name(names: &Names<'_>, function: &Function<'_>, primary: &RustcSpan)
     })
 }
 
-/// Suggestions for an unknown enum symbol.
 fn unknown_symbol(
     names: &Names<'_>,
     function: &Function<'_>,
@@ -95,7 +94,6 @@ fn not_a_string(function: &Function<'_>, message: &str) -> Option<String> {
         .then(|| "convert the value to a `String` or `&str`, for example with `.to_string()` or `format!`".to_owned())
 }
 
-/// A "did you mean" help with the nearest known name.
 fn did_you_mean(unknown: &str, known: &[&str]) -> Option<String> {
     schema::suggest::nearest(unknown, known).map(|near| format!("did you mean `{near}`?"))
 }

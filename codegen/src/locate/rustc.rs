@@ -22,7 +22,6 @@ pub(super) struct Message {
     pub(super) rendered: Option<String>,
 }
 
-/// An error's or a lint's code.
 #[derive(Debug, Deserialize)]
 pub(super) struct Code {
     pub(super) code: String,
@@ -73,7 +72,6 @@ impl RustcSpan {
         self.file_name.replace('\\', "/")
     }
 
-    /// The byte range in the file.
     pub(super) fn range(&self) -> Range<usize> {
         self.byte_start..self.byte_end
     }

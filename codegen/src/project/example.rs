@@ -15,7 +15,6 @@ use crate::services::types::path;
 /// The maximum nesting depth of a sample. A record that must contain itself has no finite value.
 const MAX_DEPTH: usize = 12;
 
-/// Generates sample values for the schemas of a topology.
 pub(super) struct Examples<'a> {
     names: &'a Names<'a>,
 }

@@ -30,7 +30,6 @@ pub struct PackageNames {
 /// The path from a service's directory to the manifest's directory.
 const TO_ROOT: &str = "../../";
 
-/// The dependency tables of a `Cargo.toml`.
 const DEPENDENCIES: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 
 impl PackageNames {
@@ -74,7 +73,6 @@ fn executable<S>(document: &Document<S>) -> Option<&Item> {
     named.or_else(|| document.get("package")?.get("name"))
 }
 
-/// The replacement of a byte range in a file.
 struct Edit {
     range: Range<usize>,
     text: String,

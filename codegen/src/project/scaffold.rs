@@ -226,8 +226,7 @@ fn consumer_test(names: &Names<'_>, library: &Ident, service: &Service, topic: T
     })
 }
 
-/// Statements that define `settings` from the defaults and a sample value for each required setting; `None` without
-/// settings.
+/// Statements that define `settings` from defaults and samples for required settings; `None` without settings.
 fn example_settings(library: &Ident, service: &Service) -> Option<TokenStream> {
     let required = service.settings.iter().filter(|setting| setting.default.is_none()).map(|setting| {
         let variable = format!("TOPOLOGY_SETTING_{}", setting.name.as_str().to_uppercase());

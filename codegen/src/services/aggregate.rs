@@ -129,7 +129,6 @@ impl<'a> AggregateResult<'a> {
         }
     }
 
-    /// Whether its target can be null.
     fn is_nullable(&self) -> bool {
         matches!(self.rust_type, Some(RustType::Option(..)))
     }
@@ -370,8 +369,7 @@ impl<'a> AggregateResult<'a> {
         Some(quote!(#is_empty #(.filter(|_| expressions::#nullable(#arguments).is_required()))*))
     }
 
-    /// A `Result` expression that checks whether the value in the variable `kept` fits its type; `None` if it always
-    /// fits.
+    /// A `Result` expression that checks that the variable `kept` fits its type; `None` if it always fits.
     pub(crate) fn range_check(&self, stage: &Stage) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
         let (name, stored) = (self.name(), &self.stored);
@@ -440,12 +438,10 @@ impl<'a> AggregateResult<'a> {
     }
 }
 
-/// A type without the `Option` around it.
 fn not_null(rust_type: &RustType) -> &RustType {
     if let RustType::Option(inner, _) = rust_type { inner } else { rust_type }
 }
 
-/// The type of the items of a list.
 fn item(rust_type: &RustType) -> Option<&RustType> {
     if let RustType::Vec(item) = rust_type { Some(item) } else { None }
 }

@@ -66,7 +66,6 @@ impl Names<'_> {
         if others.is_empty() { new } else { quote!(#record { #(#others,)* ..#new }) }
     }
 
-    /// The signature of a record's `new`.
     pub(crate) fn signature(&self, record: TypeId) -> Signature<'_> {
         constructor::signature(&self.topology.avro, &self.types, &self.companions, record)
     }

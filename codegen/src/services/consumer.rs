@@ -16,7 +16,6 @@ use super::routes;
 use super::settings;
 use crate::events::doc;
 
-/// The modules of the crate.
 pub(super) fn modules(names: &Names<'_>, service: &Service, consumer: &Consumer) -> Vec<Module> {
     vec![("src/lib.rs", library(names, service, consumer)), ("src/routes.rs", routes::module(names, service, consumer))]
 }

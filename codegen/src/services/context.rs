@@ -34,7 +34,6 @@ pub(super) fn parameters(context: RecordContext) -> TokenStream {
     quote!(#time #window)
 }
 
-/// The arguments for those parameters.
 pub(super) fn arguments(context: RecordContext) -> TokenStream {
     let time = context.has_time.then(|| quote!(, record_time));
     let window = context.has_window.then(|| quote!(, record_window));

@@ -9,7 +9,6 @@ use topology::rust::ident::snake_case;
 use super::names::{Names, ident};
 use crate::events::one_of::alternatives;
 
-/// The path of the module in the crate.
 pub(super) const PATH: &str = "src/aggregate.rs";
 
 /// The Rust name of an aggregate: `Account`.

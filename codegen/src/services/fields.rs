@@ -14,22 +14,17 @@ use crate::events::protobuf::{Accepts, MessageField};
 /// A field of a record.
 #[derive(Clone, Debug)]
 pub(crate) struct Field {
-    /// Its name in the schema.
     pub(crate) name: String,
-    /// The field of the struct.
     pub(crate) ident: String,
     /// How it is bound in an expression.
     pub(crate) bound: Bound,
-    /// Its type.
     pub(crate) rust_type: TokenStream,
     /// The return type of an expression that computes it.
     pub(crate) return_type: TokenStream,
     /// Whether that value is converted with `into`.
     pub(crate) is_converted: bool,
-    /// If it is in a `oneof`: its variant, and whether the value is boxed. Expressions see the `oneof` instead of its
-    /// members.
+    /// If it is in a `oneof`: its variant, and whether the value is boxed. Expressions see only the `oneof`.
     variant: Option<(TokenStream, bool)>,
-    /// Whether the schema marks it as deprecated.
     pub(crate) is_deprecated: bool,
 }
 

@@ -14,7 +14,6 @@ use crate::events::source::ident;
 use crate::events::{doc, symbols};
 
 impl Json {
-    /// Generates the file of one module.
     pub(super) fn module(&self, module: &str) -> syn::File {
         let inside = self.types.definitions().iter().enumerate().filter(|(_, definition)| definition.module == module);
         let types = inside.map(|(id, definition)| self.definition(id, definition));
@@ -186,8 +185,7 @@ impl Json {
         self.type_from(owner, shape, storage, None)
     }
 
-    /// The Rust type of a shape in `owner`. Paths start at `root` if it is given, and otherwise at the module of
-    /// `owner`.
+    /// The Rust type of a shape in `owner`. Paths start at `root`, or else at the module of `owner`.
     fn type_from(
         &self,
         owner: DefinitionId,
@@ -226,8 +224,7 @@ impl Json {
         }
     }
 
-    /// The type of a field of `owner`, as another crate names it. `root` is that crate's path to the JSON Schema
-    /// modules.
+    /// The type of a field of `owner` in another crate, whose path to the JSON Schema modules is `root`.
     pub(super) fn external_type(&self, owner: DefinitionId, shape: &Shape, root: &TokenStream) -> TokenStream {
         self.type_from(owner, shape, Storage::Direct, Some(root))
     }

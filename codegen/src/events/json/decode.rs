@@ -21,7 +21,6 @@ const READING: [(&str, &str); 3] = [
 ];
 
 impl Json {
-    /// The files of the module `reading`.
     pub(super) fn reading_files(&self) -> impl Iterator<Item = (String, String)> {
         let file =
             |(path, text): (&str, &str)| (format!("src/{}{path}", self.reading), format!("// {HEADER}\n\n{text}"));

@@ -13,9 +13,7 @@ const PRIMITIVES: [&str; 9] = ["bool", "f32", "f64", "i32", "i64", "u32", "u64",
 /// A field of a message.
 #[derive(Clone, Debug)]
 pub(crate) struct MessageField {
-    /// Its name in the schema.
     pub(crate) name: String,
-    /// The field of the struct.
     pub(crate) ident: String,
     /// Its type, or the type of its variant if it is in a `oneof`.
     pub(crate) rust_type: TokenStream,
@@ -23,7 +21,6 @@ pub(crate) struct MessageField {
     pub(crate) accepts: Accepts,
     /// If it is in a `oneof`: the path of its variant, and whether the value is boxed.
     pub(crate) variant: Option<(TokenStream, bool)>,
-    /// Whether the schema marks it as deprecated.
     pub(crate) is_deprecated: bool,
 }
 

@@ -33,7 +33,6 @@ const RESERVED_MODULES: [&str; 16] = [
     "usize",
 ];
 
-/// The package of the well-known types.
 const WELL_KNOWN_PACKAGE: &str = "google.protobuf";
 
 /// Where the well-known types come from.
@@ -45,7 +44,6 @@ pub(super) enum Origin {
     Generated,
 }
 
-/// Whether a package or a type is well-known.
 pub(super) fn is_well_known(name: &str) -> bool {
     name.strip_prefix(WELL_KNOWN_PACKAGE).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
@@ -79,12 +77,9 @@ enum Presence {
     Implicit,
 }
 
-/// A field of a message.
 #[derive(Clone, Debug)]
 pub(super) struct NamedField {
-    /// Its name in the schema.
     pub(super) name: String,
-    /// Its name in JSON.
     pub(super) json: String,
     /// The struct field that holds it, or that holds its `oneof`.
     pub(super) ident: String,
@@ -318,8 +313,7 @@ fn values(
     renamed_values
 }
 
-/// Assigns names to the fields of a message and its nested messages, and updates their type references to the new
-/// names.
+/// Names the fields of a message and its nested messages, and updates their type references.
 fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, names: &mut Names) {
     for inner in &mut message.nested_type {
         members(inner, &format!("{full_name}.{}", inner.name()), presence, names);

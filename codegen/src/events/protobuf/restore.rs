@@ -49,7 +49,6 @@ impl Names {
     }
 }
 
-/// Replaces string literals in the tokens.
 fn replaced(tokens: TokenStream, replacements: &[(String, String)]) -> TokenStream {
     let token = |token: TokenTree| match token {
         TokenTree::Group(group) => {

@@ -16,7 +16,6 @@ use crate::services::syntax::is_inferred;
 pub(crate) struct Site<'a> {
     pub(crate) function: Ident,
     pub(crate) expression: &'a Expression,
-    /// The key type.
     pub(super) key: Payload,
     /// The value type; `Payload::Nothing` if the expression applies to a group of records.
     pub(crate) event: Payload,
