@@ -109,7 +109,6 @@ struct Reader {
 }
 
 impl StageProperties {
-    /// Whether the stage has any downstream stage.
     fn has_downstream(&self) -> bool {
         !self.readers.is_empty() || !self.repartitioned.is_empty() || !self.side_outputs.is_empty()
     }
@@ -154,7 +153,7 @@ impl<'a> Flow<'a> {
         flow
     }
 
-    /// Whether the values of a stage may be null. The facts of its upstream stages must already be computed.
+    /// Whether the values of a stage may be null. The properties of its upstream stages must already be computed.
     fn has_tombstones(&self, index: usize) -> bool {
         let stage = &self.processor.flow[index];
         let of_inputs = || stage.inputs.iter().any(|input| self.properties[input.value.0].tombstones);
@@ -267,7 +266,6 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     }
 }
 
-/// Whether the tokens contain the identifier `word`.
 pub(crate) fn mentions(tokens: &TokenStream, word: &str) -> bool {
     tokens.clone().into_iter().any(|token| match token {
         proc_macro2::TokenTree::Ident(ident) => ident == word,
@@ -327,8 +325,7 @@ impl Flow<'_> {
         self.signature(&quote!(pub(crate) fn #name), doc, &key, ("event", &event), part, &body)
     }
 
-    /// Runs `forward` with the event time extracted from the value, if the stage has `time`. A tombstone uses its
-    /// record timestamp.
+    /// Runs `forward` with the value's event time, if the stage has `time`. A tombstone uses its record timestamp.
     fn timed(&self, stage: usize, forward: &TokenStream) -> TokenStream {
         if self.processor.flow[stage].time.is_none() {
             return forward.clone();

@@ -137,7 +137,6 @@ const DERIVED: [&str; 13] = [
 const ARGUMENT_SUFFIXES: [&str; 4] = ["merge", "remove", "filter", "rank"];
 
 impl StageNames {
-    /// Names the functions of a processor.
     pub(crate) fn new(processor: &Processor) -> Self {
         let names: Vec<&str> = processor.flow.iter().map(|stage| stage.name.as_str()).collect();
         let methods = rust_ident::allocate(&names, rust_ident::snake_case, &NUMBERED_METHODS.map(str::to_owned).into());

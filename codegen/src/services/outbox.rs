@@ -11,7 +11,6 @@ use super::parameter::Parameter;
 use super::preamble::service_type;
 use super::settings;
 
-/// The feature of the runtime that a database needs.
 pub(super) fn feature(database: Database) -> &'static str {
     match database {
         Database::Postgres => "outbox-postgres",

@@ -13,7 +13,6 @@ use super::names::{Names, StageNames, ident};
 use super::settings;
 use super::{decider, expressions, flow, preamble};
 
-/// The modules of the crate.
 pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processor) -> Vec<Module> {
     let (stages, processor) = (StageNames::new(processor), &processor.without_unused_keys());
     let flow = Flow::new(names, service, processor, &stages);

@@ -13,7 +13,6 @@ use super::parameter::Parameter;
 use super::preamble::service_type;
 use super::{outbox, settings};
 
-/// The modules of the crate.
 pub(super) fn modules(names: &Names<'_>, service: &Service, producer: &Producer) -> Vec<Module> {
     let library = match producer.outbox {
         Some(database) => outbox::library(names, service, producer, database),

@@ -60,7 +60,6 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
     })
 }
 
-/// The name of the type.
 pub(crate) fn type_name(service: &Service) -> Ident {
     ident(if service_type(&service.name) == "Settings" { "OwnSettings" } else { "Settings" })
 }

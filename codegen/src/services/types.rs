@@ -62,7 +62,6 @@ impl Names<'_> {
         if topic.tombstones { quote!(Option<#value>) } else { value }
     }
 
-    /// The borrowed type of a payload.
     pub(super) fn borrowed(&self, payload: Payload) -> TokenStream {
         match payload {
             Payload::Bytes => quote!(&[u8]),
@@ -102,8 +101,7 @@ impl Names<'_> {
         Some(path.map_or_else(unsupported, in_glob))
     }
 
-    /// The codec's type for a logical type, if the events crate re-exports it. A schema type of the same name prevents
-    /// that.
+    /// The codec's type for a logical type, if the events crate re-exports it: not if a schema type has its name.
     pub(crate) fn reexported_type(&self, logical: Logical) -> Option<Ident> {
         let name = codec_name(logical);
         let takes = |path: &TypePath| path.at_root && path.ident == name;

@@ -20,7 +20,6 @@ use crate::proc::group::signal_process;
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, boot_id};
 use crate::state::now_millis;
 
-/// How often to check whether a process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Describes the process that serves a directory, or that last served it.

@@ -50,7 +50,6 @@ pub struct Lookup {
     pub places: Places,
 }
 
-/// The file that marks a cached distribution as complete.
 const MARKER: &str = "complete";
 
 impl Lookup {

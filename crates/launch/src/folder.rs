@@ -21,7 +21,6 @@ use worktree::Files;
 
 use crate::Error;
 
-/// The name of the state directory.
 const STATE: &str = ".topology";
 /// The lock file, which also marks the directory as created by this tool.
 const LOCK: &str = "lock";

@@ -26,8 +26,7 @@ pub const REGISTRY_PORT: u16 = 18081;
 /// How many ports above the preferred port are searched.
 const SEARCH_RANGE: u16 = 500;
 
-/// The ports of [`Mode::Any`]. They are below the ephemeral range, so no outgoing connection can take one before it is
-/// bound.
+/// The ports of [`Mode::Any`]: below the ephemeral range, so no outgoing connection takes one before it is bound.
 const ANY_PORT: std::ops::Range<u16> = 20_000..32_000;
 
 /// How ports are chosen.

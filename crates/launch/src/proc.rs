@@ -34,7 +34,6 @@ pub fn environment_variable(pid: u32, name: &str) -> Option<String> {
     host::current().environment_variable(pid, name)
 }
 
-/// Whether a process belongs to the current user.
 pub(crate) fn is_of_this_user(pid: u32) -> bool {
     host::current().user(pid) == Some(rustix::process::geteuid().as_raw())
 }

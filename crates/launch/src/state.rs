@@ -104,14 +104,12 @@ impl ProcessRecord {
         self.phase == Phase::Exited && self.exit_status == Some(0)
     }
 
-    /// Whether there is no need to wait for the process: it is ready, has finished, or is the console, which is
-    /// optional.
+    /// Whether nothing needs to wait for the process: it is ready, has finished, or is the optional console.
     pub(crate) fn is_settled(&self) -> bool {
         self.phase == Phase::Ready || self.has_finished() || self.kind == Kind::Console
     }
 
-    /// Whether the process is in a terminal phase without having finished or been stopped. The console never counts as
-    /// failed.
+    /// Whether the process is in a terminal phase without having finished or been stopped. Never true of the console.
     pub(crate) fn has_failed(&self) -> bool {
         self.phase.is_over() && self.phase != Phase::Stopped && !self.is_settled()
     }
@@ -238,7 +236,6 @@ pub(crate) fn remove(path: &std::path::Path) -> Result<(), Error> {
     }
 }
 
-/// The current time, in milliseconds since the Unix epoch.
 pub(crate) fn now_millis() -> u64 {
     let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)

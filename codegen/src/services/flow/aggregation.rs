@@ -11,7 +11,6 @@ use crate::services::aggregate::AggregateResult;
 use crate::services::constructor::Value;
 
 impl Flow<'_> {
-    /// The output values of the aggregation in stage `index`.
     pub(super) fn results<'a>(&self, index: usize, aggregate: &'a Aggregate) -> Vec<AggregateResult<'a>> {
         AggregateResult::all((self.names, self.stages), self.processor, aggregate, index)
     }
@@ -261,8 +260,7 @@ impl Flow<'_> {
         }
     }
 
-    /// Runs `forward` with the variable `time` as event time and, if a downstream stage needs it, with the variable
-    /// `window`.
+    /// Runs `forward` with the variable `time` as event time, and with `window` if a downstream stage needs it.
     pub(super) fn emit(&self, index: usize, forward: &TokenStream) -> TokenStream {
         let needs_window = |(stage, context): (&Stage, &RecordContext)| {
             (context.has_window || matches!(stage.operation, Operation::Suppress { .. }))

@@ -149,7 +149,6 @@ impl Flow<'_> {
     }
 }
 
-/// The variable with the rows of a stage.
 fn variable(stage: StageId) -> Ident {
     format_ident!("rows_{}", stage.0)
 }

@@ -10,10 +10,8 @@ use crate::services::consumer::record_limit;
 use crate::services::names::{Names, StageNames};
 use crate::services::preamble;
 
-/// The method of an `enrich`.
 pub(crate) struct Method {
     pub(crate) name: Ident,
-    /// The types of its parameters and result.
     pub(crate) key: TokenStream,
     pub(crate) event: TokenStream,
     pub(crate) return_type: TokenStream,

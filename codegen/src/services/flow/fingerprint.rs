@@ -44,8 +44,7 @@ impl Flow<'_> {
         Some(hash(&input))
     }
 
-    /// The fingerprint of an aggregation in release 0.1.0, if it differs because it did not cover the schema of the
-    /// result.
+    /// The fingerprint of an aggregation in release 0.1.0, if it differs because it omitted the result's schema.
     pub(in crate::services) fn unversioned_fingerprint(&self, id: StageId) -> Option<u32> {
         let Operation::Aggregate(aggregate) = &self.processor.stage(id).operation else { return None };
         Some(hash(&self.accumulator_fingerprint_input(id, aggregate)))

@@ -200,8 +200,7 @@ impl Flow<'_> {
         let (store, due, look_up) = (self.stages.stage(index), self.stages.pair(index), self.stages.call(index));
         let (name, stream) = (self.name(index), self.processor.stage(from));
         let row = self.to_stored(stream.value, &quote!(event));
-        // The table retains the version that a buffered record needs, so the version can only have expired before
-        // buffering.
+        // The table retains the version that a buffered record needs, so it can only expire before buffering.
         let expired = self.report_expired_versions(index, with);
         let buffer = quote! {
             #expired
@@ -236,8 +235,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The statements that stop the versioned tables of a sub-topology from expiring rows that delayed records will
-    /// look up.
+    /// The statements that keep a sub-topology's versioned tables from expiring rows that delayed records need.
     pub(super) fn retain_versions(&self, part: &Part) -> TokenStream {
         let mut joins: BTreeMap<StageId, Vec<Ident>> = BTreeMap::new();
         for id in &part.stages {

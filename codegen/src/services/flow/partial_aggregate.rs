@@ -206,8 +206,7 @@ impl Flow<'_> {
     }
 }
 
-/// Whether all arguments are plain variables or fields. A computed argument may fail, and the failure belongs to a
-/// single record.
+/// Whether all arguments are plain variables or fields. A computed one may fail, which must fail only its record.
 fn takes_plain_values(aggregate: &Aggregate) -> bool {
     aggregate.results.iter().all(|(_, outcome)| match outcome {
         Outcome::Function { filter: Some(_), .. } => false,

@@ -18,8 +18,7 @@ impl Flow<'_> {
         Some(quote!(#check.map_err(HandlerError::reject)?;))
     }
 
-    /// A `Result` expression that checks whether the state in the variable `kept` is in range; `None` if stored state
-    /// always is.
+    /// A `Result` expression that checks that the variable `kept` is in range; `None` if stored state always is.
     fn stored_range(&self, index: usize) -> Option<TokenStream> {
         self.range_check(index).filter(|_| self.tolerates_overflow(index))
     }
@@ -38,8 +37,7 @@ impl Flow<'_> {
         both(self.has_rows(index), self.stored_range(index).map(|range| quote!(#range.is_ok())))
     }
 
-    /// Like [`has_result`](Self::has_result), for state that has just changed. It also reports a result that is out of
-    /// range.
+    /// Like [`has_result`](Self::has_result), for state that has just changed. Also reports an out-of-range result.
     pub(super) fn has_new_result(&self, index: usize) -> Option<TokenStream> {
         let dropped = self.dropped(index, "OutOfRange");
         let fits = |range| quote!(#range.inspect_err(|error| { error.log(); #dropped }).is_ok());

@@ -20,7 +20,6 @@ impl Flow<'_> {
         self.retractions.are_emitted_by(StageId(stage))
     }
 
-    /// The type of the changes that a stage emits.
     pub(super) fn change_type(&self, stage: usize) -> TokenStream {
         let row = self.store_value_type(self.processor.flow[stage].value);
         quote!(stream::Change<#row>)
@@ -31,8 +30,7 @@ impl Flow<'_> {
         self.forward_change_to(index, &self.properties[index].readers, key)
     }
 
-    /// Forwards the variable `change` to the stage's repartition topic, and to `readers` among the stages that it calls
-    /// directly.
+    /// Forwards the variable `change` to the stage's repartition topic, and directly to `readers`.
     pub(super) fn forward_change_to(&self, index: usize, readers: &[Reader], key: &TokenStream) -> TokenStream {
         // A stage that forwards its input unchanged already holds a reference.
         let is_borrowed = matches!(self.processor.flow[index].operation, Operation::Else | Operation::Peek { .. });
@@ -113,7 +111,6 @@ impl Flow<'_> {
         quote!({ let row = event; #borrow #call.#passed })
     }
 
-    /// Applies a map to a row.
     fn map_row(&self, index: usize, from: StageId, mapping: &Mapping, into: Payload) -> TokenStream {
         let borrow = self.borrow_row(self.processor.stage(from).value);
         let computed = self.stored(into, &self.mapped(index, mapping, into, &self.arguments(index, from)));

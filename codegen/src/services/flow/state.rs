@@ -32,7 +32,6 @@ pub(super) struct StateNames {
 }
 
 impl StateNames {
-    /// The per-key accumulator type of a stage, if it has one.
     pub(super) fn accumulator(&self, stage: usize) -> Option<&Ident> {
         self.accumulators[stage].as_ref()
     }

@@ -34,8 +34,7 @@ pub struct Client {
 /// stopping. [`Run::begin`](crate::run::Run::begin) then reports that the project is locked.
 pub async fn connect(project: &Project) -> Result<Option<Client>, Error> {
     let state = match State::load(project) {
-        // A state file from a checkout can name any socket and any live process, but cannot contain the current boot
-        // id.
+        // A state file from a checkout can name any socket and any live process, but not the current boot id.
         Ok(Some(state)) if state.supervisor.is_alive() && state.boot == boot_id()? => state,
         // The state file is missing, corrupt or stale, but a supervisor may still be running.
         Ok(_) | Err(Error::Corrupt { .. }) => return connect_without_state(project).await,
@@ -46,8 +45,7 @@ pub async fn connect(project: &Project) -> Result<Option<Client>, Error> {
     Ok(is_listening.then_some(Client { socket, state }))
 }
 
-/// Requests the state over the socket's default path. The response of this user's supervisor takes precedence over the
-/// file.
+/// Requests the state over the default socket path. A response from this user's supervisor overrides the file.
 async fn connect_without_state(project: &Project) -> Result<Option<Client>, Error> {
     let socket = socket::path(project);
     // A supervisor never creates a symbolic link. A link from a checkout could lead to another project's supervisor.
@@ -98,14 +96,12 @@ impl Client {
         }
     }
 
-    /// Stops all processes and waits until they have exited, passing events to `on_event`. The supervisor exits
-    /// afterwards.
+    /// Stops all processes and waits until they have exited, passing events to `on_event`. The supervisor then exits.
     pub async fn stop(&self, urgency: Urgency, mut on_event: impl FnMut(Event)) -> Result<(), Error> {
         match self.send_request(&Request::Stop { urgency }, &mut on_event).await {
             Ok(Response::Done) => Ok(()),
             Ok(other) => Err(self.unexpected(&other)),
-            // The supervisor may exit after stopping its last process but before responding. That also counts as
-            // success.
+            // The supervisor may exit after stopping its last process but before responding, which is a success.
             Err(Error::Control { source, .. }) if self.supervisor_exits(&source).await => Ok(()),
             Err(error) => Err(error),
         }
@@ -186,7 +182,6 @@ fn in_millis(limit: Duration) -> u64 {
     u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Whether the error means that no process listens on the socket.
 fn is_not_listening(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused)
 }

@@ -60,8 +60,7 @@ fn describe(version: &KafkaVersion, brokers: u8, coordination: Coordination) -> 
     format!("Apache Kafka {version} with {brokers} broker{plural} and `{}`", coordination.as_str())
 }
 
-/// Generates a cluster id as Kafka does: 16 random bytes as 22 characters of URL-safe base64, not starting with a
-/// hyphen.
+/// Generates a cluster id as Kafka does: 16 random bytes as 22 URL-safe base64 characters, with no leading hyphen.
 fn new_cluster_id() -> Result<String, Error> {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     loop {

@@ -5,18 +5,14 @@ use std::path::Path;
 use super::properties;
 use crate::distribution::Distribution;
 
-/// The memory limits of a broker. A heap of 256 MiB is enough, because the log cleaner's buffer is configured to be
-/// small.
+/// The memory limits of a broker. A heap of 256 MiB is enough with the small log cleaner buffer that is configured.
 const BROKER: &[&str] = &["-Xms128m", "-Xmx256m", "-XX:MaxDirectMemorySize=128m"];
 
-/// The heap of a ZooKeeper node.
 const ZOOKEEPER: &[&str] = &["-Xms32m", "-Xmx64m"];
 
-/// The heap of a short-lived tool.
 const TOOL: &[&str] = &["-Xmx128m"];
 
-/// Favours startup time over peak throughput. The JVM exits when it runs out of memory, so that the supervisor restarts
-/// it.
+/// Favours startup time over peak throughput. A JVM that runs out of memory exits, so the supervisor restarts it.
 const FAST_STARTUP: &[&str] = &[
     "-XX:+UseSerialGC",
     "-XX:TieredStopAtLevel=1",

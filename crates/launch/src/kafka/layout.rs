@@ -12,14 +12,12 @@ const ENSEMBLE_SIZE: u8 = 3;
 /// The name of the data directory inside a node's directory.
 pub(super) const DATA: &str = "data";
 
-/// The nodes of a cluster.
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) zookeepers: Vec<ZooKeeperNode>,
     pub(super) brokers: Vec<BrokerNode>,
 }
 
-/// A node of a ZooKeeper ensemble.
 #[derive(Debug)]
 pub(super) struct ZooKeeperNode {
     pub(super) id: u8,

@@ -51,13 +51,11 @@ const SMALL_BROKER: &[(&str, &str)] = &[
     ("transaction.state.log.num.partitions", "5"),
 ];
 
-/// The settings that the user cannot override: the node's id and roles, its data directory, its listeners and the
-/// quorum.
+/// The settings that the user cannot override: the node's id, roles, data directory and listeners, and the quorum.
 fn node_settings(spec: &ClusterSpec, layout: &Layout, node: &BrokerNode) -> BTreeMap<String, String> {
     let client = format!("PLAINTEXT://{}", node.address());
     let mut settings = BTreeMap::from([
-        // Relative to the working directory, because this comma-separated list cannot hold a path that contains a
-        // comma.
+        // Relative to the working directory, because a path in this comma-separated list cannot contain a comma.
         ("log.dirs".to_owned(), DATA.to_owned()),
         ("inter.broker.listener.name".to_owned(), "PLAINTEXT".to_owned()),
     ]);
@@ -109,8 +107,7 @@ pub(super) fn zookeeper(layout: &Layout, node: &ZooKeeperNode) -> String {
     render(&settings)
 }
 
-/// The file name and content of the logging configuration, which writes warnings and the server's lifecycle messages to
-/// stdout.
+/// The name and content of the logging configuration file. Warnings and server lifecycle messages go to stdout.
 pub(super) fn logging(version: &KafkaVersion) -> (&'static str, &'static str) {
     if version.has_zookeeper() { ("log4j.properties", LOG4J_1) } else { ("log4j2.properties", LOG4J_2) }
 }
@@ -153,8 +150,7 @@ fn render(settings: &BTreeMap<String, String>) -> String {
     text
 }
 
-/// Escapes text for a Java properties file, in which a backslash starts an escape and only ASCII is safe in every
-/// version.
+/// Escapes text for a Java properties file, where a backslash escapes and only ASCII is safe in every version.
 fn escaped(text: &str) -> String {
     let mut result = String::with_capacity(text.len());
     for character in text.chars() {

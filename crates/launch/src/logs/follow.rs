@@ -12,7 +12,6 @@ use super::sink::numbered;
 use crate::Error;
 use crate::folder::EnvironmentFolder;
 
-/// How often the files are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A stream of the new lines in several logs, like `tail -F`.

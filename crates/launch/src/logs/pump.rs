@@ -16,8 +16,7 @@ const MAX_LINE: usize = 64 << 10;
 /// How long to wait for the remaining output of an exited process, whose pipes another process may still hold open.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The tasks that read the stdout and stderr of one child process. They finish at EOF, and are aborted when this is
-/// dropped.
+/// The tasks that read the stdout and stderr of one child process. They finish at EOF, and are aborted on drop.
 #[derive(Debug)]
 pub(crate) struct Pumps {
     tasks: Vec<JoinHandle<()>>,

@@ -57,7 +57,6 @@ impl Sink {
         Ok(Self { name: name.into(), inner: Arc::new(Mutex::new(inner)) })
     }
 
-    /// The process name.
     pub(crate) fn name(&self) -> &str {
         &self.name
     }
@@ -87,8 +86,7 @@ impl Sink {
         })
     }
 
-    /// Records a restart. The next write clears the retained lines, so that they show the error of a crash loop only
-    /// once.
+    /// Records a restart. The next write clears the retained lines, so that a crash loop's error appears only once.
     pub(crate) fn restart(&self) {
         self.lock().is_last_outdated = true;
     }
@@ -104,7 +102,6 @@ impl Sink {
 }
 
 impl Inner {
-    /// Whether `length` more bytes fit into the current file.
     fn has_room(&self, length: usize) -> bool {
         self.size + length as u64 <= self.rotation.max_bytes
     }

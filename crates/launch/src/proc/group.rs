@@ -47,7 +47,6 @@ pub(crate) fn signal_group(leader: u32, signal: Signal) {
     }
 }
 
-/// Signals one process.
 pub(crate) fn signal_process(process: u32, signal: Signal) {
     if let Some(pid) = pid(process) {
         let _ = kill_process(pid, signal);

@@ -43,7 +43,6 @@ enum SignalTarget {
     Process,
 }
 
-/// How often to check whether the orphans have exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Stops the orphans in shutdown order (services, registry, brokers, ZooKeeper), and then deletes the old state file.

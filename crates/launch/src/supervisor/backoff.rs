@@ -47,9 +47,7 @@ impl Default for Settings {
 /// Whether to restart a process that exited on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RestartDecision {
-    /// Restart it after this delay.
     After(Duration),
-    /// Do not restart it: it is in a crash loop.
     CrashLoop,
 }
 

@@ -55,7 +55,6 @@ fn unbound() -> Check {
     Arc::new(|| Box::pin(async { Err("its readiness check is not known to the supervisor".to_owned()) }))
 }
 
-/// The timeout of one probe.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a process with [`Probe::Alive`] must run.
@@ -74,7 +73,6 @@ impl Probe {
         Self::Custom(CustomProbe { label: label.into(), check: Arc::new(move || Box::pin(check())) })
     }
 
-    /// Runs the probe once.
     pub(crate) async fn run(&self) -> Result<(), String> {
         let request = async {
             match self {

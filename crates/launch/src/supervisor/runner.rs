@@ -19,8 +19,7 @@ use crate::proc::group::Group;
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, PROJECT_VARIABLE, RUN_VARIABLE, random};
 use crate::state::{Phase, ProcessRecord, State, now_millis};
 
-/// How often to check for [`ProcessSpec::saved_file`], and how long the process may keep running after that file
-/// appears.
+/// How often to check for [`ProcessSpec::saved_file`], and how long the process may run after that file appears.
 const SAVED_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const SAVED_GRACE: Duration = Duration::from_millis(500);
 
@@ -97,10 +96,8 @@ enum Exit {
 /// Whether the process starts for the first time or restarts. A failed dependency blocks only the first start.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Attempt {
-    /// The process has never run. A failed dependency blocks it.
     First,
-    /// A failed dependency does not block a restart: one dead broker must not keep down services that can use the
-    /// others.
+    /// A failed dependency does not block a restart: one dead broker must not keep down the clients of the others.
     Restart,
 }
 
@@ -286,7 +283,6 @@ impl Runner {
         Exit::Unrequested { description, success, ready_for: ready_since.map_or(Duration::ZERO, Instant::elapsed) }
     }
 
-    /// Records that the supervisor has stopped the process.
     fn mark_stopped(&self, detail: String) {
         self.update(|record| {
             record.identity = None;

@@ -8,7 +8,6 @@ use tokio::sync::watch;
 use super::runner::Order;
 use super::{Event, StopState, Supervisor, Urgency, order};
 
-/// How often to report the processes that are still running.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Stops every process, and then releases the project's lock.

@@ -36,8 +36,7 @@ impl Kind {
         }
     }
 
-    /// The time between SIGTERM and SIGKILL: 25 s for services, 10 s for brokers, 5 s for the registry, and otherwise 3
-    /// s.
+    /// The time between SIGTERM and SIGKILL: 25 s for services, 10 s for brokers, 5 s for the registry, otherwise 3 s.
     ///
     /// A service allows 10 s for in-flight work and 10 s for acknowledgements, and then leaves its consumer group.
     /// Killing it earlier would lose records that it could still have written.

@@ -109,7 +109,6 @@ pub(crate) fn sleeper(name: &str, depends_on: &[&str]) -> ProcessSpec {
     spec
 }
 
-/// Waits until a process is gone.
 pub(crate) async fn wait_for_exit(identity: Identity) {
     let ended = async {
         while identity.is_alive() {
