@@ -41,7 +41,6 @@ fn is_recording() -> bool {
     std::env::var_os("TOPOLOGY_RECORD").is_some()
 }
 
-/// A path in `tests/fixtures/released`.
 fn fixture(name: &str) -> PathBuf {
     binary::repository().join("tests/fixtures/released").join(name)
 }
@@ -91,12 +90,10 @@ fn pack(folder: &Path, name: &str) {
     archive.into_inner().and_then(GzEncoder::finish).expect("the repository is writable");
 }
 
-/// Opens an archive of a release.
 fn archive(file: &Path) -> tar::Archive<GzDecoder<fs::File>> {
     tar::Archive::new(GzDecoder::new(fs::File::open(file).expect("the fixture is readable")))
 }
 
-/// Extracts an archive of a release into a directory.
 fn unpack(file: &Path, folder: &Path) {
     archive(file).unpack(folder).expect("the directory is writable");
 }

@@ -23,8 +23,7 @@ fn folder(files: &[&str]) -> (TempDir, std::path::PathBuf) {
     (folder, shop)
 }
 
-/// The output of an import and the manifest that it wrote. Asserts that `lint` agrees with the import on whether the
-/// manifest has errors.
+/// The output of an import and its manifest. Asserts that `lint` and the import agree on whether it has errors.
 fn imported(tool: &str, files: &[&str]) -> String {
     let (_guard, shop) = folder(files);
     let files = files.iter().filter(|file| !file.starts_with("schemas/"));

@@ -16,7 +16,6 @@ const SOURCE: &str = "#include \"rdkafka_int.h\"\n\
                       #ifdef __OPTIMIZE__\n#define LEVEL \"optimised\"\n#else\n#define LEVEL \"unoptimised\"\n#endif\n\
                       const char *version(void) { return \"<\" VERSION \" \" FEATURES \" \" LEVEL \">\"; }\n";
 
-/// The parameters of a build.
 #[derive(Clone, Copy)]
 struct Build {
     package: &'static str,

@@ -73,8 +73,7 @@ fn diff_reports_both_directions() {
     insta::assert_snapshot!(transcript(folder.path(), &["schema", "diff", "old.avsc", "new.avsc"]));
 }
 
-/// Under forward compatibility the old schema is the reader. It can no longer change, so the help suggests a change to
-/// the new schema.
+/// Under forward compatibility the reader is the old schema, which cannot change, so the help changes the new one.
 #[test]
 fn forward_checks_suggest_changes_to_the_new_schema() {
     let proto = |package: &str, kind: &str| {

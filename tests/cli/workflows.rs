@@ -102,7 +102,6 @@ fn without_an_archive_a_git_revision_is_built_and_is_the_cache_key() {
     assert_eq!(pinned.step(INSTALL).expect_code(0).stdout, "tagged\n");
 }
 
-/// A job of a workflow.
 struct Job(Value);
 
 impl Job {

@@ -124,7 +124,6 @@ fn latest_schema(scenario: &mut Scenario, topic: &str) -> (u32, Schema) {
     (id, Schema::parse_str(latest["schema"].as_str().expect("the schema is a string")).expect("the schema is Avro"))
 }
 
-/// A datum in Confluent's wire format.
 fn framed(schema_id: u32, datum: &[u8]) -> Vec<u8> {
     let mut payload = vec![0];
     payload.extend(schema_id.to_be_bytes());

@@ -33,7 +33,6 @@ use libtest_mimic::{Arguments, Failed, Trial};
 
 use scenario::Scenario;
 
-/// The name of a test function, and the function.
 type TestCase = (&'static str, fn(&mut Scenario));
 
 /// Lists the name of each scenario with its test functions.

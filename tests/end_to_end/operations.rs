@@ -40,7 +40,6 @@ pub(crate) fn scaling_a_service_lasts_until_the_next_up(scenario: &mut Scenario)
     assert_no_order_is_lost(scenario);
 }
 
-/// The number of members of a consumer group.
 pub(crate) fn members(status: &Value, group: &str) -> Option<usize> {
     let mut groups = status["groups"].as_array()?.iter();
     groups.find(|found| found["group"] == group)?["members"].as_u64()?.try_into().ok()

@@ -50,7 +50,7 @@ fn every_instance_answers_a_query(scenario: &mut Scenario, word: &str) {
     });
     assert!(listed.contains("minutes") && listed.contains("counts"), "{listed}");
     scenario.run(&["scale", "report=1"]).expect_code(0);
-    // Wait for the rebalance: the group notices only later if a member leaves in the middle of one.
+    // Wait for the rebalance to end: the group is slow to notice a member that leaves during a rebalance.
     scenario.status_until("one instance is left", 60, |status| members(status, "shop-report") == Some(1));
 }
 

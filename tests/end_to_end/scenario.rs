@@ -114,7 +114,6 @@ impl Scenario {
         status["endpoints"][name].as_str().expect("the system has this endpoint").to_owned()
     }
 
-    /// The process id of a running process.
     pub(crate) fn pid(&mut self, name: &str) -> u32 {
         let status = self.status_until(&format!("{name} runs"), 60, |status| pid_in(status, name).is_some());
         pid_in(&status, name).expect("the process is running")
@@ -205,7 +204,6 @@ pub(crate) fn processes(status: &Value) -> Vec<Identity> {
     all.filter_map(|pid| Identity::of(u32::try_from(pid.as_u64()?).ok()?)).collect()
 }
 
-/// Asserts that none of these processes is alive.
 #[track_caller]
 pub(crate) fn assert_all_exited(processes: &[Identity]) {
     let command = |process: &Identity| std::fs::read_to_string(format!("/proc/{}/cmdline", process.pid));

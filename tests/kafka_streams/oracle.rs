@@ -10,7 +10,7 @@ use topology_tests::jars;
 
 use crate::records::{InputRecord, OutputRecord};
 
-/// The JVM exits when its input is closed, which happens when the test process ends.
+/// The JVM exits when the test process ends, which closes its input.
 pub(crate) struct Oracle {
     _process: Child,
     pipes: Mutex<Pipes>,

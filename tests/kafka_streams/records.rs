@@ -76,7 +76,6 @@ pub(crate) fn letter(_: &mut fastrand::Rng, number: usize) -> String {
     char::from(b'a' + u8::try_from(number % 26).expect("the remainder fits")).to_string()
 }
 
-/// A random digit.
 pub(crate) fn digit(random: &mut fastrand::Rng, _: usize) -> String {
     random.u8(0..10).to_string()
 }

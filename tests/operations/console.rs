@@ -20,7 +20,6 @@ use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 use crate::project::TestProject;
 
-/// A running console on its own port.
 pub(crate) struct Console {
     process: ChildGuard,
     address: String,
@@ -65,7 +64,6 @@ impl Console {
         serde_json::from_str(&self.get(path, None).1).expect("valid JSON")
     }
 
-    /// Waits until a page contains `text`, and returns the page.
     #[track_caller]
     fn wait_for_text(&self, path: &str, text: &str) -> String {
         poll::until(&format!("{path} contains {text}"), 60, || {

@@ -203,7 +203,6 @@ fn flooded(count: i64, kinds: &[&str]) -> TestProject {
     project
 }
 
-/// The number of records in the retry topic of `billing`.
 fn retry_count(project: &TestProject) -> i64 {
     let output = project.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).json();
     let partitions = output["groups"][0]["partitions"].as_array().cloned().unwrap_or_default();

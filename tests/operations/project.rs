@@ -15,7 +15,6 @@ use topology_tests::kafka::Kafka;
 use topology_tests::project::edit;
 use topology_tests::registry::Registry;
 
-/// The manifest of most tests.
 const MANIFEST: &str = r"
 topology: shop
 version: 1
@@ -50,7 +49,6 @@ const VISIT: &str = r#"{ "$schema": "http://json-schema.org/draft-07/schema#", "
   "properties": { "page": { "type": "string" }, "seconds": { "type": "integer", "minimum": 0 } },
   "required": ["page"], "additionalProperties": false }"#;
 
-/// The project, its cluster and its registry.
 pub(crate) struct TestProject {
     /// `None` on Apache Kafka. The processes are declared first, so that they are killed before the directory is deleted.
     _cluster: Option<Cluster>,
@@ -91,7 +89,6 @@ impl TestProject {
         project
     }
 
-    /// Changes the manifest, and applies it.
     pub(crate) fn redeclare(&self, changes: &[(&str, &str)]) {
         for (old, new) in changes {
             edit(&self.path().join("topology.yaml"), old, new);
@@ -106,7 +103,6 @@ impl TestProject {
         partitions.iter().map(|partition| partition["position"].clone()).collect()
     }
 
-    /// Runs a command on the project.
     pub(crate) fn run(&self, args: &[&str]) -> Outcome {
         binary::run_with(self.path(), args, &self.variables())
     }
@@ -128,7 +124,6 @@ impl TestProject {
         self.run(args).transcript().split_inclusive('\n').filter(|line| !line.starts_with("Target: ")).collect()
     }
 
-    /// The configuration of a client of the project's cluster.
     pub(crate) fn client(&self) -> ClientConfig {
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", &self.servers);
@@ -165,7 +160,6 @@ pub(crate) fn feed(folder: &Path, args: &[&str], variables: &[(&str, &str)], inp
     }
 }
 
-/// Creates a directory with a manifest and its schemas.
 fn write_project(manifest: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary directory");
     fs::create_dir(folder.path().join("schemas")).expect("the directory is writable");

@@ -164,8 +164,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
     runtime.expect("a runtime starts").block_on(future)
 }
 
-/// Injects the fault into the request `from` and every `step` requests after it, one per apply, until the apply has no
-/// such request.
+/// Injects the fault into request `from`, `from + step` and so on, one per apply, until there is no such request.
 fn try_fault(from: u32, step: usize, effect: &FaultEffect, expected: &State) {
     for call in (from..).step_by(step) {
         let (state, was_injected) = block_on(with_fault(call, effect));

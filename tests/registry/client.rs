@@ -7,7 +7,6 @@ use std::time::Duration;
 use serde_json::Value;
 use topology_tests::registry::MEDIA_TYPE;
 
-/// An HTTP request.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
     pub(crate) method: String,
@@ -16,7 +15,6 @@ pub(crate) struct Request {
     pub(crate) body: Vec<u8>,
 }
 
-/// An HTTP response.
 #[derive(Clone, Debug)]
 pub(crate) struct Response {
     pub(crate) status: u16,
@@ -96,8 +94,7 @@ pub(crate) fn connect(address: SocketAddr) -> TcpStream {
 /// Reads a response until the server closes the connection.
 pub(crate) fn read(mut stream: TcpStream) -> Result<Response, String> {
     let mut bytes = Vec::new();
-    // The client's own unread bytes can cause a reset after the response, so a read error matters only if the response
-    // is missing.
+    // The client's unread bytes can cause a reset after the response, so a read error matters only without a response.
     let result = stream.read_to_end(&mut bytes);
     let text = String::from_utf8_lossy(&bytes);
     let Some((head, body)) = text.split_once("\r\n\r\n") else { return Err(format!("{result:?} after {text:?}")) };

@@ -13,7 +13,6 @@ use topology_tests::registry::Registry;
 use crate::converter;
 use crate::fixtures::start_registry;
 
-/// The addresses of the cluster and the registry that a client connects to.
 pub(crate) struct Target {
     pub(crate) servers: String,
     pub(crate) url: String,

@@ -28,7 +28,6 @@ use crate::clients::Target;
 /// The timeout for every request to the cluster.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Runs all scenarios of this client.
 pub(crate) fn run(target: &Target) {
     // Another test in this process may already have installed the provider.
     drop(rustls::crypto::ring::default_provider().install_default());
@@ -220,7 +219,6 @@ async fn administration(target: &Target) {
     value.expect("a subject may have any name");
 }
 
-/// Asserts that the registry reports a schema as incompatible with the topic's subject.
 async fn assert_incompatible(target: &Target, topic: &str, incompatible: SuppliedSchema) {
     let response = is_compatible_schema(&settings(target), format!("{topic}-value"), incompatible).await;
     assert!(!response.expect("the registry responds"), "{topic}: the schema is incompatible");

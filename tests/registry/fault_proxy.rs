@@ -8,7 +8,6 @@ use topology_tests::mock_server::{MockServer, Request, Response};
 
 use crate::client;
 
-/// The effect of a fault on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FaultEffect {
     /// The proxy responds with a store error, and does not forward the request.
@@ -21,7 +20,6 @@ pub(crate) enum FaultEffect {
     CutAfter,
 }
 
-/// An injected fault.
 #[derive(Debug)]
 struct Fault {
     effect: FaultEffect,
@@ -31,7 +29,6 @@ struct Fault {
     matched: Option<Vec<u8>>,
 }
 
-/// A running proxy.
 #[derive(Debug)]
 pub(crate) struct FaultProxy {
     pub(crate) address: SocketAddr,

@@ -38,7 +38,6 @@ pub(crate) fn wait_ready_over_tls(registry: &Registry, authority: &Path) {
     });
 }
 
-/// An Avro record schema with this name.
 pub(crate) fn record(name: &str) -> String {
     json!({ "type": "record", "name": name, "fields": [{ "name": "a", "type": ["null", "int"], "default": null }] })
         .to_string()
@@ -94,7 +93,6 @@ impl Standalone {
         self
     }
 
-    /// The bootstrap servers of the cluster.
     pub(crate) fn servers(&self) -> &str {
         &self.cluster.0.servers
     }

@@ -108,7 +108,6 @@ fn write(cluster: &Cluster, records: &[(&str, Option<&str>)]) {
     producer.flush(Duration::from_secs(20)).expect("everything is written");
 }
 
-/// Every record of the log.
 fn read(cluster: &Cluster) -> Vec<(String, Option<String>)> {
     let mut config = cluster.client_config();
     config.set("group.id", "test").set("enable.partition.eof", "true").set("enable.auto.commit", "false");

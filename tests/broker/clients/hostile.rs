@@ -51,7 +51,6 @@ fn flood_without_reading(mut stream: TcpStream) -> TcpStream {
     stream
 }
 
-/// Frames that are not valid requests.
 fn garbage() -> Vec<Vec<u8>> {
     let mut frames = vec![
         (-1_i32).to_be_bytes().to_vec(),

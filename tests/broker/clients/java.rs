@@ -30,7 +30,6 @@ pub(crate) fn run(class: &str, arguments: &[&str]) -> Run {
     run_with_input(class, arguments, "")
 }
 
-/// Splits a command line at its spaces.
 pub(crate) fn split(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
@@ -40,7 +39,6 @@ pub(crate) fn run_with_input(class: &str, arguments: &[&str], input: &str) -> Ru
     Run::with_input(command().arg(class).args(arguments), input)
 }
 
-/// The exit code and the output of a program.
 #[derive(Clone, Debug)]
 pub(crate) struct Run {
     pub(crate) code: Option<i32>,
@@ -65,14 +63,12 @@ impl Run {
         Self { code: output.status.code(), text: lines.map(|line| format!("{}\n", line.trim_end())).collect() }
     }
 
-    /// Asserts that the program exited with 0.
     #[track_caller]
     pub(crate) fn expect_success(self) -> Self {
         assert_eq!(self.code, Some(0), "{}", self.text);
         self
     }
 
-    /// Asserts that the output contains `expected`.
     #[track_caller]
     pub(crate) fn expect_output(self, expected: &str) -> Self {
         assert!(self.text.contains(expected), "{expected:?} is missing in:\n{}", self.text);

@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 
-/// One record.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub(crate) key: Option<&'static [u8]>,
@@ -59,7 +58,6 @@ impl Batch {
         self
     }
 
-    /// Sets the transactional flag.
     pub(crate) fn transactional(mut self) -> Self {
         self.attributes |= 0b1_0000;
         self

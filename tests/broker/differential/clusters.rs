@@ -52,7 +52,6 @@ impl Clusters {
         })
     }
 
-    /// Stops the clusters that were started.
     pub(crate) fn stop(&self) {
         if let Some(ours) = self.ours.get() {
             ours.lock().unwrap_or_else(PoisonError::into_inner).take();

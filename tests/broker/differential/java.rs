@@ -11,7 +11,6 @@ use topology_tests::kafka;
 /// The line that terminates a transcript.
 const END: &str = "=== end";
 
-/// A running harness.
 struct Harness {
     process: Child,
     input: ChildStdin,

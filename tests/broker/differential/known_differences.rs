@@ -3,7 +3,6 @@
 /// A scenario's name (empty for all scenarios), a substring of the lines that may differ, and the reason.
 type KnownDifference = (&'static str, &'static str, &'static str);
 
-/// The intended differences.
 pub(crate) const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     ("describe log dirs: sizes", "total_bytes", "an in-memory cluster has no disk, and reports −1 for unknown"),
     ("describe log dirs: sizes", "usable_bytes", "an in-memory cluster has no disk, and reports −1 for unknown"),

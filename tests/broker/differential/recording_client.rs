@@ -28,7 +28,6 @@ pub(crate) struct RecordingClient {
     transcript: String,
 }
 
-/// Converts a string to the protocol's string type.
 pub(crate) fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }

@@ -32,7 +32,6 @@ const WITH_SASL: [&[Scenario]; 5] = [
     authorization::cluster::SCENARIOS,
 ];
 
-/// All scenarios.
 pub(crate) fn all() -> impl Iterator<Item = Scenario> {
     let before = [
         cluster::SCENARIOS,
@@ -62,7 +61,6 @@ pub(crate) fn all() -> impl Iterator<Item = Scenario> {
     before.into_iter().chain(WITH_SASL).chain(after).flatten().copied()
 }
 
-/// Whether the scenario with this name needs a SASL listener.
 pub(crate) fn need_sasl(name: &str) -> bool {
     WITH_SASL.into_iter().flatten().any(|(known, _)| *known == name)
 }

@@ -74,7 +74,6 @@ fn extract(file: &Path, root: &Path) -> Vec<PathBuf> {
     examples
 }
 
-/// The paths of the entries of a directory.
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).expect("the directory can be listed");
     entries.map(|entry| entry.expect("the directory can be listed").path()).collect()

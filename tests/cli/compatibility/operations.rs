@@ -140,7 +140,6 @@ fn delete_topic(cluster: &Cluster, topic: &str) {
     deleted.remove(0).expect("the topic exists");
 }
 
-/// The status and the body of the response to a `GET`.
 fn get(url: &str) -> (u16, String) {
     let agent: ureq::Agent = ureq::Agent::config_builder().http_status_as_error(false).build().into();
     let mut response = agent.get(url).call().expect("the server responds");

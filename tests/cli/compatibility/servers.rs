@@ -16,7 +16,6 @@ const NOTHING_EXPIRES: [&str; 4] = [
     "--config=num.partitions=1",
 ];
 
-/// Starts a cluster of one broker on this data directory.
 pub(super) fn start_cluster(data: &Path) -> Cluster {
     Cluster::up(data, &NOTHING_EXPIRES)
 }

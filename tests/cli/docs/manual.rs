@@ -7,7 +7,6 @@ use std::path::Path;
 use topology_tests::binary;
 use topology_tests::project::copy;
 
-/// A Markdown file.
 pub(crate) struct Page {
     /// The path from the root of the repository.
     path: String,

@@ -263,7 +263,7 @@ fn services_and_exports_get_the_names_of_their_environment() {
     assert!(folder.path().join("services/probe/src/main.rs").exists());
 }
 
-/// `staging` has no prefix, and the prefix of `eu` begins with that of `dev`.
+/// `staging` has no prefix, and the prefix of `eu` begins with the prefix of `dev`.
 const OVERLAPPING: &str = "topology: shop
 version: 1
 defaults: { topics: { replication_factor: 1, partitions: 1 } }

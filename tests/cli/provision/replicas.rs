@@ -91,7 +91,6 @@ impl User {
         rates.count() > 0 || self.setting(&ResourceSpecifier::Topic("orders"), THROTTLED_REPLICAS).is_some()
     }
 
-    /// The number of partitions with a reassignment in progress.
     fn reassignments(&self) -> usize {
         let running = self.run(&["topic", "reassignments", "--format", "json"]).expect_code(0).json();
         running["reassignments"].as_array().expect("an array").len()

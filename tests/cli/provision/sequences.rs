@@ -146,7 +146,7 @@ impl Sequence<'_> {
         self.check(&output, &reviewed, &output);
     }
 
-    /// Produces two records. If the topic's current settings delete them at once, no plan is blamed.
+    /// Produces two records. Records that the topic's current settings delete at once do not count as a plan's loss.
     fn produce(&mut self) {
         let topics: Vec<String> = self.contents.keys().filter(|name| *name != "anchor").cloned().collect();
         let Some(topic) = self.rng.choice(topics) else { return };

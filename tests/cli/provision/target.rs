@@ -18,8 +18,7 @@ const COUNTER: &str = "processors:
       out: { from: count, sink: counts }
 ";
 
-/// A manifest with the environments `prod` and `staging`, in a shell where `TOPOLOGY_BOOTSTRAP_SERVERS` names the
-/// cluster of `prod`.
+/// A manifest with the environments `prod` and `staging`, in a shell whose `TOPOLOGY_BOOTSTRAP_SERVERS` is `prod`'s.
 struct Shell {
     folder: TempDir,
     prod: String,

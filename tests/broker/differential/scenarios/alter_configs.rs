@@ -27,7 +27,6 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("list config resources: each type", list_resources),
 ];
 
-/// An AlterConfigs request for one resource.
 fn alter(kind: i8, name: &str, configs: &[(&str, Option<&str>)]) -> AlterConfigsRequest {
     let configs = configs.iter().map(|(key, value)| {
         alter_configs_request::AlterableConfig::default().with_name(text(key)).with_value(value.map(text))

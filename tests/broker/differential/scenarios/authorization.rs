@@ -57,7 +57,6 @@ fn two_topics(client: &mut RecordingClient) -> (String, String) {
     (hidden, shown)
 }
 
-/// Runs `then` while the cluster resource is restricted to bob.
 fn with_restricted_cluster(client: &mut RecordingClient, then: impl FnOnce(&mut RecordingClient)) {
     restrict(client, CLUSTER, "kafka-cluster");
     then(client);

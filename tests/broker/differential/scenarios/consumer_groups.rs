@@ -123,8 +123,7 @@ fn static_member(client: &mut RecordingClient) {
     let instance = Some(text("i"));
     let request = join(client, &group, "one").with_instance_id(instance.clone());
     client.request_sorted(broker, 1, &request, in_order);
-    // The instance id is in use. Its owner then leaves temporarily (epoch −2), and finally the members leave
-    // permanently (−1).
+    // The instance id is in use. Its owner leaves temporarily (epoch −2), then the members leave permanently (−1).
     let second = request.clone().with_member_id(text("two"));
     client.request(broker, 1, &second);
     client.request(broker, 1, &keep_alive(&group, "two", -2).with_instance_id(instance.clone()));

@@ -10,7 +10,6 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("find coordinator: invalid keys", invalid_keys),
 ];
 
-/// The broker that coordinates a transactional id.
 pub(crate) fn coordinator(client: &mut RecordingClient, id: &str) -> i32 {
     coordinator_of(client, id, 1)
 }

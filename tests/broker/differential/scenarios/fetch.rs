@@ -173,7 +173,6 @@ fn limits_over_partitions(client: &mut RecordingClient) {
     }
 }
 
-/// Each partition's index, error and number of bytes.
 fn sizes(response: &FetchResponse) -> Vec<(i32, i16, usize)> {
     let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     partitions

@@ -52,7 +52,6 @@ pub(crate) fn group(client: &mut RecordingClient, name: &str) -> (GroupId, i32) 
     (group, broker)
 }
 
-/// The encoded consumer subscription to these topics.
 pub(crate) fn subscription(topics: &[StrBytes]) -> Bytes {
     let mut out = vec![0, 0];
     out.extend(i32::try_from(topics.len()).expect("few topics").to_be_bytes());

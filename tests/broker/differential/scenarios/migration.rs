@@ -230,8 +230,7 @@ fn static_member(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     let instance = Some(text("i"));
     let new = join_new(client, &group, "new").with_instance_id(instance.clone());
-    // A busy Kafka admits the member before it has computed an assignment, and would then start the classic group at
-    // generation 0.
+    // A busy Kafka admits the member before it has an assignment, and would start the classic group at generation 0.
     client.until("the member has joined", |client| (client.unrecorded(broker, 1, &new).member_epoch > 0).then_some(()));
     // The member returns with the classic protocol, without having left: the group becomes classic immediately.
     let mut request = join(&group, "").with_group_instance_id(instance.clone());

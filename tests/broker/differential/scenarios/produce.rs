@@ -37,7 +37,6 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("produce: valid and invalid partitions", valid_and_invalid_partitions),
 ];
 
-/// A Produce request for one partition of a topic of the scenario.
 pub(crate) fn request(client: &RecordingClient, topic: &str, partition: i32, records: Bytes) -> ProduceRequest {
     let data = PartitionProduceData::default().with_index(partition).with_records(Some(records));
     let topic = TopicProduceData::default().with_name(client.topic(topic)).with_partition_data(vec![data]);

@@ -35,7 +35,6 @@ fn reassign(
     AlterPartitionReassignmentsRequest::default().with_timeout_ms(10_000).with_topics(vec![topic])
 }
 
-/// Waits until these partitions have no reassignment in progress.
 fn wait_for_reassignment(client: &mut RecordingClient, name: &str, partitions: Vec<i32>) {
     let topic =
         ListPartitionReassignmentsTopics::default().with_name(client.topic(name)).with_partition_indexes(partitions);
