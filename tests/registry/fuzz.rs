@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use crate::client::{Request, Response};
 use crate::fixtures::shared;
 
-/// The number of generated requests.
 const REQUESTS: u32 = 1500;
 
 /// A request to an operation of the document.
@@ -97,7 +96,6 @@ fn case(pattern: String, method: String, parameters: &[Value], body: BoxedStrate
         .boxed()
 }
 
-/// Generates an optional value for a parameter.
 fn value(parameter: &Value) -> BoxedStrategy<Option<String>> {
     let valid = match parameter["schema"]["type"].as_str() {
         Some("boolean") => prop_oneof![Just("true".to_owned()), Just("false".to_owned())].boxed(),

@@ -52,7 +52,6 @@ impl Manifest {
         outcome
     }
 
-    /// The ids of the steps of a plan.
     fn steps(&self, args: &[&str]) -> Vec<String> {
         let plan = self.run(&[&["plan", "--format", "json"], args].concat()).json();
         let steps = plan["steps"].as_array().expect("a plan has steps").iter();

@@ -57,7 +57,6 @@ impl Secured {
         Self { cluster, files }
     }
 
-    /// The bootstrap servers of a listener.
     fn servers(&self, listener: &str) -> String {
         self.cluster.bootstrap_servers_of(listener)
     }
@@ -81,7 +80,6 @@ impl Secured {
         self.settings(&format!("{user}-{password}.properties"), &text)
     }
 
-    /// Grants a user these operations on the schemas topic.
     fn allow(&self, user: &str, operations: &[i8]) {
         let servers = self.cluster.bootstrap_servers();
         let mut admin = Connection::connect(servers.split(',').next().unwrap_or_default(), "admin");

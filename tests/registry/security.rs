@@ -193,7 +193,6 @@ pub(crate) fn status(path: &str, certificate: &Path, port: u16) -> Result<u16, S
     response.map(|response| response.status().as_u16()).map_err(|error| error.to_string())
 }
 
-/// A client that trusts only this certificate.
 pub(crate) fn client_trusting(certificate: &Path) -> Result<ureq::Agent, String> {
     let text = std::fs::read(certificate).map_err(|error| error.to_string())?;
     let root = ureq::tls::Certificate::from_pem(&text).map_err(|error| error.to_string())?;

@@ -13,7 +13,6 @@ use crate::oracle;
 
 /// The number of generated families. A family is a schema with several versions.
 const FAMILIES: u64 = 900;
-/// The number of versions in each family.
 const VERSIONS: u64 = 4;
 
 /// A generated schema, in one of several formatting styles.

@@ -36,12 +36,10 @@ const EXPLAINED: &[(&str, &str)] = &[
     ("schema::no-type", "Java accepts a file without a type, but such a file has nothing to register."),
 ];
 
-/// A generated IDL file.
 pub(crate) fn sample(seed: u64) -> String {
     Generator::new(seed).file()
 }
 
-/// The schema, or its errors.
 fn parse(text: &str) -> Result<Document, String> {
     let parsed = Document::parse_notations(&Source::new(Format::Avro, text), &[Notation::Idl], Strictness::Strict);
     let errors = parsed.findings.iter().filter(|finding| finding.severity == Severity::Error);

@@ -25,7 +25,6 @@ const PAIRS: usize = 900;
 /// The number of schemas that are generated for metaschema validation. Each also has a corrupted copy.
 const VALUES: u64 = 400;
 
-/// A generated schema.
 pub(crate) fn sample(seed: u64) -> String {
     let mut bytes = [7; 32];
     bytes[..8].copy_from_slice(&seed.to_le_bytes());

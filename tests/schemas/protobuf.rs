@@ -13,10 +13,8 @@ use schema::{Document, Format, Source, Strictness};
 
 use crate::apicurio::{Apicurio, Pair, Verdict};
 
-/// The number of generated pairs.
 const PAIRS: u64 = 500;
 
-/// A generated `.proto` file.
 pub(crate) fn sample(seed: u64) -> String {
     Generator::new(seed).file().text()
 }

@@ -33,7 +33,6 @@ const PARTITIONS: i32 = 6;
 /// One key for each partition, under the murmur2 partitioner.
 pub(crate) const KEY_OF_EACH_PARTITION: [&str; 6] = ["a0", "a14", "a9", "a2", "a4", "a1"];
 const ACCOUNTS: i64 = 40;
-/// The opening balance of each account.
 const OPENING_BALANCE: i64 = 500;
 /// The account that the caller deposits into.
 const TILL: &str = "till";
@@ -67,7 +66,6 @@ impl Decider for Account {
     }
 }
 
-/// The amount by which an event changes a balance.
 fn balance_change(event: &str) -> i64 {
     let amount = || event.rsplit(' ').next().and_then(|amount| amount.parse::<i64>().ok()).unwrap_or_default();
     match event.split(' ').next() {

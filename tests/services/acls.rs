@@ -231,7 +231,6 @@ fn exercise_services(cluster: &Listeners) {
     writer.wait_for("written 100, refused 0, others 0", 1);
 }
 
-/// Creates or deletes an ACL of the plan.
 fn set_acl(cluster: &Listeners, acl: &Value, is_granted: bool) {
     let text = |key: &str| StrBytes::from_string(acl[key].as_str().expect("the field is a string").to_owned());
     let number = |key: &str, codes: &[(&str, i8)]| {

@@ -64,7 +64,6 @@ pub(crate) fn cluster_with(settings: &[(&str, &str)]) -> Cluster {
     builder.start().expect("a cluster starts")
 }
 
-/// A librdkafka client for the cluster, with additional settings.
 pub(crate) fn client<T: FromClientConfig>(cluster: &dyn Servers, settings: &[(&str, &str)]) -> T {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers());
@@ -114,7 +113,6 @@ pub(crate) fn increase_partitions(cluster: &dyn Servers, topic: &str, partitions
     });
 }
 
-/// Sets the topic's `max.message.bytes`.
 pub(crate) fn set_max_message_bytes(cluster: &dyn Servers, topic: &str, bytes: &str) {
     administer(cluster, async |admin, options| {
         let config = AlterConfig::new(ResourceSpecifier::Topic(topic)).set("max.message.bytes", bytes);
@@ -133,7 +131,6 @@ pub(crate) fn truncate(cluster: &dyn Servers, topic: &str, partition: i32, offse
     });
 }
 
-/// Writes values to a partition.
 pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: &[impl AsRef<str>]) {
     let producer: BaseProducer = client(cluster, &[("message.max.bytes", "5000000")]);
     for value in values {
@@ -143,27 +140,23 @@ pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: 
     producer.flush(TIMEOUT).expect("the records are written");
 }
 
-/// Writes one record with a key to a partition.
 pub(crate) fn write_keyed(cluster: &dyn Servers, topic: &str, partition: i32, key: &str, value: &str) {
     let producer: BaseProducer = client(cluster, &[]);
     producer.send(BaseRecord::to(topic).partition(partition).key(key).payload(value)).expect("the queue has room");
     producer.flush(TIMEOUT).expect("the record is written");
 }
 
-/// The names of all topics.
 pub(crate) fn topics(cluster: &dyn Servers) -> Vec<String> {
     let consumer: BaseConsumer = client(cluster, &[]);
     let metadata = consumer.fetch_metadata(None, TIMEOUT).expect("the cluster responds");
     metadata.topics().iter().map(|topic| topic.name().to_owned()).collect()
 }
 
-/// The end offset of a partition.
 pub(crate) fn end_offset(cluster: &dyn Servers, topic: &str, partition: i32) -> i64 {
     let consumer: BaseConsumer = client(cluster, &[]);
     consumer.fetch_watermarks(topic, partition, TIMEOUT).expect("the cluster responds").1
 }
 
-/// The progress of a consumer group in a topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct GroupProgress {
     /// The sum of the committed offsets. A partition without one contributes its log start offset.
@@ -190,7 +183,6 @@ pub(crate) fn group_progress(cluster: &dyn Servers, group: &str, topic: &str) ->
     Ok(progress)
 }
 
-/// Succeeds if a group has no lag in a topic.
 pub(crate) fn check_caught_up(cluster: &dyn Servers, group: &str, topic: &str) -> Result<(), String> {
     match group_progress(cluster, group, topic)? {
         GroupProgress { lag: 0, .. } => Ok(()),
@@ -198,13 +190,11 @@ pub(crate) fn check_caught_up(cluster: &dyn Servers, group: &str, topic: &str) -
     }
 }
 
-/// Waits until a group has no lag in a topic.
 #[track_caller]
 pub(crate) fn wait_caught_up(cluster: &dyn Servers, group: &str, topic: &str) {
     poll::until(&format!("`{group}` has no lag in `{topic}`"), 120, || check_caught_up(cluster, group, topic));
 }
 
-/// The committed offset of a group in a partition.
 pub(crate) fn committed_offset(cluster: &dyn Servers, group: &str, topic: &str, partition: i32) -> Option<i64> {
     let consumer: BaseConsumer = client(cluster, &[("group.id", group)]);
     let mut requested = TopicPartitionList::new();

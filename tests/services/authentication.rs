@@ -130,7 +130,6 @@ impl Project {
     }
 }
 
-/// Starts a server, and discards its output.
 fn spawn_quietly(command: &mut Command) -> ChildGuard {
     ChildGuard::spawn(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()))
 }
@@ -184,7 +183,6 @@ impl Counters {
         self.written += orders.len();
     }
 
-    /// Writes input until a condition holds.
     fn feed_until(&mut self, kafka: &Kafka, what: &str, is_satisfied: impl Fn(&Self) -> bool) {
         poll::until(what, 90, || {
             self.feed(kafka);

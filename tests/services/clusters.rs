@@ -39,7 +39,6 @@ impl Killable for Kafka {
     }
 }
 
-/// Starts an Apache Kafka cluster.
 pub(crate) fn apache() -> Kafka {
     Kafka::start_with(&SETTINGS)
 }

@@ -187,7 +187,6 @@ fn kill_one(number: usize, cluster: &mut impl Killable, counters: &mut Fleet, ra
     }
 }
 
-/// Kills or restarts an instance.
 fn kill_instance(number: usize, counters: &mut Fleet, random: &mut Rng) {
     if number % 4 == 2 {
         // After a graceful restart, state is restored from the snapshot files, and the rest from the changelog.

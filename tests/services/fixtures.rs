@@ -52,7 +52,6 @@ impl Gate {
         std::fs::write(&self.path, "").expect("the directory is writable");
     }
 
-    /// Whether the gate of this service process is open.
     fn is_open() -> bool {
         std::env::var(GATE).is_ok_and(|path| Path::new(&path).exists())
     }
@@ -140,7 +139,6 @@ fn strict_copier(info: ServiceInfo, then: Then, dead_letters: Option<&'static st
     copier(info).exactly_once().on_error(OnError { then, ..OnError::default() }).failure_topics(topics)
 }
 
-/// Writes an invoice for each copy.
 struct Biller;
 
 impl Handler<Nothing, Utf8> for Biller {

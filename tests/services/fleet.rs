@@ -24,7 +24,6 @@ pub(crate) struct Fleet {
     state: TempDir,
 }
 
-/// The program that each instance runs.
 enum Program {
     /// This binary in a role.
     Role(&'static str),

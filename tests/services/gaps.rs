@@ -11,7 +11,7 @@ use crate::process::Service;
 
 const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
 
-/// Writes `count` orders with the values `WORD-NUMBER`.
+/// Writes `count` orders with the values `PREFIX-NUMBER`.
 fn write(cluster: &dyn Servers, partition: i32, prefix: &str, count: usize) -> Vec<String> {
     let values: Vec<String> = (0..count).map(|number| format!("{prefix}-{number}")).collect();
     admin::write(cluster, "orders", partition, &values);

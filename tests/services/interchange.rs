@@ -14,7 +14,6 @@ fn java(arguments: &[&str]) -> Command {
     command
 }
 
-/// Writes the rate of each customer with the Java producer.
 pub(crate) fn write_rates(cluster: &dyn Servers) {
     let written = java(&[&cluster.servers(), "write"]).status();
     assert!(written.expect("a JDK is needed").success(), "Java writes the topic `rates`");

@@ -118,8 +118,7 @@ impl<C: Killable> System<C> {
         }
     }
 
-    /// Kills brokers in one round of five. Otherwise kills, or sometimes freezes or restarts, an instance of each
-    /// service.
+    /// Kills brokers in one round of five. Otherwise kills, or sometimes freezes or restarts, one instance per service.
     fn disrupt(&mut self, round: usize, random: &mut Rng) {
         if round % 5 == 2 {
             self.cluster.kill(random.usize(..3));

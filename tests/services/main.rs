@@ -61,7 +61,6 @@ use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 
-/// The name of a test, and its function.
 type TestCase = (&'static str, fn());
 
 /// Lists test functions, with their argument if they take one, under `MODULE as "PREFIX"`.

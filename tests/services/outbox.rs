@@ -31,9 +31,8 @@ use crate::process::Service;
 
 const PAYMENTS: Topic<Utf8, Avro<Payment>> = Topic::new("payments");
 const ACCOUNTS: &str = "CREATE TABLE IF NOT EXISTS accounts (name text PRIMARY KEY, payments bigint NOT NULL)";
-/// Its row lock serializes the transactions that pay from the same account.
+/// The row lock of this update serializes the transactions that pay from the same account.
 const PAY: &str = "UPDATE accounts SET payments = payments + 1 WHERE name = $1 RETURNING payments";
-/// The variable with the URL of the database.
 pub(crate) const DATABASE: &str = "DATABASE";
 /// A variable that selects the version of the bank that declares another topic first.
 const REFUNDS_FIRST: &str = "REFUNDS_FIRST";
@@ -62,7 +61,6 @@ trait Bank {
     /// Creates any missing tables, and returns the number of payments of each account.
     async fn payments(url: &str) -> sqlx::Result<BTreeMap<String, i64>>;
 
-    /// Runs the service.
     fn run(url: &str) -> ExitCode;
 }
 

@@ -30,12 +30,10 @@ impl Service {
         Self::start_program(&program, cluster, &[&[(ROLE, role)], environment].concat())
     }
 
-    /// Starts the executable of a generated service.
     pub(crate) fn start_program(program: &Path, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
         Self::start_command(&mut Command::new(program), cluster, environment)
     }
 
-    /// Starts an executable with arguments.
     pub(crate) fn start_command(command: &mut Command, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
         let is_setting = |name: &str| name.starts_with("TOPOLOGY_") || name.starts_with("OTEL_");
         for (name, _) in std::env::vars_os().filter(|(name, _)| is_setting(&name.to_string_lossy())) {
@@ -101,7 +99,6 @@ impl Service {
         })
     }
 
-    /// Waits until `/ready` reports that the service is ready.
     #[track_caller]
     pub(crate) fn wait_ready(&self) {
         self.ready_until("the service is ready", |ready| ready["ready"] == true);
@@ -174,7 +171,6 @@ impl Drop for Service {
     }
 }
 
-/// An HTTP client with this timeout.
 fn agent(seconds: u64) -> ureq::Agent {
     let config = ureq::Agent::config_builder().http_status_as_error(false);
     config.timeout_global(Some(std::time::Duration::from_secs(seconds))).build().into()

@@ -63,7 +63,6 @@ impl BatchHandler<Utf8, Utf8> for Copier {
     }
 }
 
-/// Runs the role `scribe`.
 pub(crate) fn scribe(info: ServiceInfo) -> ExitCode {
     let kind = std::env::var(KIND).expect("the test sets the variable");
     let on_error = OnError { retries: 0, then: Then::DeadLetter, ..OnError::default() };

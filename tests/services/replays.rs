@@ -18,7 +18,6 @@ struct Replay {
     child: Child,
     stdin: Option<ChildStdin>,
     replies: Lines<BufReader<ChildStdout>>,
-    /// The state directory of the replay.
     _folder: TempDir,
 }
 
@@ -36,7 +35,6 @@ impl Replay {
         replay
     }
 
-    /// The next reply on the process's stdout.
     fn next_reply(&mut self) -> Value {
         let line = self.replies.next().expect("another reply follows").expect("stdout can be read");
         serde_json::from_str(&line).expect("the output is JSON")

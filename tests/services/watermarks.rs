@@ -67,12 +67,10 @@ impl Project {
         executables::run(&self.folder, arguments)
     }
 
-    /// Creates the project's topics.
     fn apply(&self, cluster: &dyn Servers) {
         self.run(&["apply", "--yes", "--bootstrap-servers", &cluster.servers()]).expect_code(0);
     }
 
-    /// Starts one instance of the processor.
     fn start(&self, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Service {
         Service::start_program(&self.program, cluster, environment)
     }

@@ -41,7 +41,6 @@ pub(crate) fn create(list: &Path) {
     }
 }
 
-/// The location of the archive, if one is to be used.
 pub(crate) fn path() -> Option<PathBuf> {
     std::env::var_os("TOPOLOGY_TEST_CLASS_ARCHIVE").map(PathBuf::from)
 }

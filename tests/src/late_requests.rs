@@ -157,7 +157,7 @@ impl Shared {
         }
     }
 
-    /// Delivers the held request of the same producer if its next transaction has records, and holds this one back if it is due.
+    /// Delivers the producer's held request if its next transaction has records. Holds back `frame` if a delay is due.
     fn intercept(&self, frame: &[u8]) -> io::Result<Symptom> {
         let (api, mut state) = (number_at(frame, 4), self.state());
         if !matches!(api, PRODUCE | TXN_OFFSET_COMMIT | END_TXN) {

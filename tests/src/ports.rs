@@ -3,8 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::sync::atomic::{AtomicU16, Ordering};
 
-/// The range is below the ephemeral ports, so an outgoing connection cannot take a free port before its server binds
-/// it.
+/// The range is below the ephemeral ports, so no outgoing connection takes a free port before its server binds it.
 const FIRST: u16 = 12_000;
 const COUNT: u16 = 20_000;
 
@@ -38,8 +37,7 @@ fn next_free() -> u16 {
     candidates.find(|port| reserve(*port)).expect("one of twenty thousand ports is free")
 }
 
-/// Reserves a free TCP port among all test processes, by holding the UDP port of the same number until this process
-/// exits.
+/// Reserves a free TCP port among all test processes, by holding the same UDP port until this process exits.
 fn reserve(port: u16) -> bool {
     let address = (Ipv4Addr::LOCALHOST, port);
     let reservation = UdpSocket::bind(address).ok().filter(|_| TcpListener::bind(address).is_ok());

@@ -69,8 +69,7 @@ pub fn once(name: &str, create: impl FnOnce() -> PathBuf) -> PathBuf {
     folder
 }
 
-/// Keeps other tests from building until the lock is dropped. This is for projects whose executables have the same
-/// names.
+/// Keeps other tests from building until the lock is dropped. For projects whose executables have the same names.
 pub fn build_lock() -> File {
     file_lock::acquire("project-build")
 }

@@ -46,8 +46,7 @@ impl<'a> Team<'a> {
         assert_contains(&output, expected);
     }
 
-    /// Repeats a command until its output contains `expected`, because brokers learn of a change shortly after the
-    /// controller.
+    /// Repeats a command until its output contains `expected`, because brokers lag slightly behind the controller.
     pub fn wait_for(&self, arguments: &[&str], expected: &str) {
         poll::until(expected, 20, || {
             let output = self.run(arguments).transcript();

@@ -4,7 +4,6 @@ use serde_json::{Map, Value, json};
 
 use crate::random::Random;
 
-/// Generates schemas and edited versions of them.
 pub(crate) struct Generator {
     random: Random,
     /// The number of named types so far, from which their names are derived.

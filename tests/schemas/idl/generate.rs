@@ -2,7 +2,6 @@
 
 use crate::random::Random;
 
-/// Generates IDL files.
 pub(crate) struct Generator {
     random: Random,
     /// The types that can be referenced, each with a valid default if one is known.

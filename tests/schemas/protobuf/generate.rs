@@ -9,7 +9,6 @@ const SCALARS: [&str; 15] = [
 ];
 const NAMES: [&str; 8] = ["id", "amount", "created_at", "tags", "note", "status", "lines", "zip_code"];
 
-/// Generates `.proto` files.
 pub(crate) struct Generator {
     random: Random,
     /// A counter for unique names and numbers.

@@ -83,8 +83,7 @@ impl Kafka {
         Self { _lock: Some(lock), ..kafka }
     }
 
-    /// Deletes all topics without a reserved prefix, and the ownership records. Kafka deletes their committed offsets
-    /// too.
+    /// Deletes all topics without a reserved prefix, and the ownership records. Kafka also deletes their offsets.
     pub fn delete_unreserved_topics(&self) {
         let admin: AdminClient<DefaultClientContext> = self.client().create().expect("a client can be created");
         let options = AdminOptions::new().operation_timeout(Some(REQUEST_TIMEOUT));

@@ -70,8 +70,7 @@ impl<'a> Manifest<'a> {
         output
     }
 
-    /// Repeats a command until its output contains `expected`, because brokers learn of a change shortly after the
-    /// controller.
+    /// Repeats a command until its output contains `expected`, because brokers lag slightly behind the controller.
     pub(crate) fn wait_for(&self, principal: &str, command: &str, expected: &str) {
         poll::until(expected, 20, || {
             let output = self.run(principal, command).transcript();

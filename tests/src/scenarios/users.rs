@@ -27,8 +27,7 @@ struct UserProject<'a> {
     output: String,
 }
 
-/// Takes a user through its life cycle. Clients of `open` are authorized for everything, and clients of `sasl` must log
-/// in.
+/// Takes a user through its life cycle. Clients of `open` may do everything, and clients of `sasl` must log in.
 pub fn a_user_is_created_changed_and_deleted(open: &str, sasl: &str) {
     let folder = project::manifest(TOPICS);
     let mut desk = UserProject { folder: folder.path(), open, sasl, output: String::new() };
