@@ -66,8 +66,7 @@ pub(crate) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure>
     Ok(old)
 }
 
-/// Loads the project at a revision, even if it has moved since, and returns the revision's files too. `None` if the
-/// project is new.
+/// Loads the project and its files at a revision, even if it has moved since. `None` if the project is new.
 fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>, Failure> {
     if git::is_unborn(&project.root, revision) {
         return Ok(None);

@@ -35,7 +35,6 @@ const CARGO_FILES: [&str; 6] =
 pub(crate) enum Profile {
     /// Compiles quickly. The default of `up`.
     Dev,
-    /// Optimised.
     Release,
 }
 
@@ -54,7 +53,6 @@ impl Profile {
     }
 }
 
-/// The result of a build.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BuildOutput {
     /// The executables of the workspace, by name: those of the services, and any that the user has added.
@@ -165,7 +163,6 @@ fn command(root: &Path, profile: Profile, run: &RunId, terminal: Terminal) -> He
     helper.env("CARGO_TERM_PROGRESS_WHEN", "always").env("CARGO_TERM_PROGRESS_WIDTH", "160")
 }
 
-/// The collected output of Cargo.
 #[derive(Debug, Default)]
 struct CargoOutput {
     executables: BTreeMap<String, PathBuf>,

@@ -56,7 +56,6 @@ pub(crate) struct Scope {
     pub(crate) terminal: Terminal,
 }
 
-/// Dispatches the parsed command.
 pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let scope = Scope { global: cli.global, terminal };
     match cli.command {

@@ -37,7 +37,6 @@ struct BuildProgress {
 }
 
 impl Progress {
-    /// Starts the clock. The log file is optional.
     pub(super) fn new(terminal: Terminal, log: Option<File>) -> Self {
         let bar = terminal.progress("{spinner} {pos} of {len} crates built in {elapsed}, now {msg}");
         let now = Instant::now();
@@ -85,7 +84,6 @@ impl Progress {
         }
     }
 
-    /// Removes the progress bar.
     pub(super) fn finish(&self) {
         self.bar.finish_and_clear();
     }

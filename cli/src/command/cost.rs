@@ -44,7 +44,6 @@ pub(crate) fn run(args: &CostArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     Ok(ExitStatus::Clean)
 }
 
-/// The estimates.
 #[derive(Debug)]
 struct CostReport {
     /// One for each provider that has prices in the region; never empty.
@@ -82,7 +81,6 @@ fn compare(
     Ok(())
 }
 
-/// The load and the prices to estimate with.
 #[derive(Debug)]
 struct Estimator {
     load: Load,

@@ -202,8 +202,7 @@ fn warn_of_external_topics(topology: &Topology, environment: &Environment, scope
     }
 }
 
-/// Warns about the files of an earlier export that were not replaced, because `kubectl apply -f` would still apply
-/// them.
+/// Warns about leftover files of an earlier export, because `kubectl apply -f` would still apply them.
 fn warn_of_stale_files(written: &[File], output: &ExportOutput, scope: &Scope) {
     let others = kubernetes::file_names().filter(|name| written.iter().all(|file| file.name != *name));
     let paths = others.filter_map(|name| Some(output.folder.as_ref()?.join(name)));

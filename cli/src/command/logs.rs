@@ -42,7 +42,6 @@ pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     }
 }
 
-/// The logs of an environment.
 struct Logs {
     folder: EnvironmentFolder,
     /// The running processes, or else those that the manifest declares.
@@ -117,7 +116,6 @@ impl Logs {
         file == name || is_instance && !is_of_another()
     }
 
-    /// The names of all processes that have a log.
     fn files(&self) -> BTreeSet<String> {
         let entries = self.folder.files().list(self.folder.logs()).into_iter().flatten();
         entries.filter_map(|entry| entry.name.to_str()?.strip_suffix(".log").map(str::to_owned)).collect()

@@ -58,7 +58,6 @@ struct Job<'a> {
     mode: Mode,
     has_console: bool,
     console_writes: bool,
-    /// How long services may take to become ready.
     ready_timeout: Duration,
     /// Whether this is the background process of `--detach`.
     is_detached: bool,
@@ -235,8 +234,8 @@ impl Job<'_> {
         execution::outcome(&report, self.terminal).map(drop)
     }
 
-    /// Applies the plan. This follows the build, because a registered schema constrains all later versions, and one
-    /// that does not compile may still be changed.
+    /// Applies the plan. This follows the build, because a registered schema constrains all later versions, and a
+    /// schema that does not compile may still change.
     async fn apply(&self, planned: &Planned) -> Result<(), Failure> {
         let Planned { connection, plan, desired } = planned;
         if plan.steps.is_empty() {

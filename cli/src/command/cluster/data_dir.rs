@@ -71,7 +71,6 @@ pub(super) fn brokers(folder: &Path) -> Result<Option<u16>, Failure> {
     Ok(last.filter(|record| !record.ephemeral).map(|record| count(&record)))
 }
 
-/// The log file of a background cluster.
 pub(super) fn log(folder: &Path) -> PathBuf {
     folder.join("cluster.log")
 }

@@ -145,7 +145,6 @@ fn command_failed(error: &ClientError) -> Failure {
     }
 }
 
-/// Describes an active fault.
 pub(super) fn describe(fault: &Fault) -> String {
     match fault {
         Fault::BrokerStopped { broker } => format!("broker {broker} is stopped"),

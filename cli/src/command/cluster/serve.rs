@@ -16,7 +16,6 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
 
-/// The configuration of a cluster process.
 #[derive(Clone, Debug)]
 pub(super) struct ClusterServer {
     pub(super) folder: PathBuf,

@@ -138,7 +138,7 @@ async fn ready(mut child: Child, server: &ClusterServer) -> Result<Record, Failu
         .help(format!("its log is `{}`", data_dir::log(&server.folder).display())))
 }
 
-/// The error of a cluster that exited during startup, with the end of its log.
+/// The failure for a cluster that exited during startup, with the end of its log.
 fn exited_early(log: &Path) -> Failure {
     let text = worktree::Files::TRUSTED.read_text(log).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();

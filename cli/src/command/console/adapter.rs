@@ -27,7 +27,6 @@ pub(super) struct Adapter {
     pub(super) backend: Backend,
     /// The cluster and the registry, if they override those of the environment.
     pub(super) endpoints: Endpoints,
-    /// Whether actions are enabled.
     pub(super) allows_writes: bool,
 }
 

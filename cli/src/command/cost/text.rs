@@ -100,7 +100,6 @@ fn remarks(estimates: &[Estimate], load: &Load) -> String {
     if lines.is_empty() { String::new() } else { format!("\n{}\n", lines.join("\n")) }
 }
 
-/// The topics that each assumption applies to.
 fn assumptions(load: &Load) -> BTreeMap<Assumption, Vec<&str>> {
     let mut found: BTreeMap<Assumption, Vec<&str>> = BTreeMap::new();
     for topic in &load.topics {
@@ -115,7 +114,6 @@ fn assumptions(load: &Load) -> BTreeMap<Assumption, Vec<&str>> {
     found
 }
 
-/// The formula of each line item.
 fn formulas(estimate: &Estimate) -> String {
     let mut text = format!("\n{} in {}\n", estimate.provider.as_str(), estimate.region);
     if let Some(brokers) = &estimate.brokers {

@@ -20,7 +20,7 @@ pub(super) fn keep_existing(exported: &mut Exported, output: &ExportOutput) -> R
     if let Some(own) = own.first() {
         omit(exported, own);
     } else if let Some(kept) = generated.pop() {
-        // The files are sorted by name, so one that the user has renamed is last.
+        // The files are sorted by name, so a kustomization that the user has renamed is last.
         if let Some(file) = exported.files.iter_mut().find(|file| file.name == kubernetes::KUSTOMIZATION) {
             file.name = kept.name;
         }

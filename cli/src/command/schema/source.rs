@@ -22,7 +22,6 @@ use crate::failure::Failure;
 /// The maximum number of files that one schema may reference.
 const MAX_REFERENCES: usize = 1_000;
 
-/// A schema that was read.
 #[derive(Debug)]
 pub(crate) struct LoadedSchema {
     /// The files of the document in the sources. The first is the schema itself.
@@ -32,7 +31,6 @@ pub(crate) struct LoadedSchema {
     pub(crate) diagnostics: Vec<Diagnostic>,
 }
 
-/// Where a schema is read from.
 #[derive(Clone, Debug)]
 enum Origin {
     Stdin,
@@ -130,7 +128,6 @@ fn split_revision(text: &str) -> Option<(&str, &str)> {
     Some((&text[..position], &text[position + 1..]))
 }
 
-/// Reads and parses a schema with its references.
 pub(crate) fn read(
     place: &str,
     args: &SchemaTextArgs,
@@ -209,8 +206,7 @@ impl ReferenceFinder<'_> {
         Ok(())
     }
 
-    /// Fails if an import is outside the schema's repository. The user chose the schema, but its author chose the
-    /// imports.
+    /// Fails if an import is outside the schema's repository: the schema's author chose the imports, not the user.
     fn require_same_repository(&self, imported: &Origin) -> Result<(), Failure> {
         let (Origin::Disk(schema), Origin::Disk(path)) = (self.place, imported) else { return Ok(()) };
         let resolve = || Files::around(&Files::NAMED.resolve(schema)?).resolve(std::path::absolute(path)?);
@@ -257,7 +253,6 @@ fn with_reference(finding: Diagnostic, format: Format) -> Diagnostic {
     Diagnostic { help: Some(help), ..finding }
 }
 
-/// Converts a finding of the `schema` crate to a diagnostic.
 fn diagnostic(finding: Finding, files: &[FileId]) -> Diagnostic {
     let severity = match finding.severity {
         schema::Severity::Error => Severity::Error,

@@ -50,11 +50,9 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
     Ok(ExitStatus::Clean)
 }
 
-/// The position of a record in the input: the number of its argument, line or sample, and its index if that is an
-/// array.
+/// The number of a record's argument, line or sample, and the record's index if that input is an array.
 type Position = (usize, Option<usize>);
 
-/// All records to produce.
 fn drafts(args: &ProduceArgs, producer: &TopicProducer<'_>) -> Result<Vec<(Position, Draft)>, Failure> {
     if let Some(count) = args.sample {
         return Ok((1..).map(|number| (number, None)).zip(producer.samples(count, args.seed)?).collect());

@@ -46,7 +46,7 @@ pub(super) async fn run(job: Job<'_>, wait: Option<Duration>) -> Result<ExitStat
 async fn start_or_update(job: Job<'_>, wait: Option<Duration>) -> Result<ExitStatus, Failure> {
     let folder = running::folder(job.project);
     let mut is_reported = false;
-    // If a supervisor fails while this waits for it, a new one is started, which reports the reason.
+    // If the running supervisor fails during this wait, a new supervisor is started and reports the reason.
     while let Some(client) = job.supervisor().await? {
         if Startup::read(&folder)? != Startup::InProgress {
             job.generate()?;
@@ -125,7 +125,6 @@ impl Background {
     }
 }
 
-/// The command line of the supervisor.
 fn arguments(job: Job<'_>) -> Vec<String> {
     let manifest = job.project.root.join(&job.project.manifest);
     let mut arguments = vec![

@@ -89,7 +89,6 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
     Ok(CheckResult { sources, diagnostics, level: Some(level) })
 }
 
-/// Selects the versions of a subject to compare with.
 struct VersionQuery<'a> {
     subject: &'a str,
     level: Level,
@@ -97,7 +96,6 @@ struct VersionQuery<'a> {
     group: Option<&'a str>,
 }
 
-/// A version of a subject.
 struct Version {
     number: u32,
     files: Vec<FileId>,
