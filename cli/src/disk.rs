@@ -29,8 +29,7 @@ pub(crate) struct Written {
     pub(crate) unchanged: usize,
 }
 
-/// Fails if one of the `files` would be written through a symbolic link that is refused, or that leads to a file of the
-/// user.
+/// Fails if one of the `files` would be written through a symbolic link that is refused or leads to a user's file.
 pub(crate) fn check(root: &Path, files: &[File]) -> Result<(), Failure> {
     Files::of(root).check_owned(GENERATED, LOCK).map_err(|error| refused(&error))?;
     check_paths(Files::of(root), files.iter().map(|file| &file.path))?;

@@ -35,7 +35,6 @@ impl<'p> Executables<'p> {
         Ok(Self { project, topology, environment, run, built })
     }
 
-    /// The executable of a service.
     pub(crate) fn program<'a>(&'a self, service: &'a Service) -> Result<ServiceProgram<'a>, Failure> {
         let Self { project, topology, environment, run, built } = self;
         let crates = service_crates(topology.as_declared()).into_iter().find(|crates| crates.service == service.name);

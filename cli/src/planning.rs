@@ -50,7 +50,6 @@ pub(crate) fn finish(
     Ok(target.label(plan))
 }
 
-/// Writes the plan to stdout.
 pub(crate) fn show(plan: &Plan, format: Format, terminal: Terminal) {
     match format {
         Format::Human => terminal.result(&plan.to_text(terminal.color_stdout)),

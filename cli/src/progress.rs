@@ -15,7 +15,6 @@ const INTERVAL: Duration = Duration::from_secs(15);
 /// How many reports, one per second, the rate is averaged over.
 const RATE_WINDOW: usize = 10;
 
-/// A progress line.
 pub(crate) struct ProgressLine {
     terminal: Terminal,
     /// `None` while no report is shown.

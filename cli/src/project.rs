@@ -14,7 +14,6 @@ use crate::failure::Failure;
 use crate::terminal::Terminal;
 
 impl Global {
-    /// Loads and checks the project.
     pub(crate) fn project(&self) -> Result<Project, Failure> {
         Project::load(self.manifest.as_deref(), self.env.as_deref())
     }

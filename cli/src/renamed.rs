@@ -166,8 +166,7 @@ fn unclaimed(root: &Path, crates: &[ServiceCrates], folder: &str) -> Failure {
 }
 
 impl Move<'_> {
-    /// Moves the directory and updates the package names in its files. If this fails halfway, the next run completes
-    /// it.
+    /// Moves the directory and updates the package names in its files. The next run completes a partial move.
     fn apply(self, root: &Path, written: &mut Written) -> Result<(), Failure> {
         let (from, to) = (&self.from.folder, &self.to.binary_folder);
         let names = PackageNames::of(self.to);
@@ -191,7 +190,6 @@ impl Move<'_> {
     }
 }
 
-/// The Rust files of a package.
 fn sources(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     let mut files = disk::files(root, folder)?;
     files.retain(|path| Path::new(path).extension().is_some_and(|extension| extension == "rs"));

@@ -16,7 +16,6 @@ use topology::{Diagnostic, Severity};
 
 use crate::plural::counted;
 
-/// The name of a severity.
 pub(crate) fn severity_word(severity: Severity) -> &'static str {
     match severity {
         Severity::Error => "error",

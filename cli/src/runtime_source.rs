@@ -41,8 +41,7 @@ fn with_digest(manifest: &str, source: &[File]) -> String {
 
 fn add(folder: &Dir<'_>, prefix: &str, files: &mut Vec<File>) {
     for file in folder.files() {
-        // Tests are omitted together with their `mod` declarations, because `cargo test` in a user's project compiles
-        // this source too.
+        // Tests and their `mod` declarations are omitted, because `cargo test` in a user's project would compile them.
         let is_test = file.path().file_name().is_some_and(|name| name == "tests.rs");
         if let (Some(text), false) = (file.contents_utf8(), is_test) {
             let text = text.replace("#[cfg(test)]\nmod tests;\n", "");

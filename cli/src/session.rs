@@ -89,7 +89,6 @@ impl Session {
     }
 }
 
-/// Finds an aggregate in the manifest.
 pub(crate) fn aggregate<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
     require_in_environment(topology, name)?;
     find("aggregate", topology.services.iter().filter(|service| service.is_aggregate()).collect(), name)

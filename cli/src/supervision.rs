@@ -16,19 +16,16 @@ use crate::terminal::{Terminal, Verbosity};
 /// Colours that are legible on light and on dark backgrounds.
 const COLORS: [&str; 6] = ["\x1b[36m", "\x1b[35m", "\x1b[34m", "\x1b[32m", "\x1b[33m", "\x1b[96m"];
 
-/// Prints the events of a supervisor.
 #[derive(Clone, Debug)]
 pub(crate) struct EventPrinter {
     terminal: Terminal,
-    /// The processes whose logs are printed. Brokers and ZooKeeper log much that matters only when they fail; `logs`
-    /// and `--verbose` show it.
+    /// The processes whose logs are printed. The logs of brokers and ZooKeeper matter only on failure; `logs` and
+    /// `--verbose` show them.
     shown: Vec<String>,
-    /// The width of the name column.
     width: usize,
 }
 
 impl EventPrinter {
-    /// Creates a printer for the logs of these processes.
     pub(crate) fn new(terminal: Terminal, shown: Vec<String>) -> Self {
         let width = shown.iter().map(String::len).max().unwrap_or(8);
         Self { terminal, shown, width }
@@ -76,7 +73,6 @@ impl EventPrinter {
         }
     }
 
-    /// Prints one log line of a process.
     pub(crate) fn line(&self, name: &str, line: &str) {
         let width = self.width;
         if self.terminal.color {

@@ -50,7 +50,6 @@ impl Target {
         Self { named: provision::Target::new(environment, connection), cluster: None, registry: None }
     }
 
-    /// The name of the selected environment, if there is one.
     pub(crate) fn environment(&self) -> Option<&str> {
         self.named.environment.as_deref()
     }
@@ -69,8 +68,7 @@ impl Target {
         let declared_servers = Some(declared.bootstrap_servers.join(",")).filter(|servers| !servers.is_empty());
         self.cluster = servers.filter(|_| !is_declared).map(|value| conflict(SERVERS, value, declared_servers));
         self.named.ambiguous = self.cluster.is_some();
-        // A flag that repeats the variable's value confirms that cluster, and with it the registry in the other
-        // variable.
+        // A flag that repeats the variable's value confirms that cluster, and the registry in the other variable too.
         let is_shell_confirmed =
             servers.is_none() && !is_declared && endpoints.bootstrap_servers == std::env::var(SERVERS.variable).ok();
         let urls =
@@ -103,7 +101,6 @@ impl Target {
         self.named.clone()
     }
 
-    /// Sets the target of a plan.
     pub(crate) fn label(&self, plan: Plan) -> Plan {
         Plan { target: Some(self.recorded()), ..plan }
     }

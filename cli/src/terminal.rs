@@ -42,7 +42,6 @@ pub(crate) enum Verbosity {
     Verbose,
 }
 
-/// The output settings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terminal {
     pub(crate) verbosity: Verbosity,
@@ -119,8 +118,7 @@ impl Terminal {
         bar
     }
 
-    /// Prompts for confirmation, and returns whether the user typed `yes`. `otherwise` is the hint if stdin is not a
-    /// terminal.
+    /// Returns whether the user types `yes` at a prompt. `otherwise` is the hint if stdin is not a terminal.
     #[expect(clippy::unused_self, reason = "all output goes through the terminal")]
     pub(crate) fn confirm(self, question: &str, otherwise: &str) -> Result<bool, Failure> {
         if !io::stdin().is_terminal() {

@@ -10,7 +10,6 @@ pub(crate) fn word(effect: Effect) -> &'static str {
     }
 }
 
-/// The explanation of one rule.
 pub(crate) fn page(rule: &Rule) -> String {
     let mut page = format!("{} ({}, {})\n\n", rule.name, rule.format, word(rule.effect));
     let mut sections = vec![("What it finds", rule.what), ("Why it matters", rule.why), ("What to do", rule.fix)];

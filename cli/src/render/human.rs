@@ -11,7 +11,6 @@ use super::clip::Clipped;
 /// The maximum number of findings to print; `--format json` has all of them.
 const MAX_SHOWN: usize = 100;
 
-/// The options of the renderer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Style {
     pub(crate) color: bool,
@@ -58,7 +57,7 @@ fn render_one(sources: &Sources, diagnostic: &Diagnostic, style: Style) -> Strin
     text
 }
 
-/// The message of a report that continues a finding in another file. Its line is removed, so that the excerpts read as one finding.
+/// The message of a report that continues a finding in another file. It is removed, so the excerpts read as one.
 const CONTINUED: &str = "continued";
 
 /// The part of a finding that is in one file, as a miette diagnostic.

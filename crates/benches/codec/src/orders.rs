@@ -2,7 +2,6 @@
 
 use shop_events::{Line, Order, Region, Status, TimestampMillis};
 
-/// How many distinct orders there are.
 pub(crate) const ORDERS: u32 = 512;
 
 const NOTES: [&str; 4] = [

@@ -5,7 +5,6 @@ use std::time::Instant;
 /// The number of samples for each candidate of a fast operation.
 pub(crate) const SAMPLES: usize = 400;
 
-/// A named operation to time.
 pub(crate) struct Candidate<'a> {
     name: &'static str,
     run: Box<dyn FnMut() + 'a>,

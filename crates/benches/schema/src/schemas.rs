@@ -5,15 +5,12 @@
 
 use serde_json::{Value, json};
 
-/// How many fields a record has.
 pub(crate) const FIELDS: usize = 50;
-/// How many versions a subject has.
 pub(crate) const VERSIONS: usize = 500;
 
 /// How many of the fields are replaced over time.
 const CHANGING: usize = 10;
 
-/// The given version as an Avro schema.
 pub(crate) fn avro(version: usize) -> String {
     let fields: Vec<Value> = (0..FIELDS)
         .map(|field| {
@@ -30,7 +27,6 @@ pub(crate) fn avro(version: usize) -> String {
         .to_string()
 }
 
-/// The given version as a Protobuf file.
 pub(crate) fn protobuf(version: usize) -> String {
     let types = ["string", "int64", "double", "bool", "bytes", "int32", "repeated string", "map<string, int64>"];
     let fields: String = (0..FIELDS)
@@ -43,7 +39,6 @@ pub(crate) fn protobuf(version: usize) -> String {
     format!("syntax = \"proto3\";\n\npackage com.example.shop.events;\n\n// An order.\nmessage Order {{\n{fields}}}\n")
 }
 
-/// The given version as a JSON Schema.
 pub(crate) fn json_schema(version: usize) -> String {
     let types = [
         json!("string"),

@@ -23,7 +23,6 @@ const GENERATED: &str = "generated";
 pub(crate) const HEADER: &str =
     "                         plain: k/s  CPU s/M   MB | generated: k/s  CPU s/M   MB |   rate x    CPU x";
 
-/// The workloads to compare.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Workload {
     /// Produces with many records in flight.

@@ -60,7 +60,6 @@ fn consume_batches() -> ExitCode {
         .run()
 }
 
-/// Counts payments.
 #[derive(Default)]
 struct Counting {
     count: AtomicU32,

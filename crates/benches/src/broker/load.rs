@@ -139,8 +139,7 @@ fn latencies(cluster: &ClusterUnderTest) -> Vec<f64> {
         }
         found
     });
-    // Records with timestamp 0 are not counted. They establish both connections, and let the consumer resolve the end
-    // offset.
+    // Records with timestamp 0 are not counted. They open both connections and let the consumer find the end offset.
     for _ in 0..100 {
         send(&producer, 0);
         producer.poll(Duration::from_millis(20));
@@ -162,8 +161,7 @@ fn send(producer: &BaseProducer, sent_at: u64) {
     producer.send(BaseRecord::<(), [u8]>::to("latency").payload(&value)).expect("the queue has room");
 }
 
-/// Measures `commit_transaction` in milliseconds, after all records are acknowledged. A processor waits this long for a
-/// commit.
+/// Measures `commit_transaction` in milliseconds, after all records are acknowledged: a processor's commit latency.
 fn commits(cluster: &ClusterUnderTest) -> Vec<f64> {
     let mut config = cluster.client();
     config.set("transactional.id", "bench").set("linger.ms", "0");

@@ -17,13 +17,11 @@ impl Report {
         }
     }
 
-    /// Moves on to the next cluster.
     pub(crate) fn next(&mut self) {
         self.cluster_index += 1;
     }
 
-    /// Prints each row with both values and their ratio, Apache Kafka to embedded. Prints nothing if only one side has
-    /// run.
+    /// Prints each row with both values and their ratio, Apache Kafka to embedded. Prints nothing unless both have run.
     pub(crate) fn print(&self) {
         if self.cluster_index < 2 {
             return;

@@ -28,7 +28,6 @@ pub(crate) const GRAPH_NODES: usize = 200;
 pub(crate) struct Console {
     process: Process,
     pub(crate) address: String,
-    /// When the process was started.
     pub(crate) started: Instant,
     _project: TempDir,
 }

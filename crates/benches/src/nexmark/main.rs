@@ -28,7 +28,6 @@ const DISK: &str = "--disk";
 /// The queries with the most state of each kind: sessions, distinct counts, a table, top N and a join.
 const ON_DISK: [&str; 5] = ["q11", "q16", "q18", "q19", "q20"];
 
-/// Where both sides store their state.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum StateStorage {
     Memory,

@@ -11,7 +11,6 @@ use topology_bench::{cli, meter};
 /// How often to sample the peak memory, which `/proc` no longer reports once the process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// The cost of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     pub(crate) seconds: f64,

@@ -22,7 +22,6 @@ pub(crate) struct Cluster {
     _folder: TempDir,
 }
 
-/// A running registry.
 #[derive(Debug)]
 pub(crate) struct Registry {
     process: Process,

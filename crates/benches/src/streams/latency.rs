@@ -38,8 +38,7 @@ pub(crate) fn measure(node: &Node, input: &'static str, output: &str) -> Latency
     let mut config = node.client();
     config.set("linger.ms", "0");
     let producer: BaseProducer = config.create().expect("a client can be created");
-    // Wait for a first result, because the first transaction on a new broker waits until `__transaction_state` is
-    // created.
+    // Wait for a first result, because a new broker's first transaction waits for `__transaction_state` to be created.
     while !matches!(consumer.poll(Duration::from_millis(100)), Some(Ok(_))) {
         producer.send(BaseRecord::<(), str>::to(input).payload("0000000000b")).expect("the queue has room");
         producer.poll(Duration::ZERO);

@@ -167,7 +167,6 @@ fn row(job: &Job, rounds: &[Cost]) -> String {
     format!("{rates:>16} {:>9.2} {:>6.0}", cost.cpu_seconds * 1e6 / records, cost.peak_megabytes)
 }
 
-/// Prints the end-to-end latency with exactly-once.
 fn latency(node: &Node) {
     println!("{LATENCY_HEADING}");
     let service = Service::start(node, RELAY);

@@ -20,7 +20,6 @@ fn application(round: u32) -> Application {
     Application { job: NAME, guarantee: "exactly_once_v2", round }
 }
 
-/// Starts Kafka Streams on the table.
 pub(crate) fn start_peer(node: &Node, round: u32) -> Peer {
     Peer::start(node, application(round), &[NAME], MEMBERS)
 }

@@ -56,7 +56,6 @@ pub(crate) fn reset(node: &Node, name: &str) {
     topology(&["processors", "reset", name, "--yes", "--bootstrap-servers", &node.server]);
 }
 
-/// Runs `topology` in the project directory.
 fn topology(args: &[&str]) {
     let mut command = cli::command();
     command.args(args).arg("--quiet").current_dir(folder());
@@ -137,7 +136,6 @@ impl Service {
         self.process.kill().expect("the service is running");
     }
 
-    /// The cost since the process started.
     pub(crate) fn cost_since_start(&self) -> Cost {
         self.meter.end()
     }
@@ -175,7 +173,6 @@ impl Application {
 pub(crate) struct Peer {
     process: Process,
     stdout: Lines<BufReader<ChildStdout>>,
-    /// The output topic.
     pub(crate) output: String,
 }
 
