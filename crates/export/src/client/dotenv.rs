@@ -8,7 +8,7 @@ use crate::login;
 use crate::service::{self, SecretScope, Value, Variable};
 
 impl ClientSettings<'_> {
-    /// Renders the variables that a service with `command` receives. A secret refers to the variable that holds it.
+    /// Renders the variables that a service receives. A secret refers to the variable that holds it.
     pub fn dotenv(&self) -> String {
         let Self { topology, environment, service, .. } = *self;
         let registry = self.registry_url.unwrap_or_default();

@@ -1,7 +1,7 @@
 //! The manifest's ACLs as the rules of Strimzi's `KafkaUser` resources.
 //!
 //! Strimzi has ACLs only for its own users, and not for every resource type. An ALLOW that it cannot express is skipped
-//! and reported. A DENY is never skipped, because that would widen access.
+//! and reported. A DENY is skipped only for a resource type that Strimzi lacks, because anything else would widen access.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ pub(super) fn principals(topology: &Topology, others: &[DeclaredAcl]) -> BTreeMa
     users
 }
 
-/// Fails if a denial that restricts an exported ACL cannot be exported itself.
+/// Fails if a denial on an exportable resource type cannot be exported.
 pub(super) fn check_denials(topology: &Topology) -> Result<(), Error> {
     let is_lost = |acl: &Acl| {
         let has_user = acl.principal == Acl::ANY_PRINCIPAL || acl.principal.parse::<PrincipalName>().is_ok();
