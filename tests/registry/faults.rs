@@ -35,6 +35,19 @@ fn a_follower_forwards_writes_and_reads_its_own_writes() {
 }
 
 #[test]
+fn a_write_is_not_applied_by_another_registry_at_the_address_of_the_old_leader() {
+    let cluster = Cluster::start();
+    let mut old = start_registry(&cluster.servers, &[]);
+    assert_eq!(old.register("first", &record("First")), 1);
+    old.process.kill();
+    let unrelated = Registry::spawn_at(old.address, &cluster.servers, &["--topic", "_other"], &[]);
+    unrelated.wait_ready();
+    let new = start_registry(&cluster.servers, &[]);
+    assert_eq!(new.register("second", &record("Second")), 2);
+    assert_eq!(unrelated.get("/subjects"), json!([]));
+}
+
+#[test]
 fn a_write_without_an_eligible_leader_fails_with_50004() {
     let cluster = Cluster::start();
     drop(start_registry(&cluster.servers, &[]));

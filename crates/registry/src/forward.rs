@@ -13,10 +13,15 @@ use reqwest::header::{
 use reqwest::{Certificate, Client, ClientBuilder, Method};
 
 use crate::Error;
+use crate::log::claim::Instance;
 use crate::tls;
 
 /// The request header that marks a forwarded request.
 pub(crate) const FORWARDED_HEADER: HeaderName = HeaderName::from_static("x-forward");
+
+/// The request header with the instance id of the leader. Another registry, even one of another cluster, may have taken
+/// over the address of a leader that has stopped, and must not apply the write.
+pub(crate) const LEADER_HEADER: HeaderName = HeaderName::from_static("topology-leader-instance");
 
 /// The response header with the log offset that a follower must reach to see the forwarded write.
 pub(crate) const LOG_OFFSET_HEADER: HeaderName = HeaderName::from_static("topology-log-offset");
@@ -131,12 +136,13 @@ impl Forwarder {
 
     pub(crate) async fn send(
         &self,
-        url: &str,
+        Instance { url, id }: &Instance,
         request: &ForwardedRequest,
         timeout: Duration,
     ) -> Result<LeaderResponse, ForwardError> {
         let mut headers = select_headers(&REQUEST_HEADERS, &request.headers);
         headers.insert(FORWARDED_HEADER, HeaderValue::from_static("true"));
+        headers.extend(HeaderValue::from_str(id).ok().map(|id| (LEADER_HEADER, id)));
         let classify = |error: reqwest::Error| {
             let text = describe(&error);
             if error.is_connect() || error.is_builder() {
@@ -216,13 +222,13 @@ mod tests {
             body: Vec::new(),
         };
         let busy = mock_registry("429 Too Many Requests\r\nRetry-After: 3\r\nServer: other").await;
-        let response = forwarder.send(&busy, &request, PROBE_TIMEOUT).await.unwrap();
+        let response = forwarder.send(&Instance::new(&busy), &request, PROBE_TIMEOUT).await.unwrap();
         assert_eq!(
             (response.status, response.headers.len(), &response.headers[RETRY_AFTER]),
             (429, 1, &"3".parse().unwrap())
         );
         let closed = mock_registry("401 Unauthorized\r\nWWW-Authenticate: Basic").await;
-        let response = forwarder.send(&closed, &request, PROBE_TIMEOUT).await.unwrap();
+        let response = forwarder.send(&Instance::new(&closed), &request, PROBE_TIMEOUT).await.unwrap();
         assert_eq!(response.headers[WWW_AUTHENTICATE], "Basic");
     }
 

@@ -108,6 +108,11 @@ impl Service {
         query(&self.replica.snapshot())
     }
 
+    /// The id with which this process claims the leadership.
+    pub(crate) fn instance_id(&self) -> &str {
+        &self.me.id
+    }
+
     pub(crate) fn role(&self) -> InstanceRole {
         if self.committer.leads() {
             return InstanceRole::Leader;
@@ -172,7 +177,7 @@ impl Service {
             };
             let remaining = deadline.saturating_duration_since(Instant::now());
             let response = tokio::select! {
-                response = self.forwarder.send(&claim.instance.url, request, remaining) => response,
+                response = self.forwarder.send(&claim.instance, request, remaining) => response,
                 () = self.replaced(&claim.instance) => Err(ForwardError::NoResponse("the leader has changed".to_owned())),
             };
             match attempts.record(&claim, request, response, Instant::now()) {

@@ -30,7 +30,7 @@ use super::settings::HttpSettings;
 use crate::auth::{AuthFailure, Role, Users};
 use crate::core::error::ApiError;
 use crate::core::names::Context;
-use crate::forward::{FORWARDED_HEADER, LOG_OFFSET_HEADER};
+use crate::forward::{FORWARDED_HEADER, LEADER_HEADER, LOG_OFFSET_HEADER};
 use crate::service::ForwardOutcome;
 
 /// The maximum length of the path and query.
@@ -134,6 +134,9 @@ impl Middleware {
         media_type: MediaType,
     ) -> Result<HttpResponse, HttpError> {
         let is_forwarded = request.headers().contains_key(FORWARDED_HEADER);
+        if request.headers().get(LEADER_HEADER).is_some_and(|id| id != self.api.service().instance_id()) {
+            return Err(ApiError::UnknownLeader("the request was forwarded to another registry".to_owned()).into());
+        }
         for _ in 0..MAX_ATTEMPTS {
             match catch_panic(self.api.reply(api_request))
                 .await
