@@ -181,8 +181,11 @@ pub(crate) fn inputs_recreated_during_downtime_are_read_from_the_beginning() {
 
 pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &dyn Servers) {
     let mut counter = Counter::stopped(cluster);
+    let records = admin::committed_messages(cluster, CHANGELOG);
+    let first_row =
+        records.iter().find(|record| record.partition() == 0 && record.key().is_some_and(|key| key[0] != 0xff));
     // The state files are complete. Only the first truncation leaves the last checkpoint in the changelog.
-    for start in [Offset::Offset(5), Offset::End] {
+    for start in [Offset::Offset(first_row.expect("the store has a row").offset() + 1), Offset::End] {
         truncate(cluster, start);
         expect_stop(counter.start("counter"), "has lost its records before offset", "`topology replay counter`");
     }
