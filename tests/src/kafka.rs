@@ -1,6 +1,6 @@
 //! Downloads Apache Kafka 4.3.1, and runs one or three nodes that are both broker and controller.
 //!
-//! A node takes 15 to 20 CPU seconds to start, so a test that needs no special settings and stops no node uses
+//! A node takes 15 to 20 CPU seconds to start, so a test that needs no special settings uses
 //! [`Kafka::shared`] or [`Kafka::shared_exclusively`].
 
 mod shared;
@@ -95,6 +95,8 @@ pub struct Kafka {
     sasl_addresses: Vec<String>,
     /// None if another process runs the cluster.
     nodes: Option<Nodes>,
+    /// The URL at which that process stops and restarts nodes.
+    control: Option<String>,
     /// The lock of [`Kafka::shared_exclusively`].
     _lock: Option<File>,
 }
@@ -156,19 +158,35 @@ impl Kafka {
         let processes = configs.iter().map(|config| node(&distribution, config)).collect();
         let addresses = |ports: &[u16]| ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
         let nodes = Some(Nodes { distribution, processes, configs, _folder: folder });
-        let kafka = Self { addresses: addresses(clients), sasl_addresses: addresses(sasl), nodes, _lock: None };
+        let (addresses, sasl_addresses) = (addresses(clients), addresses(sasl));
+        let kafka = Self { addresses, sasl_addresses, nodes, control: None, _lock: None };
         kafka.wait();
         kafka
     }
 
     /// Kills the node with this zero-based index with SIGKILL, and restarts it. The other nodes keep running.
-    ///
-    /// Panics if the cluster is shared.
     pub fn kill(&mut self, index: usize) {
-        let nodes = self.nodes.as_mut().expect("a test kills only the nodes of its own cluster");
+        self.stop(index);
+        self.restart_stopped();
+    }
+
+    /// Kills the node with this zero-based index with SIGKILL.
+    ///
+    /// A shared cluster must come from [`shared_exclusively`](Self::shared_exclusively), which restarts the node for the next test.
+    pub fn stop(&mut self, index: usize) {
+        let Some(nodes) = &mut self.nodes else { return self.request(&format!("/stop/{index}")) };
         nodes.processes[index].kill().expect("the node can be killed");
         nodes.processes[index].wait().expect("the node exits");
-        nodes.processes[index] = node(&nodes.distribution, &nodes.configs[index]);
+    }
+
+    /// Restarts the nodes that have exited. It does not wait for them.
+    fn restart_stopped(&mut self) {
+        let Some(nodes) = &mut self.nodes else { return self.request("/restart") };
+        for (process, config) in nodes.processes.iter_mut().zip(&nodes.configs) {
+            if process.try_wait().expect("the node can be waited for").is_some() {
+                *process = node(&nodes.distribution, config);
+            }
+        }
     }
 
     /// The brokers' addresses, in the order of their ids.

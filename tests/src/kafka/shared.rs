@@ -2,8 +2,9 @@
 //!
 //! Tests with their own topic prefix use a cluster concurrently. Other tests have names such as `orders` compiled into
 //! their services or recorded in their snapshots. They run one at a time, and the topics of the previous test are
-//! deleted first.
+//! deleted first. Such a test may also stop a node, which is restarted only if another test follows.
 
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{env, fs};
 
@@ -16,6 +17,7 @@ use rdkafka::producer::{BaseProducer, Producer as _};
 use rdkafka::topic_partition_list::TopicPartitionList;
 
 use super::{Kafka, NEWEST, START_TIMEOUT_SECONDS, distribution, find};
+use crate::mock_server::{MockServer, Response};
 use crate::{class_archive, file_lock, jars, poll};
 
 /// The topic prefixes of the tests that use [`Kafka::shared`]. `_` covers Kafka's internal topics and the logs of registries.
@@ -24,6 +26,12 @@ const RESERVED_PREFIXES: [&str; 3] = ["_", "rust-", "scribes-"];
 const OWNERSHIP_PREFIX: &str = "__topology";
 /// Tests that kill services use short sessions.
 const SETTINGS: [(&str, &str); 1] = [("group.min.session.timeout.ms", "1000")];
+/// Tests on three nodes also wait for compaction and retention.
+const PROMPT_CLEANUP: [(&str, &str); 3] = [
+    ("log.cleaner.backoff.ms", "500"),
+    ("log.initial.task.delay.ms", "500"),
+    ("log.retention.check.interval.ms", "500"),
+];
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One of the shared clusters.
@@ -37,17 +45,29 @@ pub enum SharedCluster {
 
 impl SharedCluster {
     /// Starts the cluster. Returns it with the `NAME=VALUE` of the variable through which other processes find it.
-    pub fn serve(self) -> (Kafka, String) {
+    pub fn serve(self) -> (Arc<Mutex<Kafka>>, String) {
         let kafka = self.start();
         kafka.start_coordinators();
-        let variable = format!("{}={};{}", self.variable(), kafka.addresses.join(","), kafka.sasl_addresses.join(","));
-        (kafka, variable)
+        let addresses = format!("{};{}", kafka.addresses.join(","), kafka.sasl_addresses.join(","));
+        let kafka = Arc::new(Mutex::new(kafka));
+        // The server is never dropped, so it must not own the nodes.
+        let served = Arc::downgrade(&kafka);
+        let control = MockServer::start(move |request| {
+            let kafka = served.upgrade()?;
+            let mut kafka = kafka.lock().ok()?;
+            match request.route().as_str() {
+                "POST /restart" => kafka.restart_stopped(),
+                route => kafka.stop(route.strip_prefix("POST /stop/")?.parse().ok()?),
+            }
+            Some(Response::new(200, ""))
+        });
+        (kafka, format!("{}={addresses};{}", self.variable(), control.url))
     }
 
     fn start(self) -> Kafka {
         match self {
             Self::Single => Kafka::single(&SETTINGS),
-            Self::Replicated => Kafka::start_with(&SETTINGS),
+            Self::Replicated => Kafka::start_with(&[&SETTINGS[..], &PROMPT_CLEANUP].concat()),
         }
     }
 
@@ -65,20 +85,30 @@ impl Kafka {
     /// The test must apply no manifest, and its topics must have one of the `RESERVED_PREFIXES`.
     pub fn shared(cluster: SharedCluster) -> Self {
         let Ok(value) = env::var(cluster.variable()) else { return cluster.start() };
-        let (plain, sasl) = value.split_once(';').expect("the variable has the value that `shared-kafka` printed");
+        let [plain, sasl, control] = value.split(';').collect::<Vec<_>>()[..] else {
+            panic!("`shared-kafka` did not print `{value}`")
+        };
         let list = |addresses: &str| addresses.split(',').map(str::to_owned).collect();
-        Self { addresses: list(plain), sasl_addresses: list(sasl), nodes: None, _lock: None }
+        Self {
+            addresses: list(plain),
+            sasl_addresses: list(sasl),
+            nodes: None,
+            control: Some(control.to_owned()),
+            _lock: None,
+        }
     }
 
     /// Like [`shared`](Self::shared), with exclusive use of all topic names without a reserved prefix. None of those topics exists.
     ///
     /// Give the test a `lock` in `tests/tiers.txt`, so that it does not occupy a slot of the runner while it waits here.
     pub fn shared_exclusively(cluster: SharedCluster) -> Self {
-        let kafka = Self::shared(cluster);
+        let mut kafka = Self::shared(cluster);
         if kafka.nodes.is_some() {
             return kafka;
         }
         let lock = file_lock::acquire(&cluster.variable().to_lowercase());
+        kafka.restart_stopped();
+        kafka.wait();
         kafka.delete_unreserved_topics();
         Self { _lock: Some(lock), ..kafka }
     }
@@ -116,6 +146,12 @@ impl Kafka {
             partitions.add_partition("__transaction_state", 0);
             consumer.committed_offsets(partitions, REQUEST_TIMEOUT).map_err(|error| error.to_string())
         });
+    }
+
+    /// Sends a request to the process that runs this shared cluster.
+    pub(super) fn request(&self, path: &str) {
+        let control = self.control.as_ref().expect("a cluster has nodes, or is shared");
+        ureq::post(format!("{control}{path}")).send("").expect("`shared-kafka` responds");
     }
 
     fn client(&self) -> ClientConfig {
