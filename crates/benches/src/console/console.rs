@@ -47,9 +47,19 @@ impl Console {
         fs::write(project.path().join("topology.yaml"), format!("{manifest:#}"))
             .expect("a temporary directory is writable");
         write_day(&project.path().join(".topology/bench/lag"));
+        Self::spawn(project, &["--env", "bench"])
+    }
+
+    /// Starts a console without a manifest and without history.
+    pub(crate) fn without_manifest(cluster: &ClusterUnderTest, registry_url: &str) -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
+        Self::spawn(folder, &["--bootstrap-servers", &cluster.servers, "--registry-url", registry_url])
+    }
+
+    fn spawn(project: TempDir, flags: &[&str]) -> Self {
         let started = Instant::now();
         let mut command = cli::command();
-        command.args(["console", "--env", "bench", "--port", "0"]).current_dir(project.path());
+        command.args(["console", "--port", "0"]).args(flags).current_dir(project.path());
         let mut process = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()));
         let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
         let address = lines.next().and_then(Result::ok).expect("the console prints its address");
@@ -91,8 +101,10 @@ fn write_day(folder: &Path) {
         let groups: Map<String, Value> =
             (0..groups::GROUPS).map(|number| (groups::group(number), offsets(at, number))).collect();
         let file = OpenOptions::new().create(true).append(true).open(folder.join(format!("{}.jsonl", at / DAY)));
-        let (topics, time_lag) =
-            (samples(at, groups::active_topics()), samples(at, (0..groups::GROUPS).map(groups::group)));
+        let (topics, time_lag) = (
+            samples(at, groups::active_topics().map(groups::topic)),
+            samples(at, (0..groups::GROUPS).map(groups::group)),
+        );
         let series = json!({ "records_in": topics, "bytes_in": topics, "time_lag": time_lag });
         let line = json!({ "version": 1, "at": at, "groups": groups, "series": series });
         writeln!(file.expect("a temporary directory is writable"), "{line}").expect("the disk has room");

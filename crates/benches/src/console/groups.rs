@@ -1,4 +1,7 @@
 //! Fills a cluster with topics, records and groups.
+//!
+//! The console has to read records to tell the lag of these groups: some have a backlog, and others are followed only by
+//! transaction markers and aborted records.
 
 use std::thread;
 use std::time::Duration;
@@ -13,12 +16,21 @@ use topology_bench::cluster::ClusterUnderTest;
 pub(crate) const TOPICS: usize = 10_000;
 pub(crate) const GROUPS: usize = 1_000;
 
-/// The number of records in each topic.
-pub(crate) const RECORDS: i64 = 20;
+/// The number of records with which every topic starts.
+const RECORDS: i64 = 20;
 
-const TIMEOUT: Duration = Duration::from_mins(2);
+/// The number of further records in the active topic of a group that lags.
+const BACKLOG: i64 = 2_000;
+
+/// The number of batches that follow the first records. In a transactional topic each is a transaction, and the last
+/// one is aborted.
+const BATCHES: i64 = 4;
+
+pub(crate) const TIMEOUT: Duration = Duration::from_mins(2);
+const TOPICS_PER_GROUP: usize = TOPICS / GROUPS;
 const TOPICS_PER_REQUEST: usize = 500;
 const CLIENTS: usize = 8;
+const ORDER: &str = r#"{"id":"order-1048576","customer":"customer-4096","amount":129.5,"status":"PAID","region":"EU"}"#;
 
 pub(crate) fn topic(number: usize) -> String {
     format!("team-{}.orders-{number}", number % 97)
@@ -28,38 +40,109 @@ pub(crate) fn group(number: usize) -> String {
     format!("team-{}-billing-{number}", number % 97)
 }
 
-/// The committed offset of a group in each of its topics. Every twentieth group has lag.
-pub(crate) fn committed(group: usize) -> i64 {
-    if group.is_multiple_of(20) { RECORDS / 2 } else { RECORDS }
+/// The topics that receive records while the console runs: the first of each group.
+pub(crate) fn active_topics() -> impl Iterator<Item = usize> {
+    (0..TOPICS).step_by(TOPICS_PER_GROUP)
 }
 
-/// Each group reads ten topics.
-pub(crate) fn topics_of(group: usize) -> impl Iterator<Item = usize> {
-    let each = TOPICS / GROUPS;
-    group * each..(group + 1) * each
+/// Every third active topic is written in transactions.
+fn is_transactional(topic: usize) -> bool {
+    topic.is_multiple_of(3 * TOPICS_PER_GROUP)
 }
 
-/// The topics that receive records while the console runs: one of each group.
-pub(crate) fn active_topics() -> impl Iterator<Item = String> {
-    (0..TOPICS).step_by(TOPICS / GROUPS).map(topic)
+/// Every twentieth group has lag on all of its topics.
+pub(crate) fn has_lag(group: usize) -> bool {
+    group.is_multiple_of(20)
 }
 
-/// Writes one record to every active topic.
-pub(crate) fn produce_to_active_topics(producer: &BaseProducer) {
-    for topic in active_topics() {
-        producer.send(BaseRecord::<(), str>::to(&topic).payload("an order")).expect("the queue has room");
+/// The number of records in each later batch of an active topic.
+fn batch_size(topic: usize) -> i64 {
+    if has_lag(topic / TOPICS_PER_GROUP) { BACKLOG / BATCHES } else { 1 }
+}
+
+/// The offset that the group of a topic commits at first. Without lag, it follows the last committed record.
+fn committed(topic: usize) -> i64 {
+    if has_lag(topic / TOPICS_PER_GROUP) {
+        RECORDS / 2
+    } else if is_transactional(topic) {
+        RECORDS + (BATCHES - 1) * (batch_size(topic) + 1) - 1
+    } else if topic.is_multiple_of(TOPICS_PER_GROUP) {
+        RECORDS + BATCHES * batch_size(topic)
+    } else {
+        RECORDS
     }
-    producer.flush(TIMEOUT).expect("all records are acknowledged");
 }
 
-pub(crate) fn fill(cluster: &ClusterUnderTest) {
+/// A plain and a transactional producer.
+pub(crate) struct Producers {
+    plain: BaseProducer,
+    transactional: BaseProducer,
+}
+
+impl Producers {
+    fn connect(cluster: &ClusterUnderTest) -> Self {
+        let mut config = cluster.client();
+        config.set("queue.buffering.max.messages", "1000000");
+        let plain = config.create().expect("a client can be created");
+        let transactional: BaseProducer =
+            config.set("transactional.id", "orders").create().expect("a client can be created");
+        transactional.init_transactions(TIMEOUT).expect("the coordinator responds");
+        Self { plain, transactional }
+    }
+
+    /// Writes one record to every active topic.
+    pub(crate) fn write_to_active_topics(&self) {
+        self.write_batches(|_| 1);
+        self.transactional.commit_transaction(TIMEOUT).expect("the transaction commits");
+    }
+
+    /// Writes a batch to every active topic, and leaves the transaction open.
+    fn write_batches(&self, size: fn(usize) -> i64) {
+        self.transactional.begin_transaction().expect("no transaction is open");
+        for topic in active_topics() {
+            send(if is_transactional(topic) { &self.transactional } else { &self.plain }, topic, size(topic));
+        }
+        for producer in [&self.plain, &self.transactional] {
+            producer.flush(TIMEOUT).expect("all records are acknowledged");
+        }
+    }
+}
+
+/// A client that commits the offsets of one group.
+pub(crate) struct Committer {
+    group: usize,
+    consumer: BaseConsumer,
+}
+
+impl Committer {
+    pub(crate) fn connect(cluster: &ClusterUnderTest, number: usize) -> Self {
+        let consumer = cluster.client().set("group.id", group(number)).create().expect("a client can be created");
+        Self { group: number, consumer }
+    }
+
+    /// Commits the first offsets of the group, plus `progress` in its active topic.
+    pub(crate) fn commit(&self, progress: i64) {
+        let (active, mut offsets) = (self.group * TOPICS_PER_GROUP, TopicPartitionList::new());
+        for number in active..active + TOPICS_PER_GROUP {
+            let offset = Offset::Offset(committed(number) + if number == active { progress } else { 0 });
+            offsets.add_partition_offset(&topic(number), 0, offset).expect("the offset is valid");
+        }
+        self.consumer.commit(&offsets, CommitMode::Sync).expect("the commit succeeds");
+    }
+}
+
+/// Returns the producers that wrote the records.
+pub(crate) fn fill(cluster: &ClusterUnderTest) -> Producers {
     create(cluster);
-    produce(cluster);
+    let producers = Producers::connect(cluster);
+    produce(&producers);
     thread::scope(|scope| {
         for client in 0..CLIENTS {
-            scope.spawn(move || (client..GROUPS).step_by(CLIENTS).for_each(|number| commit(cluster, number)));
+            let groups = (client..GROUPS).step_by(CLIENTS);
+            scope.spawn(move || groups.for_each(|number| Committer::connect(cluster, number).commit(0)));
         }
     });
+    producers
 }
 
 fn create(cluster: &ClusterUnderTest) {
@@ -77,27 +160,23 @@ fn create(cluster: &ClusterUnderTest) {
     }
 }
 
-fn produce(cluster: &ClusterUnderTest) {
-    let producer: BaseProducer =
-        cluster.client().set("queue.buffering.max.messages", "1000000").create().expect("a client can be created");
-    for number in 0..TOPICS {
-        let topic = topic(number);
-        for _ in 0..RECORDS {
-            producer.send(BaseRecord::<(), str>::to(&topic).payload("an order")).expect("the queue has room");
-        }
-        producer.poll(Duration::ZERO);
+fn produce(producers: &Producers) {
+    for topic in 0..TOPICS {
+        send(&producers.plain, topic, RECORDS);
     }
-    producer.flush(TIMEOUT).expect("all records are acknowledged");
+    producers.plain.flush(TIMEOUT).expect("all records are acknowledged");
+    for _ in 1..BATCHES {
+        producers.write_batches(batch_size);
+        producers.transactional.commit_transaction(TIMEOUT).expect("the transaction commits");
+    }
+    producers.write_batches(batch_size);
+    producers.transactional.abort_transaction(TIMEOUT).expect("the transaction aborts");
 }
 
-fn commit(cluster: &ClusterUnderTest, number: usize) {
-    let consumer: BaseConsumer =
-        cluster.client().set("group.id", group(number)).create().expect("a client can be created");
-    let mut offsets = TopicPartitionList::new();
-    for topic in topics_of(number) {
-        offsets
-            .add_partition_offset(&self::topic(topic), 0, Offset::Offset(committed(number)))
-            .expect("the offset is valid");
+fn send(producer: &BaseProducer, number: usize, count: i64) {
+    let topic = topic(number);
+    for _ in 0..count {
+        producer.send(BaseRecord::<(), str>::to(&topic).payload(ORDER)).expect("the queue has room");
     }
-    consumer.commit(&offsets, CommitMode::Sync).expect("the commit succeeds");
+    producer.poll(Duration::ZERO);
 }

@@ -12,7 +12,7 @@ const BENCHMARKS: [(&str, &[&str]); 11] = [
     ("nexmark", NEXMARK),
     ("schema", &["engine", "against"]),
     ("registry", &["start", "failover", "lookups", "registrations"]),
-    ("console", &["memory", "kafka"]),
+    ("console", &["polling", "memory", "graph", "scan", "kafka"]),
     ("provision", &["kafka"]),
     ("up", &[]),
 ];
