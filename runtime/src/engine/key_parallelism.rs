@@ -94,6 +94,12 @@ impl<H: EngineTask> KeyParallelism<H> {
         while !self.partition_state.is_halted() {
             let has_room = self.advance() < MAX_WAITING;
             let records = if has_room { self.record_queue.take(MAX_POLL_RECORDS) } else { Records::none() };
+            if self.partition_state.topic.is_outdated() {
+                self.restart_workers().await;
+                self.task_context.start_over_if_recreated(self.task.schemas().topic, &self.partition_state);
+                self.record_queue.rewind(Some(0));
+                continue;
+            }
             if records.len() > 0 {
                 self.dispatch(Arc::new(records)).await;
                 continue;
@@ -119,12 +125,8 @@ impl<H: EngineTask> KeyParallelism<H> {
                 None => return,
             };
             if raw.offset < self.end {
-                // The topic was recreated. Progress is tracked by offset, and offsets have restarted, so the workers
-                // restart too.
-                self.finish().await;
-                let (width, partition) = (self.workers.len(), self.partition_state.partition());
-                self.workers =
-                    (0..width).map(|_| KeyWorker::begin(&self.task, partition, &self.task_context)).collect();
+                // The log was truncated.
+                self.restart_workers().await;
             }
             self.partition_state.take(raw.offset);
             self.end = raw.offset + 1;
@@ -134,6 +136,14 @@ impl<H: EngineTask> KeyParallelism<H> {
             // If a worker has exited, the service is shutting down.
             key_worker.records.send(Share { records: Arc::clone(&records), index }).ok();
         }
+    }
+
+    /// Replaces the workers when offsets move backwards, because progress is tracked by offset.
+    async fn restart_workers(&mut self) {
+        self.finish().await;
+        let (width, partition) = (self.workers.len(), self.partition_state.partition());
+        self.workers = (0..width).map(|_| KeyWorker::begin(&self.task, partition, &self.task_context)).collect();
+        self.end = 0;
     }
 
     fn worker_index(&mut self, key: Option<&[u8]>) -> usize {

@@ -1,8 +1,13 @@
 //! The metadata that a member commits with every offset.
 
+pub(crate) mod topic_id;
+
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs};
+
+use crate::librdkafka::TopicId;
+use topic_id::TopicIdPart;
 
 /// The service's own metadata, which is set at startup, and the retired changelogs: those that the metadata of assigned
 /// partitions lists, but the current flow no longer writes.
@@ -11,11 +16,12 @@ pub(crate) struct OffsetMetadata {
     /// Empty unless the service is a stateful processor.
     own: String,
     retired: Mutex<RetiredChangelogs>,
+    pub(crate) topic_ids: TopicIdPart,
 }
 
 impl OffsetMetadata {
     pub(crate) fn new(own: &str) -> Self {
-        Self { own: own.to_owned(), retired: Mutex::default() }
+        Self { own: own.to_owned(), ..Self::default() }
     }
 
     /// Whether the metadata describes this instance.
@@ -28,6 +34,12 @@ impl OffsetMetadata {
         self.retired().add(earlier, flow.outputs.iter().map(String::as_str));
     }
 
+    /// The metadata of an offset in the topic with this name and id.
+    pub(crate) fn of_offset(&self, topic_offset: (&str, i64), id: Option<TopicId>) -> String {
+        self.topic_ids.insert(self.text(), topic_offset, id)
+    }
+
+    /// The parts that all offsets have in common.
     pub(crate) fn text(&self) -> String {
         self.retired().to_metadata(&self.own)
     }

@@ -108,12 +108,14 @@ impl PartitionState {
         self.vacant.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Forgets the progress in a topic that was deleted and recreated.
+    /// Forgets the progress in a topic that was deleted and recreated, and continues in the newest one.
     pub(crate) fn rewind(&self) {
         self.set_vacant(0..0);
         self.last.store(-1, Ordering::Relaxed);
         self.has_committed.store(false, Ordering::Relaxed);
+        // The polling thread reads the id before the offset, so it never pairs the new id with an old offset.
         self.advance_to(0);
+        self.topic.adopt();
     }
 
     /// Records that the task has taken the record at `offset`.

@@ -3,7 +3,6 @@
 mod fetched;
 mod gaps;
 pub(crate) mod merged;
-mod recent;
 mod stored;
 
 use std::sync::Arc;
@@ -87,7 +86,7 @@ impl RecordQueue {
         match self {
             Self::Fetched(queue) => queue.rewind(committed),
             Self::Stored(stored) => stored.seek(committed.unwrap_or_default()),
-            // The tasks of these queues have no transactions, and are never rolled back.
+            // The tasks of these queues have neither transactions nor topic ids, and are never rolled back.
             _ => {}
         }
     }

@@ -8,6 +8,7 @@
 //! * `pending`: what a task submits.
 //! * `commit_loop`: the commit thread. `write`: the records of its open transaction.
 //! * `writers`: the two transactional clients.
+//! * `topic_check`: commits nothing that was read from a recreated topic at an offset of the old one.
 //! * `refused`: finds the record that a broker refuses.
 //! * `fenced`: replaces clients that are fenced or have failed.
 //! * `torn`: stops the service if a transaction has ended too early.
@@ -18,6 +19,7 @@ mod fenced;
 mod memory;
 mod pending;
 mod refused;
+mod topic_check;
 mod torn;
 mod write;
 mod writers;

@@ -93,9 +93,8 @@ pub(crate) struct Worker<H: EngineTask> {
     /// Set while the oldest batch in flight is overdue.
     unacknowledged: Option<Stall>,
     rollback: Arc<Rollback>,
-    /// Why the state changes of the last batch could not be submitted. The task is rolled back once the earlier batches
-    /// are committed.
-    unsubmitted: Option<RollbackCause>,
+    /// Why the task has stopped itself. It is rolled back once its submitted batches are committed.
+    stop_cause: Option<RollbackCause>,
     /// How many refusals have rolled the task back since its last commit of a record.
     rollbacks: u32,
     /// Whether the open batch has a record that was skipped or dead-lettered.
@@ -136,7 +135,7 @@ impl<H: EngineTask> Worker<H> {
             topics,
             context,
             rollback: Rollback::new(&settled),
-            unsubmitted: None,
+            stop_cause: None,
             rollbacks: 0,
             has_skipped_record: false,
             settled,
@@ -170,7 +169,7 @@ impl<H: EngineTask> Worker<H> {
                 self.close(batch).await.ok();
             }
             self.drain().await;
-            let Some(cause) = self.rollback.cause().cloned().or(self.unsubmitted.take()) else { break };
+            let Some(cause) = self.rollback.cause().cloned().or(self.stop_cause.take()) else { break };
             if self.roll_back(cause).is_err() {
                 return;
             }
@@ -195,6 +194,7 @@ impl<H: EngineTask> Worker<H> {
         let has_room = self.has_room();
         if has_room {
             let records = self.record_queue.take(MAX_POLL_RECORDS);
+            self.check_topic_ids()?;
             self.check_sequencer()?;
             if records.len() > 0 {
                 return self.process_records(Arc::new(records)).await;

@@ -5,24 +5,36 @@ use std::ptr::NonNull;
 
 use rdkafka::bindings::{self, rd_kafka_topic_partition_list_t};
 
+/// An offset to commit, and the metadata that brokers store with it.
+#[derive(Debug)]
+pub(crate) struct OffsetCommit<'a> {
+    pub(crate) topic: &'a str,
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+    pub(crate) metadata: String,
+}
+
 pub(super) struct Offsets(NonNull<rd_kafka_topic_partition_list_t>);
 
 impl Offsets {
     pub(super) fn of(offsets: &[(&str, i32, i64)]) -> Self {
-        Self::with_metadata(offsets, "")
+        Self::new(offsets.iter().map(|&(topic, partition, offset)| (topic, partition, offset, "")))
     }
 
-    /// Creates a list with metadata, which brokers store with each committed offset.
-    pub(super) fn with_metadata(offsets: &[(&str, i32, i64)], offset_metadata: &str) -> Self {
+    pub(super) fn with_metadata(offsets: &[OffsetCommit<'_>]) -> Self {
+        Self::new(offsets.iter().map(|one| (one.topic, one.partition, one.offset, one.metadata.as_str())))
+    }
+
+    fn new<'o>(offsets: impl Iterator<Item = (&'o str, i32, i64, &'o str)>) -> Self {
         // SAFETY: the list is created here, and copies the names. It frees the metadata with the allocator that
         // allocated it.
         unsafe {
             let list = bindings::rd_kafka_topic_partition_list_new(0);
-            for (topic, partition, offset) in offsets {
+            for (topic, partition, offset, offset_metadata) in offsets {
                 // Kafka does not allow a zero byte in a topic name.
-                let topic = CString::new(*topic).unwrap_or_default();
-                let added = bindings::rd_kafka_topic_partition_list_add(list, topic.as_ptr(), *partition);
-                (*added).offset = *offset;
+                let topic = CString::new(topic).unwrap_or_default();
+                let added = bindings::rd_kafka_topic_partition_list_add(list, topic.as_ptr(), partition);
+                (*added).offset = offset;
                 if !offset_metadata.is_empty() {
                     let copy = bindings::rd_kafka_mem_malloc(std::ptr::null_mut(), offset_metadata.len());
                     std::ptr::copy_nonoverlapping(offset_metadata.as_ptr(), copy.cast(), offset_metadata.len());
@@ -67,7 +79,7 @@ impl Offsets {
 
 impl Drop for Offsets {
     fn drop(&mut self) {
-        // SAFETY: the list was created in `with_metadata` and is released once.
+        // SAFETY: the list was created in `new` and is released once.
         unsafe { bindings::rd_kafka_topic_partition_list_destroy(self.0.as_ptr()) };
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::ffi::{CStr, CString};
+use std::marker::PhantomData;
 use std::ptr;
 use std::time::Duration;
 
@@ -11,33 +12,36 @@ use rdkafka::types::RDKafkaRespErr;
 
 use super::write::milliseconds;
 
-/// The id of a topic. A recreated topic has the same name and a new id. Brokers older than Kafka 2.8 report zero for
-/// every topic.
+/// The id of a topic. A recreated topic has the same name and a new id.
 pub(crate) type TopicId = (i64, i64);
 
+/// What brokers older than Kafka 2.8 report for every topic.
+pub(crate) const NO_TOPIC_ID: TopicId = (0, 0);
+
 /// Requests topic ids asynchronously.
-pub(crate) struct TopicIds<'a, C: ClientContext> {
-    client: &'a Client<C>,
+pub(crate) struct TopicIds<'a> {
+    client: *mut bindings::rd_kafka_t,
+    borrowed_client: PhantomData<&'a ()>,
     /// The response queue. It is destroyed on drop, while the client is still alive.
     responses: *mut bindings::rd_kafka_queue_t,
 }
 
-impl<'a, C: ClientContext> TopicIds<'a, C> {
-    pub(crate) fn new(client: &'a Client<C>) -> Self {
+impl<'a> TopicIds<'a> {
+    pub(crate) fn new<C: ClientContext>(client: &'a Client<C>) -> Self {
         // SAFETY: the client is alive, and borrowed for as long as the queue is.
         let responses = unsafe { bindings::rd_kafka_queue_new(client.native_ptr()) };
-        Self { client, responses }
+        Self { client: client.native_ptr(), borrowed_client: PhantomData, responses }
     }
 
     pub(crate) fn request(&self, topics: &[&str]) {
         // Kafka does not allow a zero byte in a topic name.
         let names: Vec<CString> = topics.iter().filter_map(|topic| CString::new(*topic).ok()).collect();
         let mut pointers: Vec<_> = names.iter().map(|name| name.as_ptr()).collect();
-        // SAFETY: the collection copies the names, the request copies the collection, and null selects the default
-        // options.
+        // SAFETY: the client is borrowed, the collection copies the names, the request copies the collection, and null
+        // selects the default options.
         unsafe {
             let collection = bindings::rd_kafka_TopicCollection_of_topic_names(pointers.as_mut_ptr(), pointers.len());
-            bindings::rd_kafka_DescribeTopics(self.client.native_ptr(), collection, ptr::null(), self.responses);
+            bindings::rd_kafka_DescribeTopics(self.client, collection, ptr::null(), self.responses);
             bindings::rd_kafka_TopicCollection_destroy(collection);
         }
     }
@@ -67,7 +71,11 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
     }
 
     /// The ids of `topics`, as far as the cluster reports them within `timeout`. Blocks.
-    pub(crate) fn fetch(client: &'a Client<C>, topics: &[&str], timeout: Duration) -> HashMap<String, Option<TopicId>> {
+    pub(crate) fn fetch<C: ClientContext>(
+        client: &'a Client<C>,
+        topics: &[&str],
+        timeout: Duration,
+    ) -> HashMap<String, Option<TopicId>> {
         let ids = Self::new(client);
         ids.request(topics);
         ids.poll_response(timeout).unwrap_or_default()
@@ -92,7 +100,7 @@ unsafe fn id(topic: *const bindings::rd_kafka_TopicDescription_t) -> Option<(Str
     }
 }
 
-impl<C: ClientContext> Drop for TopicIds<'_, C> {
+impl Drop for TopicIds<'_> {
     fn drop(&mut self) {
         // SAFETY: the queue was created in `new`, is destroyed once, and the client is still alive.
         unsafe { bindings::rd_kafka_queue_destroy(self.responses) };

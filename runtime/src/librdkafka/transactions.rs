@@ -8,7 +8,7 @@ use auth::kafka::TransactionError;
 use rdkafka::bindings::{self, rd_kafka_consumer_group_metadata_t};
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 
-use super::offsets::Offsets;
+use super::offsets::{OffsetCommit, Offsets};
 use super::write::{Writer, WriterContext, milliseconds};
 
 /// A consumer's current member id and generation. Brokers refuse the offsets of a consumer that has left its group.
@@ -82,16 +82,15 @@ impl Drop for GroupMetadata {
 }
 
 impl<C: WriterContext> Writer<C> {
-    /// Adds a consumer's offsets to the transaction, each with the same metadata.
+    /// Adds a consumer's offsets to the transaction.
     pub(crate) fn send_offsets(
         &self,
-        offsets: &[(&str, i32, i64)],
-        offset_metadata: &str,
+        offsets: &[OffsetCommit<'_>],
         group: &GroupMetadata,
         timeout: Duration,
     ) -> Result<(), TransactionError> {
         let (client, timeout) = (self.client().native_ptr(), milliseconds(timeout));
-        let (offsets, group) = (Offsets::with_metadata(offsets, offset_metadata), group.0.as_ptr());
+        let (offsets, group) = (Offsets::with_metadata(offsets), group.0.as_ptr());
         // SAFETY: the client, the offsets and the metadata are alive, and only read. We own the result.
         unsafe {
             TransactionError::check(bindings::rd_kafka_send_offsets_to_transaction(

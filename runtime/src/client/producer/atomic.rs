@@ -8,7 +8,7 @@ use rdkafka::error::RDKafkaErrorCode;
 
 use super::Producer;
 use super::transactor::{TORN, Transactor};
-use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
+use crate::librdkafka::{GroupMetadata, OffsetCommit, Outgoing, TransactionError};
 use crate::record::error::SendError;
 
 /// The timeout of one attempt at a transactional call.
@@ -54,7 +54,10 @@ impl TransactionWriter {
         metadata: &str,
         group: &GroupMetadata,
     ) -> Result<(), TransactionError> {
-        self.unless_torn(with_retries(|| self.writer().send_offsets(offsets, metadata, group, CALL_TIMEOUT)))?;
+        let with_metadata =
+            |&(topic, partition, offset)| OffsetCommit { topic, partition, offset, metadata: metadata.to_owned() };
+        let offsets: Vec<_> = offsets.iter().map(with_metadata).collect();
+        self.unless_torn(with_retries(|| self.writer().send_offsets(&offsets, group, CALL_TIMEOUT)))?;
         with_retries(|| self.writer().commit(CALL_TIMEOUT))
     }
 

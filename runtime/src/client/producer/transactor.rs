@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::client::PolledWriter;
-use crate::librdkafka::{GroupMetadata, Outgoing, Receipt, TransactionError};
+use crate::librdkafka::{GroupMetadata, OffsetCommit, Outgoing, Receipt, TopicIds, TransactionError};
 
 /// The error message for a [torn](Transactor::is_torn) transaction.
 pub(crate) const TORN: &str = "a transaction is torn: the brokers ended it before its commit was requested \
@@ -28,11 +28,10 @@ pub(crate) trait Transactor: Send + Sync {
     /// Waits until all written records are acknowledged or have failed. Returns the number still in flight.
     fn flush(&self, limit: Duration) -> usize;
 
-    /// Adds a group member's offsets to the transaction, each with the same metadata.
+    /// Adds a group member's offsets to the transaction.
     fn send_offsets(
         &self,
-        offsets: &[(&str, i32, i64)],
-        metadata: &str,
+        offsets: &[OffsetCommit<'_>],
         group: &GroupMetadata,
         limit: Duration,
     ) -> Result<(), TransactionError>;
@@ -50,6 +49,11 @@ pub(crate) trait Transactor: Send + Sync {
     /// Whether the client has failed with an error that a new client with the same configuration would get too.
     fn is_rejected(&self) -> bool {
         false
+    }
+
+    /// Requests topic ids through this client. `None` if the cluster is simulated.
+    fn topic_ids(&self) -> Option<TopicIds<'_>> {
+        None
     }
 
     fn now(&self) -> Instant {
@@ -111,12 +115,11 @@ impl Transactor for PolledWriter {
 
     fn send_offsets(
         &self,
-        offsets: &[(&str, i32, i64)],
-        metadata: &str,
+        offsets: &[OffsetCommit<'_>],
         group: &GroupMetadata,
         limit: Duration,
     ) -> Result<(), TransactionError> {
-        self.writer.send_offsets(offsets, metadata, group, limit)
+        self.writer.send_offsets(offsets, group, limit)
     }
 
     fn commit(&self, limit: Duration) -> Result<(), TransactionError> {
@@ -156,6 +159,10 @@ impl Transactor for PolledWriter {
             Code::UnsupportedVersion,
         ];
         self.writer.client().fatal_error().is_some_and(|(code, _)| PERMANENT.contains(&code))
+    }
+
+    fn topic_ids(&self) -> Option<TopicIds<'_>> {
+        Some(TopicIds::new(self.writer.client()))
     }
 }
 

@@ -11,6 +11,8 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::engine::partition_state::{PartitionProgress, PartitionState};
+use crate::engine::transactions::ProcessedOffset;
+use crate::librdkafka::TopicId;
 use crate::service::readiness::Stuck;
 
 #[derive(Debug)]
@@ -19,6 +21,8 @@ pub(crate) struct AssignedPartition {
     pub(crate) task: JoinHandle<()>,
     /// Wakes the task, as a fetched record would.
     pub(crate) waker: Arc<Notify>,
+    /// The topic id to commit with the task's offsets. It is always read before them, so it may be older, but not newer.
+    pub(crate) topic_id: Option<TopicId>,
     /// The offset that was last stored in the client for committing.
     pub(crate) stored: Option<i64>,
     /// The committed offset and the log start offset, as the client knows them. The client does not see transactional
@@ -42,6 +46,7 @@ impl AssignedPartition {
             partition_state,
             task,
             waker,
+            topic_id: None,
             stored,
             committed,
             first: 0,
@@ -58,6 +63,12 @@ impl AssignedPartition {
     pub(crate) fn lag(&self, end: i64) -> i64 {
         let next = self.partition_state.next().or(self.committed).unwrap_or(0).max(self.first);
         (end - next).max(0)
+    }
+
+    /// A request to commit an offset that no new record has moved.
+    pub(crate) fn renewal(&self, topic: &'static str, end: i64) -> ProcessedOffset {
+        let partition_state = Arc::clone(&self.partition_state);
+        ProcessedOffset { partition_state, topic, topic_id: self.topic_id, end, has_moved: false }
     }
 
     /// Whether the processed offset is below the committed one. A recreated or truncated topic restarts at a lower
@@ -122,6 +133,22 @@ impl Assignment {
             list.add_partition(topic, partition);
         }
         list
+    }
+
+    /// Notes the topics that the tasks read now. Returns whether a task has moved to a recreated topic.
+    pub(crate) fn update_topic_ids(&mut self) -> bool {
+        let mut has_changed = false;
+        for (_, _, owned) in self.iter_mut() {
+            let id = owned.partition_state.topic.id();
+            if std::mem::replace(&mut owned.topic_id, id).is_some_and(|before| Some(before) != id) {
+                (owned.stored, owned.committed, has_changed) = (None, None, true);
+            }
+        }
+        has_changed
+    }
+
+    pub(crate) fn topic_id(&self, topic: &str, partition: i32) -> Option<TopicId> {
+        self.0.get(topic)?.get(&partition)?.topic_id
     }
 
     /// The offsets that have moved since the last call. They are marked as stored.

@@ -4,7 +4,7 @@ use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{Consumer as _, ConsumerContext, Rebalance, RebalanceProtocol};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
-use rdkafka::topic_partition_list::TopicPartitionList;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use rdkafka::types::RDKafkaRespErr;
 use rdkafka::{Statistics, statistics};
 
@@ -59,15 +59,17 @@ impl ConsumerContext for Member {
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
             let mut positioned = partitions.clone();
-            positions::fill(client, &mut positioned, &self.shutdown);
-            let rebalance = Rebalance::Assign(&positioned);
-            self.pre_rebalance(client, &rebalance);
+            let resolved = positions::fill(client, &mut positioned, &self.shutdown);
+            self.start_tasks(&positioned, &resolved.identities);
+            for (topic, partition) in &resolved.stale {
+                partitions.set_partition_offset(topic, *partition, Offset::Beginning).ok();
+            }
             // An auto-committing client must fetch the committed offsets itself, or its statistics lack them.
             let partitions = if self.transactions.is_some() { &positioned } else { &*partitions };
             let outcome =
                 if is_cooperative { client.incremental_assign(partitions) } else { client.assign(partitions) };
             self.log_assignment_error("assign", outcome);
-            return self.post_rebalance(client, &rebalance);
+            return self.post_rebalance(client, &Rebalance::Assign(&positioned));
         }
         let rebalance = match code {
             RDKafkaRespErr::RD_KAFKA_RESP_ERR__REVOKE_PARTITIONS => Rebalance::Revoke(partitions),
@@ -81,7 +83,8 @@ impl ConsumerContext for Member {
 
     fn pre_rebalance(&self, client: &Client, rebalance: &Rebalance<'_>) {
         match rebalance {
-            Rebalance::Assign(list) => self.start_tasks(list),
+            // `rebalance` starts the tasks.
+            Rebalance::Assign(_) => {}
             Rebalance::Revoke(list) => {
                 if client.assignment_lost() {
                     self.readiness.set_waiting(Need::Group, format!("rejoining group `{}`", self.group));

@@ -7,7 +7,9 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionListElem};
 use topology_codec::offset_metadata::RetiredChangelogs;
 
 use crate::client::producer::AckTracker;
+use crate::engine::offset_metadata::topic_id::{TopicIdHash, TopicIdPart};
 use crate::engine::transactions::ProcessedOffset;
+use crate::librdkafka::TopicId;
 use crate::service::ServiceError;
 
 /// Stores the input offsets of a stateful processor in its changelogs, and recovers them from there.
@@ -33,15 +35,23 @@ pub(crate) struct GroupOffset {
     pub(crate) topic: String,
     pub(crate) partition: i32,
     pub(crate) offset: Option<i64>,
-    /// Empty unless the offset was committed by a processor that is or was stateful.
+    /// Empty unless the offset was committed by a processor that is or was stateful. Excludes the topic id.
     pub(crate) metadata: String,
+    /// Identifies the topic that the offset was committed for, if the metadata records it.
+    pub(crate) topic_id: Option<TopicIdHash>,
 }
 
 impl GroupOffset {
-    pub(crate) fn of(element: &TopicPartitionListElem<'_>) -> Self {
+    pub(crate) fn of(element: &TopicPartitionListElem<'_>, topic_ids: &TopicIdPart) -> Self {
         let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
-        let metadata = element.metadata().to_owned();
-        Self { topic: element.topic().to_owned(), partition: element.partition(), offset, metadata }
+        let (metadata, topic_id) = topic_ids.extract(element.metadata(), (element.topic(), offset.unwrap_or(-1)));
+        Self { topic: element.topic().to_owned(), partition: element.partition(), offset, metadata, topic_id }
+    }
+
+    /// Removes and returns the offset if it belongs to a deleted topic. `current` is the id that the topic has now.
+    pub(crate) fn discard_if_stale(&mut self, current: Option<TopicId>) -> Option<i64> {
+        let is_stale = self.topic_id.zip(current).is_some_and(|(own, current)| own != TopicIdHash::of(current));
+        self.offset.take_if(|_| is_stale)
     }
 
     /// Whether a stateful processor has committed this offset together with its state.

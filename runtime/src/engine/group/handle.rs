@@ -6,7 +6,7 @@ use std::time::Duration;
 use auth::kafka::Authenticated;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
+use rdkafka::topic_partition_list::{TopicPartitionList, TopicPartitionListElem};
 
 use super::member::{Client, REQUEST_TIMEOUT};
 use crate::engine::transactions::GroupOffsets;
@@ -33,9 +33,8 @@ impl GroupOffsets for GroupHandle {
         let reported = client.committed_offsets(request, REQUEST_TIMEOUT).ok()?;
         // An offset that could not be fetched must not be mistaken for one that was never committed.
         reported.elements().iter().try_for_each(TopicPartitionListElem::error).ok()?;
-        let offset = |(topic, partition): &(&str, i32)| match reported.find_partition(topic, *partition)?.offset() {
-            Offset::Offset(offset) => Some(offset),
-            _ => None,
+        let offset = |(topic, partition): &(&str, i32)| {
+            client.context().valid_offset(&reported.find_partition(topic, *partition)?)
         };
         Some(partitions.iter().map(offset).collect())
     }

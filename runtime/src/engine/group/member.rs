@@ -25,7 +25,7 @@ use super::assignment::{self, AssignedPartition, Assignment};
 use super::checkpointer::Checkpointer;
 use super::co_partitioning::CoPartitioning;
 use super::handle::GroupHandle;
-use super::recreated::{RecreationWatch, TopicIdentity};
+use super::recreated::{TopicHistory, TopicIdentity};
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
 use crate::engine::offset_metadata::OffsetMetadata;
@@ -34,7 +34,7 @@ use crate::engine::policy::{OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
 use crate::engine::transactions::Transactions;
 use crate::engine::worker::TaskContext;
-use crate::librdkafka::{PartitionQueue, TopicId};
+use crate::librdkafka::{PartitionQueue, TopicId, TopicIds};
 use crate::service::group_protocol::GroupProtocol;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::Readiness;
@@ -91,7 +91,7 @@ impl PartitionClient for OwnedPartition {
     }
 
     fn topic_id(&self) -> Option<TopicId> {
-        RecreationWatch::fetch(&*self.client.upgrade()?, &[self.topic], REQUEST_TIMEOUT).remove(self.topic)
+        TopicIds::fetch(self.client.upgrade()?.client(), &[self.topic], REQUEST_TIMEOUT).remove(self.topic)?
     }
 }
 
@@ -112,7 +112,7 @@ pub(crate) struct Member {
     own_topics: Vec<&'static str>,
     routes: HashMap<&'static str, (Arc<dyn Route>, Arc<TaskContext>)>,
     /// Keyed by the topics of the routes.
-    identities: HashMap<&'static str, TopicIdentity>,
+    pub(super) histories: HashMap<&'static str, Arc<TopicHistory>>,
     /// The runtime for handlers, and a second runtime whose timers handlers cannot block.
     handlers: runtime::Handle,
     clock: runtime::Handle,
@@ -127,7 +127,7 @@ impl Member {
     fn new(service: &Service, membership: Membership, routes: Vec<Arc<dyn Route>>) -> Self {
         let permits = membership.concurrency.map(|concurrency| Arc::new(Semaphore::new(concurrency.get())));
         let transactions = membership.transactions.clone();
-        let identities = routes.iter().map(|route| (route.schemas().topic, TopicIdentity::default())).collect();
+        let histories = routes.iter().map(|route| (route.schemas().topic, Arc::default())).collect();
         let routes = routes.into_iter().map(|route| {
             let topic = route.schemas().topic;
             let task_context = TaskContext {
@@ -164,7 +164,7 @@ impl Member {
             co_partitioning: CoPartitioning::default(),
             own_topics: membership.own_topics,
             routes: routes.collect(),
-            identities,
+            histories,
             handlers: runtime::Handle::current(),
             clock: service.watch().clone(),
             stuck_after: service.settings().stuck_after(),
@@ -180,22 +180,17 @@ impl Member {
     }
 
     /// Starts the tasks of newly assigned partitions, before they are fetched.
-    pub(super) fn start_tasks(&self, list: &TopicPartitionList) {
+    pub(super) fn start_tasks(&self, list: &TopicPartitionList, identities: &HashMap<&str, TopicIdentity>) {
         let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
-        let topics: Vec<&str> = self.routes.keys().copied().collect();
-        if list.count() > 0 {
-            let requested_at = crate::record::time::now();
-            RecreationWatch::fetch(&client, &topics, REQUEST_TIMEOUT)
-                .into_iter()
-                .for_each(|(topic, id)| self.observe(&topic, id, requested_at));
-        }
         let mut assignment = self.assignment();
         for element in list.elements() {
             let Some((&topic, (route, task_context))) = self.routes.get_key_value(element.topic()) else { continue };
             let partition = element.partition();
             let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
             let start = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
-            let (partition_state, waker) = (self.partition_state(topic, partition), queue.waker());
+            let identity = identities.get(topic).cloned().unwrap_or_else(|| self.histories[topic].current());
+            let topic_id = identity.id();
+            let (partition_state, waker) = (self.partition_state(identity, partition), queue.waker());
             let assigned = Assigned {
                 client: Box::new(OwnedPartition { client: Arc::downgrade(&client), topic, partition }),
                 partition_state: Arc::clone(&partition_state),
@@ -211,16 +206,16 @@ impl Member {
                 &self.handlers,
             );
             let mut owned = AssignedPartition::new(partition_state, task, waker);
-            owned.committed = start;
+            (owned.committed, owned.topic_id) = (start, topic_id);
             owned.lacks_offset = element.offset() == Offset::Beginning;
             assignment.insert(topic, partition, owned);
         }
     }
 
-    fn partition_state(&self, topic: &str, partition: i32) -> Arc<PartitionState> {
+    fn partition_state(&self, identity: TopicIdentity, partition: i32) -> Arc<PartitionState> {
         let mut partition_state = PartitionState::new(partition);
         partition_state.checkpointer.clone_from(&self.checkpointer);
-        self.identities[topic].id().into_iter().for_each(|id| partition_state.topic.observe(id));
+        partition_state.topic = identity;
         // During a shutdown the committed offsets may be unknown, so the task would start at the wrong offset.
         if self.shutdown.is_set() {
             partition_state.halt();
@@ -276,22 +271,29 @@ impl Member {
         }
     }
 
-    /// Records a topic's id, and makes its tasks restart from the beginning if the topic was recreated.
+    /// Records a topic's id, and wakes its tasks if the topic was recreated.
     fn observe(&self, topic: &str, id: TopicId, requested_at: i64) {
-        let Some(identity) = self.identities.get(topic) else { return };
-        identity.observe(id);
-        if identity.is_outdated() {
-            const RECREATED: &str = "the topic was deleted and recreated; reading it from the beginning";
-            tracing::warn!(group = self.group, topic, "{RECREATED}");
-            self.readiness.note_error(format!("{topic}: {RECREATED}"));
+        let Some(history) = self.histories.get(topic) else { return };
+        history.observe_as_of(id, requested_at);
+        let assignment = self.assignment();
+        let outdated =
+            assignment.iter().filter(|(name, _, owned)| *name == topic && owned.partition_state.topic.is_outdated());
+        outdated.for_each(|(_, _, owned)| owned.waker.notify_one());
+    }
+
+    /// Fetches and records the ids of all topics. Returns them as [`TopicIds::fetch`] does. Blocks.
+    pub(super) fn refresh_topic_ids(&self, client: &Client) -> HashMap<String, Option<TopicId>> {
+        let (topics, requested_at) = (Vec::from_iter(self.routes.keys().copied()), crate::record::time::now());
+        let ids = TopicIds::fetch(client.client(), &topics, REQUEST_TIMEOUT);
+        for (topic, id) in &ids {
+            id.iter().for_each(|id| self.observe(topic, *id, requested_at));
         }
-        let Some(newest) = identity.adopt() else { return };
-        for (_, _, owned) in self.assignment().iter().filter(|(name, ..)| *name == topic) {
-            owned.partition_state.topic.observe_as_of(newest, requested_at);
-            if owned.partition_state.topic.is_outdated() {
-                owned.waker.notify_one();
-            }
-        }
+        ids
+    }
+
+    /// The newest known topic of each name.
+    pub(super) fn current_identities(&self) -> HashMap<&'static str, TopicIdentity> {
+        self.histories.iter().map(|(topic, history)| (*topic, history.current())).collect()
     }
 
     pub(super) fn log_assignment_error(&self, what: &str, outcome: KafkaResult<()>) {

@@ -1,19 +1,20 @@
 //! Detects topics that are deleted and recreated under the same name while they are read.
 //!
 //! The client continues at its old offset. If the new topic is shorter, that offset is out of range, and the client
-//! starts over; if it is longer, the records before that offset would be skipped. This module only tracks topic ids:
-//! `queue/fetched.rs` rewinds.
+//! starts over; if it is longer, the records before that offset would be skipped. This module only tracks topic ids. A
+//! task whose topic has a new id is rolled back and starts over (`worker/rollback.rs`), and no transaction commits what
+//! it has read before that (`transactions/topic_check.rs`).
 
 use std::collections::{HashMap, VecDeque};
 use std::iter::{from_fn, repeat};
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use rdkafka::consumer::Consumer as _;
 
-use super::member::{Client, Member};
-use crate::librdkafka::{TopicId, TopicIds};
+use super::member::Client;
+use crate::librdkafka::{NO_TOPIC_ID, TopicId, TopicIds};
 use crate::record::time;
 use crate::service::readiness::{Readiness, Stall};
 
@@ -21,33 +22,35 @@ use crate::service::readiness::{Readiness, Stall};
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long a reported topic id counts as current. Only a process pause or an outage delays the next report this long.
-pub(crate) const LEASE: Duration = Duration::from_millis(2_500);
+const LEASE: Duration = Duration::from_millis(2_500);
 
 /// Polls the ids of the topics that a member reads.
 pub(super) struct RecreationWatch<'a> {
     topics: &'a [&'a str],
-    ids: TopicIds<'a, Member>,
+    ids: TopicIds<'a>,
     requested_at: Option<Instant>,
     /// The wall-clock send time of each request that has no response yet.
     unanswered: VecDeque<i64>,
     missing: HashMap<String, Stall>,
 }
 
-/// Tracks which incarnation of a topic is being read, by topic id.
+/// The ids that the cluster has reported for one topic name. All partitions of the topic share them.
 #[derive(Debug, Default)]
-pub(crate) struct TopicIdentity {
-    /// Whether the cluster has reported another id than the one that is being read.
-    is_outdated: AtomicBool,
-    /// When the id was last known to be current, by the wall clock, which also runs while the machine is suspended.
+pub(crate) struct TopicHistory {
+    /// In the order in which they were first reported. A broker with stale metadata may report an old id again.
+    ids: Mutex<Vec<TopicId>>,
+    /// The index of the last id, which is read without the lock.
+    newest: AtomicUsize,
+    /// When that id was last known to be current, by the wall clock, which also runs while the machine is suspended.
     checked: AtomicI64,
-    ids: Mutex<Ids>,
 }
 
+/// Which of the topics with the same name a partition is read from.
 #[derive(Debug, Default)]
-struct Ids {
-    read: Option<TopicId>,
-    /// The ids in the order in which they were first reported. A broker with stale metadata may report an old id again.
-    reported: Vec<TopicId>,
+pub(crate) struct TopicIdentity {
+    history: Arc<TopicHistory>,
+    /// An index into the history. If that is still empty, the first id that is reported applies.
+    read: AtomicUsize,
 }
 
 impl<'a> RecreationWatch<'a> {
@@ -86,62 +89,78 @@ impl<'a> RecreationWatch<'a> {
         }
         found
     }
-
-    /// The ids that these topics have now. Blocks for at most `timeout`.
-    pub(super) fn fetch(client: &Client, topics: &[&str], timeout: Duration) -> HashMap<String, TopicId> {
-        let ids = TopicIds::fetch(client.client(), topics, timeout).into_iter();
-        ids.filter_map(|(topic, id)| Some((topic, id?))).collect()
-    }
 }
 
-impl TopicIdentity {
-    /// Records an id that the cluster has reported. The first one is the id of the topic that is being read.
-    pub(crate) fn observe(&self, id: TopicId) {
-        let mut ids = self.ids();
-        if !ids.reported.contains(&id) {
-            ids.reported.push(id);
-            let is_outdated = *ids.read.get_or_insert(id) != id;
-            self.is_outdated.store(is_outdated, Ordering::Release);
-        }
-    }
-
-    /// Requests the topic id unless it was reported within `max_age`. If there is no response, waits `LEASE` to retry.
-    pub(crate) fn confirm(&self, max_age: Duration, request: impl FnOnce() -> Option<TopicId>) {
-        let now = time::now();
-        if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
-            match request() {
-                Some(id) => self.observe_as_of(id, now),
-                None => self.checked.store(time::now() + time::milliseconds(LEASE), Ordering::Relaxed),
-            }
-        }
-    }
-
+impl TopicHistory {
     /// Records an id as current at `requested_at`, the time of its request, because the process may have paused since.
-    pub(crate) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
+    pub(super) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
         self.observe(id);
         self.checked.fetch_max(requested_at, Ordering::Relaxed);
     }
 
-    /// Whether the topic was recreated, and reading has not moved to the new one yet.
-    pub(crate) fn is_outdated(&self) -> bool {
-        self.is_outdated.load(Ordering::Acquire)
+    /// The identity of the newest topic.
+    pub(super) fn current(self: &Arc<Self>) -> TopicIdentity {
+        TopicIdentity { history: Arc::clone(self), read: AtomicUsize::new(self.newest.load(Ordering::Acquire)) }
     }
 
-    /// Records that the newest topic is read from now on, and returns its id.
-    pub(crate) fn adopt(&self) -> Option<TopicId> {
+    pub(super) fn newest(&self) -> Option<TopicId> {
+        self.ids().last().copied()
+    }
+
+    fn observe(&self, id: TopicId) {
         let mut ids = self.ids();
-        ids.read = ids.reported.last().copied();
-        self.is_outdated.store(false, Ordering::Release);
-        ids.read
+        if id != NO_TOPIC_ID && !ids.contains(&id) {
+            self.newest.store(ids.len(), Ordering::Release);
+            ids.push(id);
+        }
+    }
+
+    fn ids(&self) -> MutexGuard<'_, Vec<TopicId>> {
+        self.ids.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl TopicIdentity {
+    /// Records an id that the cluster has reported.
+    pub(crate) fn observe(&self, id: TopicId) {
+        self.history.observe(id);
+    }
+
+    /// Requests the topic id unless it was reported within `LEASE`. If there is no response, waits as long to retry.
+    pub(crate) fn confirm(&self, request: impl FnOnce() -> Option<TopicId>) {
+        let (now, checked) = (time::now(), &self.history.checked);
+        if now.saturating_sub(checked.load(Ordering::Relaxed)) > time::milliseconds(LEASE) {
+            match request() {
+                Some(id) => self.history.observe_as_of(id, now),
+                None => checked.store(time::now() + time::milliseconds(LEASE), Ordering::Relaxed),
+            }
+        }
+    }
+
+    /// Whether the topic was recreated, and reading has not moved to the new one yet.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.read.load(Ordering::Acquire) != self.history.newest.load(Ordering::Acquire)
+    }
+
+    /// Records that the newest topic is read from now on.
+    pub(crate) fn adopt(&self) {
+        self.read.store(self.history.newest.load(Ordering::Acquire), Ordering::Release);
     }
 
     /// The id of the topic that is being read.
     pub(crate) fn id(&self) -> Option<TopicId> {
-        self.ids().read
+        self.history.ids().get(self.read.load(Ordering::Acquire)).copied()
     }
 
-    fn ids(&self) -> MutexGuard<'_, Ids> {
-        self.ids.lock().unwrap_or_else(PoisonError::into_inner)
+    /// The id of the newest topic with the same name.
+    pub(crate) fn newest(&self) -> Option<TopicId> {
+        self.history.newest()
+    }
+}
+
+impl Clone for TopicIdentity {
+    fn clone(&self) -> Self {
+        Self { history: Arc::clone(&self.history), read: AtomicUsize::new(self.read.load(Ordering::Acquire)) }
     }
 }
 
@@ -152,9 +171,21 @@ mod tests {
     #[test]
     fn a_response_from_before_a_pause_is_ignored() {
         let (identity, old, new) = (TopicIdentity::default(), (1, 1), (2, 2));
-        identity.observe_as_of(old, time::now() - 2 * time::milliseconds(LEASE));
-        identity.confirm(LEASE, || Some(new));
+        identity.history.observe_as_of(old, time::now() - 2 * time::milliseconds(LEASE));
+        identity.confirm(|| Some(new));
         assert!(identity.is_outdated());
-        identity.confirm(LEASE, || unreachable!("the id was just confirmed"));
+        identity.confirm(|| unreachable!("the id was just confirmed"));
+    }
+
+    #[test]
+    fn neither_a_first_id_nor_stale_metadata_is_a_recreation() {
+        let (identity, old, new) = (TopicIdentity::default(), (1, 1), (2, 2));
+        identity.observe(NO_TOPIC_ID);
+        identity.observe(old);
+        assert_eq!((identity.id(), identity.is_outdated()), (Some(old), false));
+        identity.observe(new);
+        identity.adopt();
+        identity.observe(old);
+        assert_eq!((identity.id(), identity.is_outdated()), (Some(new), false));
     }
 }

@@ -5,8 +5,8 @@
 //! was taken. It updates that position only once a whole batch is taken. A batch that another thread takes at that
 //! moment is therefore fetched again, and a processor would write its results twice, in two committed transactions.
 //!
-//! Only a seek moves that position backwards. So after an offset reset in a recreated topic, every rebalance would jump
-//! to the offset in the old topic, unless this module seeks. All seeks are made here, between two batches, so that none
+//! Only a seek moves that position backwards. So after an offset reset in a truncated log, every rebalance would jump
+//! to the offset before the reset, unless this module seeks. All seeks are made here, between two batches, so that none
 //! races with a batch.
 
 use std::ops::Range;
@@ -17,17 +17,11 @@ use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::Offset;
 
 use super::gaps::{self, GapReporter};
-use super::recent::{Duplicates, RecentRecords};
-use crate::engine::group::recreated;
 use crate::engine::partition_state::PartitionState;
-use crate::librdkafka::{Batch, Fetched, PartitionQueue, TopicId};
+use crate::librdkafka::{Batch, Fetched, NO_TOPIC_ID, PartitionQueue, TopicId};
 
 /// How long the leader may take to confirm a gap.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// An exactly-once service checks the topic id after no record has arrived for this long, because recreating and
-/// refilling a topic takes longer. The check adds one request to the several that a transaction needs.
-const IDLE_THRESHOLD: Duration = Duration::from_millis(150);
 
 /// The client operations that a partition's queue needs besides fetching. The calls block.
 pub(crate) trait PartitionClient: Send + Sync {
@@ -63,8 +57,6 @@ pub(crate) struct FetchedQueue {
     may_have_moved: bool,
     /// Whether a gap has stopped the service.
     is_stopped: bool,
-    recent: RecentRecords,
-    duplicates: Option<Duplicates>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -84,8 +76,6 @@ impl FetchedQueue {
             pending_seek: None,
             may_have_moved: true,
             is_stopped: false,
-            recent: RecentRecords::new(),
-            duplicates: None,
             assigned,
         }
     }
@@ -112,9 +102,16 @@ impl FetchedQueue {
     /// Skips the records before a checkpoint's `offset`. Returns `false`, and skips nothing, if the topic was recreated
     /// since the checkpoint. Call this before the first batch.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
-        let Some((checkpointed, current)) = id.zip(self.assigned.partition_state.topic.id()) else { return true };
+        let ids = id.filter(|id| *id != NO_TOPIC_ID).zip(self.assigned.partition_state.topic.id());
+        let Some((checkpointed, current)) = ids else { return true };
         if checkpointed != current {
             self.assigned.gaps.report_recreated(offset);
+            // The group's offset was committed with the checkpoint, by an aggregate or an earlier release, whose offset
+            // metadata has no topic id.
+            if offset > 0 && self.handed_out == Some(offset) {
+                self.assigned.partition_state.rewind();
+                self.rewind(Some(0));
+            }
             return false;
         }
         if let Some(start) = self.handed_out.filter(|start| *start < offset) {
@@ -131,8 +128,8 @@ impl FetchedQueue {
         true
     }
 
-    /// Takes up to `limit` available records; the batch is empty only if the queue is. Blocks only to seek, and to
-    /// confirm a gap or a topic id.
+    /// Takes up to `limit` available records; the batch is empty only if the queue is, or the topic was recreated.
+    /// Blocks only to seek, and to confirm a gap or a topic id.
     pub(crate) fn take(&mut self, limit: usize) -> Batch {
         loop {
             if !self.is_positioned() {
@@ -141,14 +138,10 @@ impl FetchedQueue {
             let mut batch = self.queue.take(limit);
             let taken = batch.len();
             if taken > 0 {
-                // Check the topic id: the client continues at its old offset in a recreated topic that is long enough.
-                let Assigned { client, partition_state, gaps, .. } = &self.assigned;
-                let was_idle = self.recent.is_idle_for(IDLE_THRESHOLD) && gaps.task_context.transactions.is_some();
-                partition_state
-                    .topic
-                    .confirm(if was_idle { IDLE_THRESHOLD } else { recreated::LEASE }, || client.topic_id());
+                let Assigned { client, partition_state, .. } = &self.assigned;
+                partition_state.topic.confirm(|| client.topic_id());
                 if partition_state.topic.is_outdated() {
-                    continue;
+                    return self.queue.none();
                 }
             }
             if self.begins_with_repeats(&batch)
@@ -157,14 +150,12 @@ impl FetchedQueue {
                 batch.retain(|fetched| !is_record(fetched) || fetched.offset() > latest.last);
             }
             self.follow(&mut batch);
-            self.latest = OffsetRange::of(&batch).or(self.latest);
-            if let Some(duplicates) = &mut self.duplicates {
-                batch.retain(|fetched| !is_record(fetched) || !duplicates.contains(fetched));
-                self.duplicates.take_if(|duplicates| self.next.is_some_and(|next| duplicates.ends_before(next)));
+            if self.assigned.partition_state.topic.is_outdated() {
+                return self.queue.none();
             }
+            self.latest = OffsetRange::of(&batch).or(self.latest);
             if let Some(last) = records(&batch).next_back() {
                 self.handed_out = Some(last.offset() + 1);
-                self.recent.add(records(&batch));
             }
             self.may_have_moved |= taken > 0;
             if taken < limit && self.may_have_moved && self.pending_seek.is_none() && !self.is_stopped {
@@ -187,7 +178,7 @@ impl FetchedQueue {
     /// the task to retry.
     fn is_positioned(&mut self) -> bool {
         if self.assigned.partition_state.topic.is_outdated() {
-            self.read_new_topic();
+            return false;
         }
         if let Some(offset) = self.pending_seek {
             match self.assigned.client.seek(offset) {
@@ -198,19 +189,8 @@ impl FetchedQueue {
         self.pending_seek.is_none() && !self.is_stopped
     }
 
-    /// Reads a recreated topic from its beginning, and skips its records that were already handed out.
-    fn read_new_topic(&mut self) {
-        self.assigned.partition_state.topic.adopt();
-        self.assigned.partition_state.rewind();
-        let recent = std::mem::replace(&mut self.recent, RecentRecords::new());
-        self.duplicates = self.handed_out.map(|end| recent.into_duplicates(end));
-        self.restart_at(0);
-        self.pending_seek = Some(Offset::Beginning);
-    }
-
     fn restart_at(&mut self, offset: i64) {
         (self.latest, self.next, self.handed_out) = (None, Some(offset), Some(offset));
-        self.recent = RecentRecords::new();
     }
 
     /// Checks that a batch follows the previous one without a gap. Truncates the batch at a gap that stops the service.
@@ -240,9 +220,7 @@ impl FetchedQueue {
     fn start_over(&mut self) {
         let Assigned { client, partition_state, .. } = &self.assigned;
         client.topic_id().into_iter().for_each(|id| partition_state.topic.observe(id));
-        partition_state.topic.adopt();
         partition_state.set_vacant(0..0);
-        (self.recent, self.duplicates) = (RecentRecords::new(), None);
         self.pending_seek = self.next.map(Offset::Offset);
         self.is_positioned();
     }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::GroupOffsets;
 use super::pending::{PendingCommit, Request};
 use super::refused::RefusedOutput;
+use super::topic_check::TopicCheck;
 use super::writers::Writers;
 use crate::client::producer::Producer;
 use crate::client::producer::acks::AckBatch;
@@ -64,6 +65,8 @@ pub(super) enum Aborted {
     Batch(usize, Refusal),
     /// A broker refused a specific record of the first pending commit.
     Record(RefusedOutput),
+    /// An input topic was recreated.
+    Recreated,
     /// A retryable error: the pending commits are written again.
     Retryable(String),
     /// The client cannot commit any more transactions.
@@ -174,6 +177,12 @@ impl CommitLoop {
                     extent = TransactionExtent::FIRST;
                     continue;
                 }
+                Err(Aborted::Recreated) => {
+                    tracing::info!("a transaction was aborted because an input topic was recreated");
+                    self.abort()?;
+                    self.discard_recreated();
+                    continue;
+                }
                 Err(Aborted::Retryable(reason)) => (reason, None),
             };
             tracing::info!("a transaction was aborted and will be retried: {reason}");
@@ -229,14 +238,13 @@ impl CommitLoop {
         }
         let commits = if extent == TransactionExtent::All { self.open.len() } else { 1 };
         let written = &self.open[..commits];
+        let topic_check = TopicCheck::start(self, written);
         self.write_broadcasts(written)?;
         self.flush()?;
-        let mut offsets: BTreeMap<(&str, i32), i64> = BTreeMap::new();
-        // Use each partition's last offset rather than its highest, because offsets decrease when a topic is recreated.
+        // Use each partition's last offset rather than its highest, because offsets decrease when a log is truncated.
         let ends = written.iter().flat_map(|pending| &pending.ends);
-        offsets.extend(ends.map(|processed| ((processed.topic, processed.partition_state.partition()), processed.end)));
-        let offsets: Vec<(&str, i32, i64)> =
-            offsets.into_iter().map(|((topic, partition), end)| (topic, partition, end)).collect();
+        let last: BTreeMap<_, _> = ends.map(|end| ((end.topic, end.partition_state.partition()), end)).collect();
+        let offsets: Vec<_> = last.into_values().map(|end| end.to_commit(&self.offset_metadata)).collect();
         let group = self.group.get().and_then(|group| group.metadata());
         let group = group.ok_or_else(|| Aborted::Retryable("the consumer is not a member of its group".to_owned()))?;
         let sending = self.sending_offsets.lock();
@@ -245,8 +253,9 @@ impl CommitLoop {
         if written.iter().any(PendingCommit::is_lost) {
             return Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()));
         }
-        self.with_retries(|| self.writer().send_offsets(&offsets, &self.offset_metadata.text(), &group, CALL_TIMEOUT))?;
+        self.with_retries(|| self.writer().send_offsets(&offsets, &group, CALL_TIMEOUT))?;
         drop(sending);
+        topic_check.map_or(Ok(()), TopicCheck::finish)?;
         self.attempted = commits;
         self.with_retries(|| self.writer().commit(CALL_TIMEOUT))?;
         self.writers.next();

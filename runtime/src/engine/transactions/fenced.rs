@@ -67,7 +67,7 @@ impl CommitLoop {
         if !is_repeated || !self.writer().is_fenced() {
             return false;
         }
-        let offsets = [(end.topic, end.partition_state.partition(), end.end)];
+        let offsets = [end.to_commit(&self.offset_metadata)];
         self.pause(DUPLICATE_INIT_WAIT);
         let group = loop {
             match self.group.get().and_then(|group| group.metadata()) {
@@ -79,12 +79,7 @@ impl CommitLoop {
         // Test the idle client: adding offsets makes the coordinator check its epoch. They are never committed.
         self.writers.next();
         let writer = self.writer();
-        writer
-            .begin()
-            .and_then(|()| {
-                self.with_retries(|| writer.send_offsets(&offsets, &self.offset_metadata.text(), &group, CALL_TIMEOUT))
-            })
-            .ok();
+        writer.begin().and_then(|()| self.with_retries(|| writer.send_offsets(&offsets, &group, CALL_TIMEOUT))).ok();
         self.with_retries(|| writer.abort(CALL_TIMEOUT)).ok();
         writer.is_fenced()
     }

@@ -8,19 +8,30 @@ use super::memory::Reservation;
 use crate::client::producer::Broadcast;
 use crate::client::producer::buffer::RecordBuffer;
 use crate::client::producer::probe::Probe;
+use crate::engine::offset_metadata::OffsetMetadata;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::worker::{Origins, Rollback, RollbackCause};
+use crate::librdkafka::{OffsetCommit, TopicId};
 
 /// The offset up to which one partition is processed.
 #[derive(Debug)]
 pub(crate) struct ProcessedOffset {
     pub(crate) partition_state: Arc<PartitionState>,
     pub(crate) topic: &'static str,
+    /// The id of the topic that `end` belongs to, if the cluster has reported one.
+    pub(crate) topic_id: Option<TopicId>,
     /// The offset after the last record.
     pub(crate) end: i64,
     /// Whether `end` is known to differ from the previous offset. Only then does a committed `end` prove that the
     /// commit succeeded.
     pub(crate) has_moved: bool,
+}
+
+impl ProcessedOffset {
+    pub(super) fn to_commit(&self, offset_metadata: &OffsetMetadata) -> OffsetCommit<'static> {
+        let metadata = offset_metadata.of_offset((self.topic, self.end), self.topic_id);
+        OffsetCommit { topic: self.topic, partition: self.partition_state.partition(), offset: self.end, metadata }
+    }
 }
 
 #[derive(Debug)]
@@ -70,6 +81,11 @@ impl PendingCommit {
             !partition_state.is_idle() || partition_state.next().is_some_and(|next| next != processed.end)
         };
         self.rollback.is_none() && self.ends.iter().any(is_behind)
+    }
+
+    /// Whether one of the offsets belongs to a topic that has been replaced by another of the same name.
+    pub(super) fn has_recreated_input(&self) -> bool {
+        self.ends.iter().any(|end| end.topic_id.is_some_and(|id| Some(id) != end.partition_state.topic.newest()))
     }
 
     /// Abandons the commit during a shutdown, and wakes the task that waits for it.

@@ -44,10 +44,10 @@ impl<H: EngineTask> Worker<H> {
                 (ServiceError::Lost(SendError::Refused { topic, reason }), Some(transactions)) => {
                     transactions.watch(&topic);
                     let error = SendError::Refused { topic, reason };
-                    self.unsubmitted = Some(RollbackCause::Refused { error, key: None });
+                    self.stop_cause = Some(RollbackCause::Refused { error, key: None });
                 }
                 (ServiceError::CorruptStore(error), Some(_)) => {
-                    self.unsubmitted = Some(RollbackCause::CorruptStore(error.to_string()));
+                    self.stop_cause = Some(RollbackCause::CorruptStore(error.to_string()));
                 }
                 (error, _) => self.task_context.shutdown.fail(error),
             }
@@ -62,6 +62,7 @@ impl<H: EngineTask> Worker<H> {
                 let ends = ends.map(|(input, end)| ProcessedOffset {
                     partition_state: Arc::clone(&self.partition_states[input]),
                     topic: self.task.topic(input),
+                    topic_id: self.partition_states[input].topic.id(),
                     end,
                     has_moved: self.sent[input].replace(end).map_or(batch.has_moved[input], |sent| sent != end),
                 });

@@ -7,6 +7,7 @@ use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::Semaphore;
 
 use crate::engine::failure_router::FailureRouter;
+use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::OnError;
 use crate::engine::transactions::Transactions;
 use crate::schema::registry::Registry;
@@ -64,6 +65,17 @@ impl TaskContext {
             metrics,
             #[cfg(feature = "opentelemetry")]
             tracer: None,
+        }
+    }
+
+    /// Moves a partition to the beginning of its topic if that was recreated. No record may be in flight.
+    pub(in crate::engine) fn start_over_if_recreated(&self, topic: &str, partition_state: &PartitionState) {
+        const RECREATED: &str = "the topic was deleted and recreated; reading it from the beginning";
+        if partition_state.topic.is_outdated() {
+            let (partition, old_offset) = (partition_state.partition(), partition_state.next());
+            partition_state.rewind();
+            tracing::warn!(topic, partition, old_offset, "{RECREATED}");
+            self.readiness.note_error(format!("{topic}: {RECREATED}"));
         }
     }
 

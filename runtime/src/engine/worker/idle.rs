@@ -76,14 +76,13 @@ impl<H: EngineTask> Worker<H> {
         if batch.ends().next().is_none() { Ok(()) } else { self.submit(batch).await }
     }
 
-    /// Whether an input has passed transaction markers, or was rewound to a recreated topic, since its last
-    /// transaction.
+    /// Whether an input has passed transaction markers since its last transaction.
     pub(super) fn has_moved_without_records(&self) -> bool {
         let mut inputs = self.record_queue.positions().into_iter().zip(&self.sent).zip(&self.partition_states);
         inputs.any(|((position, sent), partition_state)| {
             position.zip(*sent).is_some_and(|(position, sent)| {
                 let end = partition_state.past_markers(position);
-                (end > position && end > sent) || (end == 0 && sent > 0)
+                end > position && end > sent
             })
         })
     }

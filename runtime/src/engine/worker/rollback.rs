@@ -3,6 +3,9 @@
 //! State is committed for many records at once, so when a broker refuses a write, the record that caused it can no
 //! longer be undone individually. The task then discards its uncommitted state, restores the committed state and reads
 //! its inputs again. The producer remembers the refusal, so this time the record fails while it is processed.
+//!
+//! A task also restarts when an input topic was recreated, so that nothing of the old topic is in flight when it begins
+//! to read the new one.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -32,6 +35,8 @@ pub(crate) enum RollbackCause {
     Refused { error: SendError, key: Option<String> },
     /// A state store on disk is corrupt or stalled, for this reason. The rollback deletes and rebuilds the store.
     CorruptStore(String),
+    /// An input topic was deleted and recreated.
+    Recreated,
     /// It is unknown whether a transaction was committed. `committed` has the group's offsets, by topic and partition.
     InDoubt { committed: BTreeMap<(&'static str, i32), Option<i64>> },
 }
@@ -52,6 +57,15 @@ impl Rollback {
 }
 
 impl<H: EngineTask> Worker<H> {
+    /// Stops processing if an input topic was recreated. The task is then rolled back.
+    pub(super) fn check_topic_ids(&mut self) -> Result<(), Halted> {
+        if self.partition_states.iter().any(|partition_state| partition_state.topic.is_outdated()) {
+            self.stop_cause = Some(RollbackCause::Recreated);
+            return Err(Halted);
+        }
+        Ok(())
+    }
+
     /// Discards all uncommitted work, and rewinds the inputs. The state is then ready to be restored.
     pub(super) fn roll_back(&mut self, cause: RollbackCause) -> Result<(), Halted> {
         if self.partition_state().is_halted() || self.task_context.shutdown.is_set() {
@@ -75,6 +89,7 @@ impl<H: EngineTask> Worker<H> {
                 }
                 tracing::warn!(topic, partition, "rebuilding a state store from its changelog: {reason}");
             }
+            RollbackCause::Recreated => {}
             RollbackCause::InDoubt { committed } => {
                 tracing::warn!(
                     topic,
@@ -87,6 +102,9 @@ impl<H: EngineTask> Worker<H> {
                     }
                 }
             }
+        }
+        for (input, partition_state) in self.partition_states.iter().enumerate() {
+            self.task_context.start_over_if_recreated(self.task.topic(input), partition_state);
         }
         self.in_flight.clear();
         self.sent.fill(None);

@@ -11,7 +11,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use super::changelog_ids::ChangelogIds;
 use crate::client::producer::{Broadcast, BroadcastContent};
 use crate::engine::transactions::ProcessedOffset;
-use crate::librdkafka::TopicId;
+use crate::librdkafka::{NO_TOPIC_ID, TopicId};
 use crate::streams::state::store::IncompatibleState;
 
 /// The key of a store's checkpoint, and the key prefix of other checkpoints. No string key starts with these bytes.
@@ -89,8 +89,12 @@ impl OffsetCheckpoint {
 
 impl InputOffset {
     pub(super) fn of(end: &ProcessedOffset) -> Self {
-        let state = &end.partition_state;
-        Self { topic: end.topic.to_owned(), id: state.topic.id(), partition: state.partition(), offset: end.end }
+        Self {
+            topic: end.topic.to_owned(),
+            id: end.topic_id,
+            partition: end.partition_state.partition(),
+            offset: end.end,
+        }
     }
 }
 
@@ -145,7 +149,7 @@ pub(super) fn store_record(changelog: &'static str, partition: i32, value: Vec<u
 
 /// Whether two ids are known to belong to different topics.
 pub(super) fn differ(one: Option<TopicId>, other: Option<TopicId>) -> bool {
-    let known = |id: Option<TopicId>| id.filter(|id| *id != (0, 0));
+    let known = |id: Option<TopicId>| id.filter(|id| *id != NO_TOPIC_ID);
     known(one).zip(known(other)).is_some_and(|(one, other)| one != other)
 }
 

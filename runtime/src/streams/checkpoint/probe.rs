@@ -11,24 +11,28 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use crate::engine::group::checkpointer::GroupOffset;
+use crate::engine::offset_metadata::topic_id::TopicIdPart;
 use crate::librdkafka::{TopicId, TopicIds};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
-pub(super) struct Probe(StandaloneConsumer);
+pub(super) struct Probe {
+    client: StandaloneConsumer,
+    topic_ids: TopicIdPart,
+}
 
 impl Probe {
     pub(super) fn new(config: &ClientConfig) -> KafkaResult<Self> {
         let mut config = config.clone();
         config.set("isolation.level", "read_uncommitted");
-        QuietContext::consumer(&config).map(Self)
+        QuietContext::consumer(&config).map(|client| Self { client, topic_ids: TopicIdPart::default() })
     }
 
     /// The id of each topic, or `None` if it does not exist. Topics that the cluster could not describe are omitted.
     pub(super) fn describe(&self, topics: &[&str]) -> HashMap<String, Option<TopicId>> {
-        self.0.poll(Duration::ZERO);
-        TopicIds::fetch(self.0.client(), topics, REQUEST_TIMEOUT)
+        self.client.poll(Duration::ZERO);
+        TopicIds::fetch(self.client.client(), topics, REQUEST_TIMEOUT)
     }
 
     /// The ids of `topics`, in the same order. Fails if a topic does not exist.
@@ -45,7 +49,7 @@ impl Probe {
     pub(super) fn partitions(&self, topics: &[&'static str]) -> KafkaResult<Vec<(&'static str, i32)>> {
         let mut partitions = Vec::new();
         for topic in topics {
-            for found in self.0.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?.topics() {
+            for found in self.client.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?.topics() {
                 match found.error().map(RDKafkaErrorCode::from) {
                     None | Some(RDKafkaErrorCode::UnknownTopicOrPartition) => {}
                     Some(code) => return Err(KafkaError::MetadataFetch(code)),
@@ -71,7 +75,7 @@ impl Probe {
         self.offsets_of_cached_leaders(partitions, which).or_else(|_| {
             // The client caches metadata for minutes, and does not refresh it for an added partition or a new leader.
             for topic in partitions.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>() {
-                self.0.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?;
+                self.client.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?;
             }
             self.offsets_of_cached_leaders(partitions, which)
         })
@@ -80,7 +84,7 @@ impl Probe {
     fn offsets_of_cached_leaders(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
         let mut request = list(partitions);
         request.set_all_offsets(which)?;
-        let found = self.0.offsets_for_times(request, REQUEST_TIMEOUT)?;
+        let found = self.client.offsets_for_times(request, REQUEST_TIMEOUT)?;
         let offset = |(topic, partition): &(&str, i32)| {
             let element = found.find_partition(topic, *partition).filter(|element| element.error().is_ok());
             match element.map(|element| element.offset()) {
@@ -91,14 +95,28 @@ impl Probe {
         partitions.iter().map(offset).collect()
     }
 
-    /// The group's committed offsets in all partitions of these topics.
+    /// The group's committed offsets in all partitions of these topics. An offset of a deleted topic counts as missing.
     pub(super) fn committed(&self, topics: &[&'static str]) -> KafkaResult<Vec<GroupOffset>> {
         let partitions = self.partitions(topics)?;
         if partitions.is_empty() {
             return Ok(Vec::new());
         }
-        let committed = self.0.committed_offsets(list(&partitions), REQUEST_TIMEOUT)?;
-        committed.elements().iter().map(|element| element.error().map(|()| GroupOffset::of(element))).collect()
+        let committed = self.client.committed_offsets(list(&partitions), REQUEST_TIMEOUT)?;
+        self.topic_ids.identify_cluster(self.client.client());
+        let mut offsets = Vec::new();
+        for element in committed.elements() {
+            element.error()?;
+            offsets.push(GroupOffset::of(&element, &self.topic_ids));
+        }
+        let has_id = |topic: &&str| offsets.iter().any(|offset| offset.topic == *topic && offset.topic_id.is_some());
+        let identified: Vec<&str> = topics.iter().copied().filter(has_id).collect();
+        if !identified.is_empty() {
+            let ids: HashMap<&str, TopicId> = identified.iter().copied().zip(self.ids(&identified)?).collect();
+            for offset in &mut offsets {
+                offset.discard_if_stale(ids.get(offset.topic.as_str()).copied());
+            }
+        }
+        Ok(offsets)
     }
 }
 

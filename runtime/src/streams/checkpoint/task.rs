@@ -75,7 +75,7 @@ impl TaskCheckpoint {
         let Some(partition) = ends.first().map(|end| end.partition_state.partition()) else { return };
         for end in ends {
             match self.inputs.iter_mut().find(|input| input.topic == end.topic) {
-                Some(input) => (input.id, input.offset) = (end.partition_state.topic.id(), end.end),
+                Some(input) => (input.id, input.offset) = (end.topic_id, end.end),
                 None => self.inputs.push(InputOffset::of(end)),
             }
         }

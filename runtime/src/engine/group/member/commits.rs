@@ -1,15 +1,13 @@
 //! Decides which offsets a member commits outside of its tasks' transactions, and stores, renews and commits them.
 
-use std::sync::Arc;
-
 use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::error::KafkaResult;
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 
 use super::{Client, Member, REQUEST_TIMEOUT};
 use crate::engine::group::assignment::{self, AssignedPartition};
-use crate::engine::transactions::ProcessedOffset;
-use crate::librdkafka::TopicIds;
+use crate::engine::group::checkpointer::GroupOffset;
+use crate::librdkafka::TopicId;
 
 impl Member {
     /// The offsets that remain to be committed for partitions whose tasks have ended. A topic may have been recreated
@@ -23,23 +21,44 @@ impl Member {
         if partitions.is_empty() || client.assignment_lost() {
             return offsets;
         }
-        let ids = TopicIds::fetch(client.client(), &self.routes.keys().copied().collect::<Vec<_>>(), REQUEST_TIMEOUT);
+        let ids = self.refresh_topic_ids(client);
         for (topic, partition, owned) in partitions {
-            match ids.get(*topic) {
-                Some(Some(id)) => owned.partition_state.topic.observe(*id),
-                // The topic is deleted. Commit nothing, because it may be recreated before the commit arrives.
-                Some(None) => {
-                    discard_stored_offset(client, topic, *partition);
-                    continue;
-                }
-                None => {}
+            // The topic is deleted. Commit nothing, because it may be recreated before the commit arrives.
+            if ids.get(*topic) == Some(&None) {
+                discard_stored_offset(client, topic, *partition);
+                continue;
             }
-            let uncommitted = owned.partition_state.next().filter(|_| self.transactions.is_none());
-            if let Some(offset) = if owned.partition_state.topic.is_outdated() { Some(0) } else { uncommitted } {
+            let identity = owned.partition_state.topic.clone();
+            let (offset, id) = if identity.is_outdated() {
+                (Some(0), identity.newest())
+            } else {
+                (owned.partition_state.next().filter(|_| self.transactions.is_none()), identity.id())
+            };
+            if let Some(offset) = offset {
                 assignment::add_offset(&mut offsets, topic, *partition, offset);
+                offsets
+                    .find_partition(topic, *partition)
+                    .iter_mut()
+                    .for_each(|element| self.describe_offset(element, id));
             }
         }
         offsets
+    }
+
+    /// A committed offset, unless it belongs to a deleted topic of the same name.
+    pub(in crate::engine::group) fn valid_offset(&self, committed: &TopicPartitionListElem<'_>) -> Option<i64> {
+        let mut offset = GroupOffset::of(committed, &self.offset_metadata.topic_ids);
+        offset.discard_if_stale(self.histories.get(committed.topic())?.newest());
+        offset.offset
+    }
+
+    /// Commits at once when a task has moved to a recreated topic. The brokers have deleted the old topic's offset,
+    /// and without one, a service with `start: latest` would skip the new topic's records after a restart.
+    pub(super) fn commit_recreated(&self, client: &Client) {
+        let has_changed = self.assignment().update_topic_ids();
+        if has_changed {
+            self.renew(client);
+        }
     }
 
     /// Stores the tasks' offsets in the client, which auto-commits them and retries failed commits. An explicit
@@ -80,12 +99,7 @@ impl Member {
             if let Some(end) =
                 owned.partition_state.next().or(owned.committed).filter(|_| owned.partition_state.is_idle())
             {
-                transactions.renew(ProcessedOffset {
-                    partition_state: Arc::clone(&owned.partition_state),
-                    topic,
-                    end,
-                    has_moved: false,
-                });
+                transactions.renew(owned.renewal(topic, end));
             }
         }
     }
@@ -115,15 +129,9 @@ impl Member {
             // A partition without a committed offset has no state to query, so it is announced only if it accepts
             // commands, whose senders must find its owner even for the first command.
             let first = (self.has_callers && owned.partition_state.is_idle()).then_some(owned.first);
-            let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
             // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
-            if let Some(end) = found.max(owned.committed).or(first) {
-                transactions.renew(ProcessedOffset {
-                    partition_state: Arc::clone(&owned.partition_state),
-                    topic,
-                    end,
-                    has_moved: false,
-                });
+            if let Some(end) = self.valid_offset(&found).max(owned.committed).or(first) {
+                transactions.renew(owned.renewal(topic, end));
             }
         }
     }
@@ -143,8 +151,7 @@ impl Member {
                 continue;
             }
             if let Some(transactions) = &self.transactions {
-                let partition_state = Arc::clone(partition_state);
-                transactions.renew(ProcessedOffset { partition_state, topic, end: owned.first, has_moved: false });
+                transactions.renew(owned.renewal(topic, owned.first));
                 owned.committed = Some(owned.first);
             } else {
                 assignment::add_offset(&mut starts, topic, partition, owned.first);
@@ -172,7 +179,7 @@ impl Member {
     /// The offsets are also stored, because the client commits its stored offsets again on revocation, and an older stored
     /// offset would undo this commit.
     pub(super) fn commit_final(&self, client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
-        self.store(client, progress)?;
+        client.store_offsets(progress)?;
         client.commit(progress, CommitMode::Sync)
     }
 
@@ -183,9 +190,19 @@ impl Member {
     }
 
     fn set_metadata(&self, offsets: &TopicPartitionList) {
-        let metadata = self.offset_metadata.text();
+        let assignment = self.assignment();
+        for mut element in offsets.elements() {
+            let id = assignment.topic_id(element.topic(), element.partition());
+            self.describe_offset(&mut element, id);
+        }
+    }
+
+    /// Sets the metadata of an offset in the topic with this id.
+    fn describe_offset(&self, element: &mut TopicPartitionListElem<'_>, id: Option<TopicId>) {
+        let Offset::Offset(offset) = element.offset() else { return };
+        let metadata = self.offset_metadata.of_offset((element.topic(), offset), id);
         if !metadata.is_empty() {
-            offsets.elements().iter_mut().for_each(|element| element.set_metadata(&metadata));
+            element.set_metadata(metadata);
         }
     }
 }

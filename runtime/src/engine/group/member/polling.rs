@@ -149,6 +149,7 @@ fn poll_until_shutdown(
         }
         if stored.elapsed() >= STORE_INTERVAL {
             stored = Instant::now();
+            member.commit_recreated(client);
             member.store_progress(client);
             member.announce(client);
             member.commit_log_starts(client);

@@ -12,7 +12,7 @@ use super::instance::lock;
 use super::scheduler::Scheduler;
 use super::world::{Fault, World};
 use crate::client::producer::transactor::Transactor;
-use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
+use crate::librdkafka::{GroupMetadata, OffsetCommit, Outgoing, TransactionError};
 use crate::record::owned::OwnedRecord;
 
 /// How many partitions a topic has by default.
@@ -195,15 +195,14 @@ impl Transactor for Client {
 
     fn send_offsets(
         &self,
-        offsets: &[(&str, i32, i64)],
-        _: &str,
+        offsets: &[OffsetCommit<'_>],
         group: &GroupMetadata,
         _: Duration,
     ) -> Result<(), TransactionError> {
         self.request()?;
         let topics = &self.process.topics;
-        let tp = |(topic, partition, end): &(&str, i32, i64)| -> Option<(TopicPartition, i64)> {
-            Some(((topics.iter().copied().find(|known| known == topic)?, *partition), *end))
+        let tp = |OffsetCommit { topic, partition, offset, .. }: &OffsetCommit<'_>| -> Option<(TopicPartition, i64)> {
+            Some(((topics.iter().copied().find(|known| known == topic)?, *partition), *offset))
         };
         let positions: Vec<_> = offsets.iter().filter_map(tp).collect();
         let world = &self.process.world;

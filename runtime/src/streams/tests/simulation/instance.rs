@@ -245,6 +245,7 @@ impl Instance {
             && let Some(end) = input.partition_state.next()
         {
             transactions.renew(ProcessedOffset {
+                topic_id: None,
                 partition_state: Arc::clone(&input.partition_state),
                 topic: tp.0,
                 end,

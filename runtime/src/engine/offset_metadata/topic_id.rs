@@ -1,0 +1,120 @@
+//! The part of the offset metadata that records the id of the offset's topic.
+//!
+//! Brokers delete the offsets of a deleted topic, but accept a late commit for a new topic of the same name. That
+//! offset would skip records of the new topic, so it is treated as missing.
+//!
+//! Tools copy metadata when they move an offset, rename a topic or mirror a group to another cluster. So the id is
+//! stored with a hash of the cluster id, the topic name and the offset, and is ignored unless that hash still matches.
+
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use rdkafka::client::{Client, ClientContext};
+use topology_codec::offset_metadata::{CHANGELOGS_LABEL, hash};
+
+use crate::librdkafka::TopicId;
+
+/// Precedes the two hashes. The number is the format version. A colon separates the hashes, because earlier releases
+/// take any 16 hexadecimal digits for a changelog id.
+const LABEL: &str = " topic1=";
+/// The client has the cluster id from its first metadata response, so it normally does not wait.
+const CLUSTER_ID_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Writes and reads the topic ids in the offset metadata of one cluster.
+#[derive(Debug, Default)]
+pub(crate) struct TopicIdPart {
+    cluster_id: OnceLock<String>,
+}
+
+/// The hash of the topic id that was committed with an offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct TopicIdHash(u32);
+
+impl TopicIdPart {
+    /// Fetches the cluster id, unless it is known. Until then, no topic id is written or read. Blocks.
+    pub(crate) fn identify_cluster<C: ClientContext>(&self, client: &Client<C>) {
+        if self.cluster_id.get().is_none()
+            && let Some(id) = client.fetch_cluster_id(CLUSTER_ID_TIMEOUT)
+        {
+            self.cluster_id.set(id).ok();
+        }
+    }
+
+    /// Inserts the topic id after the changelog ids. An aggregate's metadata stays unchanged, because clients read all
+    /// of it as an address; its checkpoints have the id.
+    pub(super) fn insert(&self, metadata: String, (topic, offset): (&str, i64), id: Option<TopicId>) -> String {
+        let Some((TopicIdHash(id), scope)) = id.map(TopicIdHash::of).zip(self.scope(topic, offset)) else {
+            return metadata;
+        };
+        let parts = if metadata.is_empty() { Some(("", "")) } else { metadata.split_once(CHANGELOGS_LABEL) };
+        let Some((address, rest)) = parts else { return metadata };
+        let (changelogs, rest) = split_at_next_part(rest);
+        format!("{address}{CHANGELOGS_LABEL}{changelogs}{LABEL}{id:08x}:{scope:08x}{rest}")
+    }
+
+    /// Splits metadata into its other parts and the topic id, if one was committed with this very offset.
+    pub(crate) fn extract(&self, metadata: &str, (topic, offset): (&str, i64)) -> (String, Option<TopicIdHash>) {
+        let Some((before, rest)) = metadata.split_once(LABEL) else { return (metadata.to_owned(), None) };
+        let (hashes, after) = split_at_next_part(rest);
+        let parse = |digits| u32::from_str_radix(digits, 16).ok();
+        let id = hashes.split_once(':').and_then(|(id, scope)| {
+            parse(id).filter(|_| parse(scope).is_some_and(|scope| Some(scope) == self.scope(topic, offset)))
+        });
+        let others = Some(format!("{before}{after}")).filter(|others| others != CHANGELOGS_LABEL);
+        (others.unwrap_or_default(), id.map(TopicIdHash))
+    }
+
+    fn scope(&self, topic: &str, offset: i64) -> Option<u32> {
+        Some(hash(format!("{} {topic} {offset}", self.cluster_id.get()?).as_bytes()))
+    }
+}
+
+impl TopicIdHash {
+    pub(crate) fn of((most, least): TopicId) -> Self {
+        Self(hash([most.to_be_bytes(), least.to_be_bytes()].as_flattened()))
+    }
+}
+
+fn split_at_next_part(text: &str) -> (&str, &str) {
+    text.split_at(text.find(' ').unwrap_or(text.len()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ID: TopicId = (1, 2);
+    const STATEFUL: &str = "host - changelogs1=e40c292c462054ec pending2=sums:a final window,...";
+
+    fn cluster(id: &str) -> TopicIdPart {
+        TopicIdPart { cluster_id: OnceLock::from(id.to_owned()) }
+    }
+
+    #[test]
+    fn format_1_follows_the_changelog_ids_and_leaves_the_other_parts_intact() {
+        let part = cluster("east");
+        let written = |metadata: &str| part.insert(metadata.to_owned(), ("orders", 30), Some(ID));
+        assert_eq!(written(""), " changelogs1= topic1=462054ec:a718b694");
+        assert!(written(STATEFUL).contains("462054ec topic1=462054ec:a718b694 pending2="));
+        for metadata in ["", STATEFUL, " changelogs1= retired1=0123456789abcdef"] {
+            let expected = (metadata.to_owned(), Some(TopicIdHash::of(ID)));
+            assert_eq!(part.extract(&written(metadata), ("orders", 30)), expected);
+        }
+        assert_eq!(written("host 10.0.0.2:80"), "host 10.0.0.2:80");
+    }
+
+    #[test]
+    fn an_id_that_a_tool_has_copied_is_ignored() {
+        let metadata = cluster("east").insert(STATEFUL.to_owned(), ("orders", 30), Some(ID));
+        for (name, position) in [("west", ("orders", 30)), ("east", ("orders-2", 30)), ("east", ("orders", 7))] {
+            assert_eq!(cluster(name).extract(&metadata, position), (STATEFUL.to_owned(), None));
+        }
+    }
+
+    #[test]
+    fn other_metadata_has_no_id() {
+        for metadata in ["", STATEFUL, " topic1=", " topic1=é:é", " topic1=462054ec:"] {
+            assert_eq!(TopicIdPart::default().extract(metadata, ("orders", 30)).1, None);
+        }
+    }
+}
