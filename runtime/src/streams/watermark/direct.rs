@@ -208,7 +208,7 @@ impl Direct {
         }
     }
 
-    /// Resets the offsets if the topic has been recreated, because no snapshot would reach the old offsets.
+    /// Resets the offsets if the log has been truncated, because no snapshot would reach the old offsets.
     #[inline]
     fn note_offset(&mut self, offset: i64) {
         if offset < self.recency.active_until {

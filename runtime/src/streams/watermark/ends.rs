@@ -3,6 +3,9 @@
 //! A record may overtake an upstream task once that task has processed its source partitions up to the end offsets that
 //! they had `max_producer_delay` after the record was written. The downstream task checks this itself, so it waits for
 //! a dead or restoring task with unread input, and no clocks of different machines are compared.
+//!
+//! A record in a shuffle is as old as its source record. Its offset shows only when it was repartitioned, unless the
+//! sources have not grown for `max_producer_delay`. So the end of a backlog is not delayed again in each shuffle.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -41,7 +44,8 @@ pub(crate) struct Ends {
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     pub(super) latest: Arc<Offsets>,
-    /// The end offsets from at least `max_producer_delay` earlier.
+    /// The end offsets of the records that were written, or whose source records were, at least `max_producer_delay`
+    /// earlier.
     pub(crate) settled: Arc<Offsets>,
     /// The wall-clock time at which `settled` was received.
     pub(super) written_by: Option<i64>,
@@ -146,6 +150,10 @@ pub(crate) struct History {
     delay: i64,
     /// The received end offsets, oldest first.
     offsets: VecDeque<Received>,
+    /// The end offsets of the last snapshot.
+    previous: Arc<Offsets>,
+    /// The shuffles in which every record is caused by a new source record, each with its source topics.
+    sources: Vec<(&'static str, Vec<&'static str>)>,
     /// The partition counts at each change, oldest first.
     counts: VecDeque<(i64, HashMap<&'static str, usize>)>,
     /// When the first failed request since the last complete response was sent.
@@ -170,8 +178,17 @@ impl History {
     const OUTAGE: i64 = 2000;
 
     pub(crate) fn new(ends: &Ends) -> Self {
-        let delay = ends.declared.limits.producer_delay;
-        Self { delay, offsets: VecDeque::new(), counts: VecDeque::new(), failing_since: None }
+        let (delay, shuffles) = (ends.declared.limits.producer_delay, ends.declared.shuffles.iter());
+        let sources =
+            shuffles.filter_map(|shuffle| Some((shuffle.topic, ends.declared.undelayed_sources(shuffle.topic)?)));
+        Self {
+            delay,
+            previous: Arc::default(),
+            sources: sources.collect(),
+            offsets: VecDeque::new(),
+            counts: VecDeque::new(),
+            failing_since: None,
+        }
     }
 
     /// Records a request that got no complete response, with its start and end times.
@@ -213,6 +230,8 @@ impl History {
         if is_complete && self.offsets.back().is_none_or(|last| last.at + self.delay / Self::RESOLUTION <= received) {
             self.offsets.push_back(Received { at: received, time: time::now(), offsets: Arc::clone(&latest) });
         }
+        let settled = settled.map(|settled| self.settle_shuffles(settled, &latest));
+        self.previous = Arc::clone(&latest);
         Snapshot {
             latest,
             settled: settled.unwrap_or_default(),
@@ -223,5 +242,45 @@ impl History {
             received: Instant::now(),
             is_fixed: false,
         }
+    }
+
+    /// Extends the settled offsets of the shuffles whose source records are all settled. Only the offsets of the previous
+    /// snapshot are sure to precede `latest`, whose partitions were read at slightly different moments.
+    fn settle_shuffles(&self, mut settled: Arc<Offsets>, latest: &Offsets) -> Arc<Offsets> {
+        for (shuffle, sources) in &self.sources {
+            let is_quiet = |source: &&str| latest.get(source).is_some_and(|ends| settled.get(source) == Some(ends));
+            let previous = self.previous.get(shuffle).filter(|ends| ends.iter().all(Option::is_some));
+            if let Some(ends) = previous.filter(|_| sources.iter().all(is_quiet)) {
+                Arc::make_mut(&mut settled).insert(shuffle, ends.clone());
+            }
+        }
+        settled
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::streams::watermark::Shuffle;
+
+    /// The settled end of a shuffle after each pair of end offsets of its source and itself. They are polled every half
+    /// `max_producer_delay`.
+    fn settled_ends(writers: &'static [Writer], ends: [(i64, i64); 6]) -> Vec<Option<i64>> {
+        let shuffles = vec![Shuffle { topic: "shuffle", writers, is_timed: true }];
+        let mut history = History::new(&Ends::new(Declared { shuffles, ..Declared::default() }, Ends::BUFFER));
+        let step = |(round, (source, shuffle))| {
+            let offsets = [("source", vec![Some(source)]), ("shuffle", vec![Some(shuffle)])].into();
+            end_of(&history.push(offsets, [round * history.delay / 2; 2]).settled, "shuffle", 0)
+        };
+        (0..).zip(ends).map(step).collect()
+    }
+
+    #[test]
+    fn a_shuffle_is_settled_early_only_while_its_source_records_are() {
+        let ends = [(90, 10), (90, 20), (90, 30), (90, 40), (91, 50), (91, 60)];
+        let forwarded = settled_ends(&[Writer { inputs: &["source"], after: &[] }], ends);
+        assert_eq!(forwarded, [None, None, Some(20), Some(30), Some(30), Some(40)]);
+        let delayed = settled_ends(&[Writer { inputs: &["source"], after: &["window"] }], ends);
+        assert_eq!(delayed, [None, None, Some(10), Some(20), Some(30), Some(40)]);
     }
 }

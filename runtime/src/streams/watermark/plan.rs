@@ -157,6 +157,17 @@ impl Declared {
         !matches!(writer.inputs, [topic] if self.shuffle(topic).is_none())
     }
 
+    /// The source topics whose records reach a topic, directly or through shuffles. `None` if a stage on the way delays
+    /// records, and so can emit them without a new source record.
+    pub(super) fn undelayed_sources(&self, topic: &'static str) -> Option<Vec<&'static str>> {
+        let Some(shuffle) = self.shuffle(topic) else { return Some(vec![topic]) };
+        if shuffle.writers.iter().any(|writer| !writer.after.is_empty()) {
+            return None;
+        }
+        let inputs = shuffle.writers.iter().flat_map(|writer| writer.inputs);
+        Some(inputs.map(|input| self.undelayed_sources(input)).collect::<Option<Vec<_>>>()?.concat())
+    }
+
     /// Whether the records of a topic reach a table that is looked up, directly or through shuffles.
     fn feeds_table(&self, topic: &str) -> bool {
         let is_fed = |shuffle: &&Shuffle| shuffle.writers.iter().any(|writer| writer.inputs.contains(&topic));
