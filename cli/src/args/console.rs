@@ -19,6 +19,10 @@ pub(crate) struct ConsoleArgs {
     /// Address to listen on. A non-loopback address requires a token in `TOPOLOGY_CONSOLE_TOKEN`.
     #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
     pub(crate) listen: IpAddr,
+    /// The URL at which browsers reach the console through a reverse proxy, such as `https://ops.example.com/kafka`,
+    /// or only its path prefix. The proxy may strip the prefix or pass it on.
+    #[arg(long, value_name = "URL", env = "TOPOLOGY_CONSOLE_EXTERNAL_URL", hide_env_values = true)]
+    pub(crate) external_url: Option<String>,
     /// Serve TLS with this certificate chain (PEM). The file is reloaded when it changes.
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     pub(crate) tls_cert: Option<PathBuf>,

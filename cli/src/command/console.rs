@@ -22,6 +22,7 @@ const WRITES_NOTICE: &str = "anyone with access can reset offsets, reassign part
 pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     release_memory_eagerly();
     let access = listener::access(args)?;
+    let external_url = listener::external_url(args)?;
     let Endpoints { bootstrap_servers, registry_url } = args.endpoints.clone();
     let is_named = |address: &String| !address.is_empty();
     let endpoints = Endpoints {
@@ -45,7 +46,11 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             .map_err(|error| Failure::environment("cannot read the listening address").because(&error))?;
         let scheme = if access.tls.is_some() { "https" } else { "http" };
         scope.terminal.result(&format!("{scheme}://{address}\n"));
-        let audience = if access.token.is_some() { "clients with the token" } else { "this machine only" };
+        let audience = match (&access.token, external_url.origin()) {
+            (Some(_), _) => "clients with the token".to_owned(),
+            (None, Some(_)) => format!("this machine, and without a token to every client of {external_url}"),
+            (None, None) => "this machine only".to_owned(),
+        };
         scope.terminal.step("Serving", &format!("the console to {audience}; press Ctrl-C to stop"));
         if access.tls.is_none() && !args.listen.is_loopback() {
             scope.terminal.report("warning: without `--tls-cert`, the token is sent unencrypted");
@@ -54,7 +59,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             scope.terminal.info(WRITES_NOTICE);
         }
         let adapter = Adapter { backend: Backend::new(loaded, config)?, endpoints, allows_writes };
-        let served = console::serve(listener, access, adapter).await;
+        let served = console::serve_at(listener, access, external_url, adapter).await;
         served.map_err(|error| Failure::environment("the console server failed").because(&error))
     });
     // An action that has stopped a service must start it again before the process exits.

@@ -1,6 +1,7 @@
 //! Authentication and TLS.
 //!
-//! Without a token, the console accepts only requests whose `Host` is a loopback name, which prevents DNS rebinding.
+//! Without a token, the console accepts only requests whose `Host` is a loopback name or that of its external
+//! URL, which prevents DNS rebinding.
 //! With a token, programs send it as `Authorization: Bearer`, and browsers send the cookie that they get at login.
 
 use std::io;
@@ -17,6 +18,8 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+
+use crate::external_url::{ExternalUrl, split_port};
 
 const COOKIE: &str = "topology-console";
 
@@ -43,10 +46,17 @@ impl std::fmt::Debug for Access {
     }
 }
 
-impl Access {
+/// Decides which requests are served.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Guard {
+    pub(crate) access: Access,
+    pub(crate) external: Arc<ExternalUrl>,
+}
+
+impl Guard {
     pub(crate) fn is_authorized(&self, headers: &HeaderMap) -> bool {
-        if self.token.is_none() {
-            return has_loopback_host(headers);
+        if self.access.token.is_none() {
+            return text(headers, header::HOST).is_some_and(|host| is_loopback(host) || self.external.has_host(host));
         }
         let texts = |name| headers.get_all(name).iter().filter_map(|value: &HeaderValue| value.to_str().ok());
         let mut bearers = texts(header::AUTHORIZATION).filter_map(|value| value.strip_prefix("Bearer "));
@@ -56,25 +66,33 @@ impl Access {
     }
 
     pub(crate) fn is_token(&self, text: &str) -> bool {
-        self.token.as_ref().is_some_and(|token| constant_time_eq(text, token))
+        self.access.token.as_ref().is_some_and(|token| constant_time_eq(text, token))
     }
 
-    /// Whether the `Origin` of a request matches its `Host`.
-    pub(crate) fn is_same_origin(headers: &HeaderMap) -> bool {
-        let text = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
-        let origin = text(header::ORIGIN).and_then(|origin| origin.split_once("://"));
-        origin.is_some_and(|(_, host)| text(header::HOST) == Some(host))
+    /// Whether the `Origin` of a request is that of the external URL, or matches its `Host`.
+    pub(crate) fn is_same_origin(&self, headers: &HeaderMap) -> bool {
+        let Some(origin) = text(headers, header::ORIGIN) else { return false };
+        let Some((_, host)) = origin.split_once("://") else { return false };
+        match self.external.origin() {
+            // Another scheme or port of the proxy's host is another origin, whichever `Host` the proxy sends.
+            Some(external) if self.external.has_host(host) && !is_loopback(host) => origin == external,
+            external => external == Some(origin) || text(headers, header::HOST) == Some(host),
+        }
     }
 
-    /// The `Set-Cookie` value that stores the token for the browser session.
-    pub(crate) fn cookie(&self) -> String {
-        let secure = if self.tls.is_some() { "; Secure" } else { "" };
-        format!("{COOKIE}={}; Path=/; HttpOnly; SameSite=Strict{secure}", self.encoded())
+    /// The `Set-Cookie` value that stores the token for the browser session. `headers` are those of the sign-in, whose
+    /// `Origin` tells whether a proxy has terminated TLS.
+    pub(crate) fn cookie(&self, headers: &HeaderMap) -> String {
+        let origin = text(headers, header::ORIGIN).or(self.external.origin());
+        let is_encrypted = self.access.tls.is_some() || origin.is_some_and(|origin| origin.starts_with("https://"));
+        let secure = if is_encrypted { "; Secure" } else { "" };
+        let path = Some(self.external.prefix()).filter(|prefix| !prefix.is_empty()).unwrap_or("/");
+        format!("{COOKIE}={}; Path={path}; HttpOnly; SameSite=Strict{secure}", self.encoded())
     }
 
     /// The token, percent-encoded for a cookie.
     fn encoded(&self) -> String {
-        utf8_percent_encode(self.token.as_deref().unwrap_or_default(), NON_ALPHANUMERIC).to_string()
+        utf8_percent_encode(self.access.token.as_deref().unwrap_or_default(), NON_ALPHANUMERIC).to_string()
     }
 }
 
@@ -82,10 +100,12 @@ pub(crate) fn constant_time_eq(one: &str, other: &str) -> bool {
     one.as_bytes().ct_eq(other.as_bytes()).into()
 }
 
-fn has_loopback_host(headers: &HeaderMap) -> bool {
-    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let name = host.rsplit_once(':').filter(|(_, port)| port.bytes().all(|byte| byte.is_ascii_digit()));
-    matches!(name.map_or(host, |(name, _)| name), "127.0.0.1" | "localhost" | "[::1]")
+fn text(headers: &HeaderMap, name: header::HeaderName) -> Option<&str> {
+    headers.get(name)?.to_str().ok()
+}
+
+fn is_loopback(host: &str) -> bool {
+    matches!(split_port(host).0, "127.0.0.1" | "localhost" | "[::1]")
 }
 
 /// Accepts TLS connections. Handshakes run concurrently, so a stalled handshake does not block other clients.
@@ -145,20 +165,21 @@ mod tests {
 
     #[test]
     fn without_a_token_only_loopback_hosts_are_accepted() {
-        let is_authorized = |host: &str| Access::default().is_authorized(&headers(header::HOST, host));
+        let is_authorized = |host: &str| Guard::default().is_authorized(&headers(header::HOST, host));
         for host in ["127.0.0.1:8090", "localhost", "localhost:1", "[::1]:8090", "[::1]"] {
             assert!(is_authorized(host), "{host}");
         }
         for host in ["", "example.com:8090", "127.0.0.1.example.com", "localhost:80:80", "192.0.2.1"] {
             assert!(!is_authorized(host), "{host}");
         }
-        assert!(!Access::default().is_authorized(&HeaderMap::new()));
+        assert!(!Guard::default().is_authorized(&HeaderMap::new()));
     }
 
     #[test]
     fn the_token_is_accepted_as_bearer_or_cookie() {
         let access = Access { token: Some("open; sesame".to_owned()), tls: None };
-        let cookie = access.cookie();
+        let access = Guard { access, ..Guard::default() };
+        let cookie = access.cookie(&HeaderMap::new());
         let cookie = cookie.split(';').next().unwrap();
         assert!(access.is_authorized(&headers(header::AUTHORIZATION, "Bearer open; sesame")));
         assert!(access.is_authorized(&headers(header::COOKIE, &format!("other=1; {cookie}"))));
@@ -179,13 +200,13 @@ mod tests {
         let is_own = |origin: &str| {
             let mut headers = headers(header::HOST, "127.0.0.1:8090");
             headers.insert(header::ORIGIN, HeaderValue::from_str(origin).unwrap());
-            Access::is_same_origin(&headers)
+            Guard::default().is_same_origin(&headers)
         };
         assert!(is_own("http://127.0.0.1:8090"));
         for origin in ["null", "", "http://127.0.0.1:9090", "http://example.com", "http://127.0.0.1:8090.example.com"] {
             assert!(!is_own(origin), "{origin}");
         }
-        assert!(!Access::is_same_origin(&headers(header::HOST, "127.0.0.1:8090")));
-        assert!(!Access::is_same_origin(&HeaderMap::new()));
+        assert!(!Guard::default().is_same_origin(&headers(header::HOST, "127.0.0.1:8090")));
+        assert!(!Guard::default().is_same_origin(&HeaderMap::new()));
     }
 }

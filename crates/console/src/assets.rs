@@ -56,6 +56,10 @@ pub(crate) fn tags() -> Markup {
     }
 }
 
+pub(crate) fn paths() -> impl Iterator<Item = &'static str> {
+    ASSETS.into_iter().map(|(path, ..)| path)
+}
+
 pub(crate) fn router() -> Router {
     ASSETS.into_iter().fold(Router::new(), |router, (path, media_type, content)| {
         let handler = move |RawQuery(query): RawQuery| async move {

@@ -2,18 +2,19 @@
 //!
 //! | layer | modules |
 //! |---|---|
-//! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS |
+//! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy |
 //! | polling | `poller`, in the background; `layouts` caches replicas and sizes; `tail` and `scans` read records |
 //! | history | `offset_history`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `history_line` is the saved form |
 //! | analysis | `attention` lists problems; `live` and `diagram_cache` draw the data flow; `scrape` and `figures` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` |
 //! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
-//! | HTTP | `routes` and `server`; `confirmations` runs a confirmed write once |
+//! | HTTP | `routes` and `server`; `mount` adds the path prefix and the time range to links; `confirmations` runs a confirmed write once |
 //!
 //! History, analysis and output do no I/O.
 
 pub mod system;
 pub mod action;
 pub mod access;
+mod external_url;
 mod poller;
 mod layouts;
 mod confirmations;
@@ -42,15 +43,17 @@ mod metrics;
 mod csv;
 mod assets;
 mod routes;
+mod mount;
 mod server;
 
 pub use access::Access;
 pub use acls::{AclReport, ClusterAcls};
 pub use action::{Action, Actor};
+pub use external_url::ExternalUrl;
 pub use monitoring::Apply;
 pub use monitoring::messages;
 pub use monitoring::{SchemaField, SchemaFields};
-pub use server::serve;
+pub use server::{serve, serve_at};
 pub use system::{
     Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Version, Versions, Wanted,
 };

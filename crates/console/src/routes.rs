@@ -27,6 +27,7 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
+use crate::access::Guard;
 use crate::confirmations::Confirmations;
 use crate::diagram_cache::DiagramCache;
 use crate::layouts::Layouts;
@@ -34,8 +35,8 @@ use crate::poller::{Poller, run_detached};
 use crate::scans::Scans;
 use crate::system::System;
 use crate::tail::Tails;
-use crate::ui::{self, Alerts, Site, View};
-use crate::{attention, document};
+use crate::ui::{self, Alerts, Section, Site, View};
+use crate::{assets, attention, document};
 
 /// The number of requests that may query the system at once.
 const READERS: usize = 4;
@@ -46,6 +47,7 @@ struct Console {
     site: Arc<Site>,
     /// The CSRF token of this console's forms.
     token: String,
+    guard: Guard,
     confirmations: Confirmations,
     readers: Semaphore,
     tails: Tails,
@@ -59,8 +61,12 @@ type Shared = State<Arc<Console>>;
 type Routes = Router<Arc<Console>>;
 
 /// The routes that require authorization. `token` is the CSRF token for their forms.
-pub(crate) fn router(poller: Arc<Poller>, token: String) -> Router {
-    let site = Arc::new(Site { name: poller.system.place(), allows_writes: poller.system.actor().is_some() });
+pub(crate) fn router(poller: Arc<Poller>, token: String, guard: Guard) -> Router {
+    let site = Arc::new(Site {
+        name: poller.system.place(),
+        allows_writes: poller.system.actor().is_some(),
+        has_manifest: poller.system.topology().is_some(),
+    });
     let routes = Routes::new()
         .merge(acls::router())
         .merge(actions::router(&site))
@@ -81,6 +87,7 @@ pub(crate) fn router(poller: Arc<Poller>, token: String) -> Router {
     routes.with_state(Arc::new(Console {
         site,
         token,
+        guard,
         layouts: Layouts::start(&poller),
         poller,
         confirmations: Confirmations::default(),
@@ -90,6 +97,13 @@ pub(crate) fn router(poller: Arc<Poller>, token: String) -> Router {
         overview_diagram_cache: DiagramCache::default(),
         full_diagram_cache: DiagramCache::default(),
     }))
+}
+
+/// Whether a route's path starts with this segment.
+pub(crate) fn is_first_segment(segment: &str) -> bool {
+    let sections = Section::MENU.into_iter().flat_map(|(_, sections)| sections).map(|section| section.entry().0);
+    let others = ["/actions", "/api", "/follow", "/login", "/metrics", "/search"];
+    sections.chain(others).chain(assets::paths()).any(|path| path.strip_prefix('/') == Some(segment))
 }
 
 impl Console {
@@ -112,8 +126,7 @@ impl FromRequestParts<Arc<Console>> for View {
             dead_letters: polled.dead_letters.unwrap_or(0),
             is_manifest_stale: polled.comparison.as_ref().is_ok_and(|found| found.manifest_problem.is_some()),
         };
-        // Links are built from this path, and a browser would read `//name` as a host name.
-        let path = format!("/{}", parts.uri.path().trim_start_matches(['/', '\\']));
+        let path = ui::link_path(parts.uri.path());
         Ok(Self { site: Arc::clone(&console.site), alerts, path, query })
     }
 }

@@ -1,21 +1,23 @@
 //! The HTTP server: access control, security headers and TLS around the routes.
 
 use std::io;
+use std::sync::Arc;
 
-use axum::Form;
 use axum::extract::{Request, State};
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::post;
+use axum::{Form, Router};
 use launch::proc::identity::RunId;
 use serde::Deserialize;
 use tokio::net::TcpListener;
 
-use crate::access::{Access, TlsListener};
+use crate::access::{Access, Guard, TlsListener};
+use crate::external_url::ExternalUrl;
 use crate::poller::{Poller, run_detached};
 use crate::system::System;
-use crate::{assets, routes, ui};
+use crate::{assets, mount, routes, ui};
 
 /// The Content Security Policy: a page may load only the console's own styles, scripts and data.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; \
@@ -27,46 +29,85 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; c
 ///
 /// When the listener fails.
 pub async fn serve<S: System>(listener: TcpListener, access: Access, system: S) -> io::Result<()> {
-    run(listener, access, Box::new(system)).await
+    serve_at(listener, access, ExternalUrl::default(), system).await
 }
 
-async fn run(listener: TcpListener, access: Access, system: Box<dyn System>) -> io::Result<()> {
+/// Like [`serve`], for a console that browsers reach through a reverse proxy. The proxy may strip the path of
+/// `external` from requests, or pass it on.
+///
+/// # Errors
+///
+/// When the listener fails.
+pub async fn serve_at<S: System>(
+    listener: TcpListener,
+    access: Access,
+    external: ExternalUrl,
+    system: S,
+) -> io::Result<()> {
+    run(listener, Guard { access, external: Arc::new(external) }, Box::new(system)).await
+}
+
+async fn run(listener: TcpListener, guard: Guard, system: Box<dyn System>) -> io::Result<()> {
     let poller = run_detached(move || Poller::start(system)).await;
     let token = RunId::new().map_err(io::Error::other)?.as_str().to_owned();
-    let router = routes::router(poller, token)
-        .layer(middleware::from_fn_with_state(access.clone(), check_access))
-        .route("/login", post(login).with_state(access.clone()))
-        .merge(assets::router())
+    let routes = routes::router(poller, token, guard.clone())
+        .layer(middleware::from_fn_with_state(guard.clone(), check_access))
+        .route("/login", post(login).get(async || Redirect::to("/")).with_state(guard.clone()))
+        .merge(assets::router());
+    // A layer runs after its own router has chosen a route, so the one that changes the path needs an outer router.
+    let router = Router::new()
+        .fallback_service(routes)
+        .layer(middleware::from_fn_with_state(guard.external, mount::translate))
         .layer(middleware::from_fn(add_security_headers));
-    match access.tls {
+    match guard.access.tls {
         Some(tls) => axum::serve(TlsListener::start(listener, tls)?, router).await,
         None => axum::serve(listener, router).await,
     }
 }
 
-async fn check_access(State(access): State<Access>, request: Request, next: Next) -> Response {
-    if access.is_authorized(request.headers()) {
+async fn check_access(State(guard): State<Guard>, request: Request, next: Next) -> Response {
+    if guard.is_authorized(request.headers()) {
         next.run(request).await
-    } else if access.token.is_some() {
-        let challenge = [(header::WWW_AUTHENTICATE, "Bearer")];
-        (StatusCode::UNAUTHORIZED, challenge, ui::login()).into_response()
+    } else if guard.access.token.is_some() {
+        let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
+        let link = ui::link_path(request.uri().path()) + &query;
+        // The redirect after signing in cannot repeat a POST.
+        challenge(ui::login(if request.method() == Method::GET { &link } else { "/" }, None))
     } else {
-        let why = "The console accepts only host names of this machine, such as http://127.0.0.1 with its port.\n";
+        let why = "The console accepts only host names of this machine, such as http://127.0.0.1 with its port. \
+                   Behind a reverse proxy, start it with `--external-url` and the URL that you have opened.\n";
         (StatusCode::FORBIDDEN, why).into_response()
     }
+}
+
+fn challenge(page: Html<String>) -> Response {
+    (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], page).into_response()
 }
 
 #[derive(Deserialize)]
 struct Login {
     token: String,
+    /// The page that was requested.
+    #[serde(default)]
+    next: String,
 }
 
-async fn login(State(access): State<Access>, Form(Login { token }): Form<Login>) -> Response {
-    if access.is_token(&token) {
-        ([(header::SET_COOKIE, access.cookie())], Redirect::to("/")).into_response()
+async fn login(State(guard): State<Guard>, headers: HeaderMap, Form(Login { token, next }): Form<Login>) -> Response {
+    let next = if stays_in_console(&next) { &next } else { "/" };
+    if guard.is_token(&token) {
+        ([(header::SET_COOKIE, guard.cookie(&headers))], Redirect::to(next)).into_response()
     } else {
-        (StatusCode::UNAUTHORIZED, ui::login()).into_response()
+        challenge(ui::login(next, Some("The token is wrong. Enter the one that this console was started with.")))
     }
+}
+
+/// Whether a redirect leads to a page of the console. A browser ignores tabs and line breaks in a URL, and resolves
+/// `..`, also if it is percent-encoded or follows a backslash.
+fn stays_in_console(url: &str) -> bool {
+    let path = url.split(['?', '#']).next().unwrap_or_default().to_ascii_lowercase().replace("%2e", ".");
+    mount::is_own(url)
+        && url.bytes().all(|byte| byte.is_ascii_graphic())
+        && !path.split(['/', '\\']).any(|segment| segment == "..")
 }
 
 async fn add_security_headers(request: Request, next: Next) -> Response {

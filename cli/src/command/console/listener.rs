@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use console::Access;
+use console::{Access, ExternalUrl};
 use operate::internal::local::console::{PORT, TOKEN};
 use registry::{Tls, TlsFiles};
 use tokio::net::TcpListener;
@@ -41,6 +41,13 @@ pub(super) fn access(args: &ConsoleArgs) -> Result<Access, Failure> {
         })
     });
     Ok(Access { token, tls: acceptors })
+}
+
+pub(super) fn external_url(args: &ConsoleArgs) -> Result<ExternalUrl, Failure> {
+    args.external_url.as_deref().unwrap_or_default().parse().map_err(|why| {
+        Failure::usage(format!("cannot use `--external-url`: {why}"))
+            .help("write the URL that browsers open, such as `https://ops.example.com/kafka`, or its path `/kafka`")
+    })
 }
 
 pub(super) async fn listen(address: IpAddr, port: Option<u16>) -> Result<TcpListener, Failure> {

@@ -7,7 +7,7 @@ if (document.getElementById("search")) {
     const query = field.value.trim();
     if (!query) return void (panel.hidden = true);
     try {
-      const response = await fetch(`/search?${new URLSearchParams({ q: query })}`);
+      const response = await fetch(`${form.action}?${new URLSearchParams(new FormData(form))}`);
       const results = new DOMParser().parseFromString(await response.text(), "text/html").querySelector(".results");
       if (query !== field.value.trim() || !results || !form.contains(document.activeElement)) return;
       panel.replaceChildren(results);

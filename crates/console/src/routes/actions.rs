@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 
 use super::{Console, Routes, Shared, not_found};
-use crate::access::{Access, constant_time_eq};
+use crate::access::constant_time_eq;
 use crate::action::{Action, ActionForm, Actor};
 use crate::pages::action::Proposal;
 use crate::poller::run_detached;
@@ -75,8 +75,9 @@ async fn done(
 /// The CSRF check: returns a 403 response unless the POST comes from a form of this console.
 pub(super) fn refusal(console: &Console, headers: &HeaderMap, token: &str) -> Option<Response> {
     let why = "Nothing was done: the request did not come from a page of this console, or the page was opened before \
-               the console restarted. Reload the page and confirm again.\n";
-    let is_own = Access::is_same_origin(headers) && constant_time_eq(token, &console.token);
+               the console restarted. Reload the page and confirm again. Behind a reverse proxy, start the console with \
+               `--external-url` and the whole URL that you have opened.\n";
+    let is_own = console.guard.is_same_origin(headers) && constant_time_eq(token, &console.token);
     (!is_own).then(|| (StatusCode::FORBIDDEN, why).into_response())
 }
 

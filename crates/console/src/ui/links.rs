@@ -8,6 +8,10 @@ use super::View;
 /// The characters to percent-encode: all except ASCII letters, digits, `-`, `_` and `.`.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
+/// The names `.` and `..`, as a link and as a route has each. A browser would resolve them as path segments, even
+/// percent-encoded. No other name has these links, because [`encode`] escapes parentheses.
+const DOT_SEGMENTS: [(&str, &str, &str); 2] = [(".", "(.)", "%2E"), ("..", "(..)", "%2E%2E")];
+
 /// Percent-encodes a path segment or a query value.
 pub(crate) fn encode(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
@@ -15,7 +19,24 @@ pub(crate) fn encode(text: &str) -> String {
 
 /// The path of a named resource, such as `/topics/orders`.
 pub(crate) fn path(list: &str, name: &str) -> String {
-    format!("{list}/{}", encode(name))
+    match DOT_SEGMENTS.into_iter().find(|(dots, ..)| *dots == name) {
+        Some((_, link, _)) => format!("{list}/{link}"),
+        None => format!("{list}/{}", encode(name)),
+    }
+}
+
+/// The path to route for the path of a link.
+pub(crate) fn route_path(path: &str) -> String {
+    let segment =
+        |segment| DOT_SEGMENTS.into_iter().find(|(_, link, _)| *link == segment).map_or(segment, |(.., route)| route);
+    path.split('/').map(segment).collect::<Vec<_>>().join("/")
+}
+
+/// The path of a link to a routed path. It has one leading slash, because a browser would read `//name` as a host name.
+pub(crate) fn link_path(path: &str) -> String {
+    let segment =
+        |segment| DOT_SEGMENTS.into_iter().find(|(.., route)| *route == segment).map_or(segment, |(_, link, _)| link);
+    path.trim_start_matches(['/', '\\']).split('/').flat_map(|text| ["/", segment(text)]).collect()
 }
 
 pub(crate) fn topic_link(name: &str) -> Markup {

@@ -239,13 +239,15 @@ fn document(title: &str, body: &Markup) -> Html<String> {
     Html(page.into_string())
 }
 
-/// The page that asks for the access token.
-pub(crate) fn login() -> Html<String> {
+/// The page that asks for the access token, and then leads to the URL `next`.
+pub(crate) fn login(next: &str, problem: Option<&str>) -> Html<String> {
     let body = html! {
         main .login .card {
             h1 { "This console requires an access token" }
+            @if let Some(problem) = problem { div role="alert" { (super::notice(Tone::Bad, problem)) } }
             form .toolbar method="post" action="/login" {
-                label { "Token " input name="token" type="password" autocomplete="current-password" required; }
+                input type="hidden" name="next" value=(next);
+                label { "Token " input name="token" type="password" autocomplete="current-password" required autofocus; }
                 button .primary { "Sign in" }
             }
         }

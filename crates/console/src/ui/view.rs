@@ -14,6 +14,7 @@ pub(crate) struct Site {
     pub(crate) name: String,
     /// Whether the console was started with `--allow-writes`.
     pub(crate) allows_writes: bool,
+    pub(crate) has_manifest: bool,
 }
 
 /// The problem counts and warnings that every page shows.
