@@ -175,7 +175,7 @@ impl Graph {
 
     /// Renders the diagram as SVG.
     pub fn svg(&self) -> String {
-        svg::write(self, &Overlay::default(), svg::Embedding::File)
+        svg::write(self, &Overlay::default(), svg::Embedding::File, svg::Direction::Right)
     }
 
     /// Renders the diagram as a self-contained HTML page, with search, lineage highlighting and a table view.

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::svg::{self, Embedding, Escaped};
+use super::svg::{self, Direction, Embedding, Escaped};
 use super::{Edge, Graph, Group, Node, Overlay};
 
 /// The script for [`Graph::fragment`] and [`Graph::diagram`].
@@ -22,6 +22,9 @@ const CONTROLS: &str = "<span class=\"diagram-zoom\" role=\"group\" aria-label=\
     <button type=\"button\" data-zoom=\"0\" title=\"Fit to view (0)\">Fit</button>\
     <button type=\"button\" data-zoom=\"-\" aria-label=\"Zoom out\" title=\"Zoom out (-, or Ctrl and scroll)\">−</button>\
     <button type=\"button\" data-zoom=\"+\" aria-label=\"Zoom in\" title=\"Zoom in (+, or Ctrl and scroll)\">+</button></span>";
+
+/// A diagram with up to this many nodes is also drawn downwards, for the script to show on a narrow screen.
+const MAX_NARROW_NODES: usize = 60;
 
 /// The kinds in the legend, in order.
 const LEGEND: [&str; 8] =
@@ -50,12 +53,15 @@ pub(super) fn fragment(graph: &Graph) -> String {
 }
 
 pub(super) fn diagram(graph: &Graph, overlay: &Overlay) -> String {
+    let draw = |direction| svg::write(graph, overlay, Embedding::Page, direction);
+    let narrow = if graph.nodes().count() <= MAX_NARROW_NODES { draw(Direction::Down) } else { String::new() };
+    // The bar comes first, so that its buttons stay in place when zooming makes the picture taller.
     format!(
-        "<div class=\"diagram\">\n<div class=\"picture\" tabindex=\"0\" role=\"region\" aria-label=\"Diagram of {}\">\n{}</div>\n\
-         <div class=\"diagram-bar\"><span class=\"diagram-legend\">{}</span>{CONTROLS}</div>\n</div>\n",
+        "<div class=\"diagram\">\n<div class=\"diagram-bar\"><span class=\"diagram-legend\">{}</span>{CONTROLS}</div>\n\
+         <div class=\"picture\" tabindex=\"0\" role=\"region\" aria-label=\"Diagram of {}\">\n{}{narrow}</div>\n</div>\n",
+        legend(graph, overlay),
         Escaped(&graph.title),
-        svg::write(graph, overlay, Embedding::Page),
-        legend(graph, overlay)
+        draw(Direction::Right)
     )
 }
 

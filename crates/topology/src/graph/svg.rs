@@ -1,18 +1,21 @@
-//! Renders a diagram as SVG. Records flow from left to right, and unconnected nodes are placed below.
+//! Renders a diagram as SVG. Records flow to the right or downwards, and unconnected nodes are placed below.
 //!
 //! Colours come from `svg/drawing.css`, through `data-kind` and `data-health`. The colours in attributes are a neutral
 //! fallback for viewers without CSS. An overlay changes attributes and text but not the elements, so that a page can
 //! update a diagram in place.
 
+mod direction;
 mod block;
 mod card;
 mod arrows;
+mod labels;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use block::{Block, Point};
 pub(super) use card::kind;
+pub(super) use direction::Direction;
 
 use super::layers::{Item, Layout, layout};
 use super::{Edge, EdgeKind, Graph, Group, Overlay, line};
@@ -24,6 +27,10 @@ const GAP: i64 = 18;
 const LAYER_GAP: std::ops::RangeInclusive<i64> = 44..=170;
 /// Rows of unconnected blocks wrap at the width of the connected diagram, or at this width if it is larger.
 const MIN_ROW_WIDTH: i64 = 900;
+/// The same, in a drawing that runs downwards.
+const MIN_NARROW_ROW_WIDTH: i64 = 360;
+/// The extra distance between the blocks of a layer if edges have labels.
+const LABEL_ROOM: i64 = 16;
 /// Fonts whose widths `text_width` estimates well.
 const FONTS: &str = "-apple-system, BlinkMacSystemFont, 'Segoe UI', Roboto, Helvetica, Arial, sans-serif";
 
@@ -36,28 +43,36 @@ pub(super) enum Embedding {
     Page,
 }
 
-pub(super) fn write(graph: &Graph, overlay: &Overlay, embedding: Embedding) -> String {
+pub(super) fn write(graph: &Graph, overlay: &Overlay, embedding: Embedding, direction: Direction) -> String {
     let Blocks { flowing, apart, edges } = Blocks::of(graph, overlay);
-    let item = |block: &Block<'_>| Item { height: block.height, first_layer: block.first_layer() };
-    let items: Vec<Item> = flowing.iter().map(item).collect();
     let chains: Vec<Vec<usize>> = edges.iter().map(|(_, ends)| ends.to_vec()).collect();
-    let layout = layout(&items, &chains);
     let edges: Vec<&Edge> = edges.into_iter().map(|(edge, _)| edge).collect();
-    let columns = columns(&flowing, &layout, arrows::label_gap(&edges, overlay));
+    let label = arrows::label_size(&edges, overlay).map(|size| direction.turn(size));
+    let room = if label.is_some() && direction == Direction::Right { LABEL_ROOM } else { 0 };
+    let sizes: Vec<Point> = flowing.iter().map(|block| direction.turn(Point { x: block.width, y: block.height })).collect();
+    let item = |(block, size): (&Block<'_>, &Point)| Item { height: size.y + room, first_layer: block.first_layer() };
+    let layout = layout(&flowing.iter().zip(&sizes).map(item).collect::<Vec<_>>(), &chains);
+    let columns = columns(&sizes, &layout, label.map_or(0, arrows::label_gap));
 
     let mut body = String::new();
-    arrows::Arrows::new(&layout, &columns, &flowing).draw(&mut body, &edges, overlay);
+    let arrows = arrows::Arrows::new(&layout, &columns, &flowing, direction);
+    let labels_end = arrows.draw(&mut body, &edges, overlay, label);
     let mut order: Vec<usize> = (0..flowing.len()).collect();
     order.sort_by_key(|index| (layout.slots[*index].layer, layout.slots[*index].y));
-    let mut right = 0;
-    for (block, slot) in order.into_iter().map(|index| (&flowing[index], &layout.slots[index])) {
-        let (x, end) = columns[slot.layer];
-        block.draw(&mut body, Point { x, y: slot.y + MARGIN - block.height / 2 }, end - x, embedding);
-        right = right.max(end);
+    for index in order {
+        let (slot, size) = (&layout.slots[index], sizes[index]);
+        let corner = Point { x: centred(columns[slot.layer], size.x), y: slot.y + MARGIN - size.y / 2 };
+        flowing[index].draw(&mut body, direction.turn(corner), flowing[index].width, embedding);
     }
-    let bottom = layout.slots.iter().map(|slot| slot.y + slot.height / 2 + MARGIN).max().unwrap_or_default();
-    let size = rows(&mut body, &apart, (right, bottom), embedding);
+    let right = columns.last().map_or(0, |(_, right)| *right);
+    let bottom = layout.slots.iter().map(|slot| slot.y + slot.height / 2 + MARGIN).fold(labels_end, i64::max);
+    let size = rows(&mut body, &apart, direction.turn(Point { x: right, y: bottom }), embedding, direction);
     document(&graph.title, &body, size, embedding)
+}
+
+/// Where a block of this width starts, if it is centred in a layer.
+fn centred((left, right): (i64, i64), width: i64) -> i64 {
+    left + (right - left - width) / 2
 }
 
 fn document(title: &str, body: &str, (width, height): (i64, i64), embedding: Embedding) -> String {
@@ -76,7 +91,7 @@ fn document(title: &str, body: &str, (width, height): (i64, i64), embedding: Emb
     };
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"drawing\" viewBox=\"0 0 {width} {height}\" width=\"{}\" \
-         height=\"{}\" role=\"{role}\" aria-label=\"{title}\" font-family=\"{FONTS}\" font-size=\"11\" \
+         height=\"{}\" role=\"{role}\" aria-label=\"{title}\" font-family=\"{FONTS}\" font-size=\"12\" \
          text-anchor=\"middle\">\n{backdrop}{body}</svg>\n",
         width * percent / 100,
         height * percent / 100
@@ -130,12 +145,12 @@ impl<'g> Blocks<'g> {
     }
 }
 
-/// The left and right x coordinates of each layer.
-fn columns(blocks: &[Block<'_>], layout: &Layout, min_gap: i64) -> Vec<(i64, i64)> {
+/// The left and right x coordinates of each layer in the layout, for blocks of these sizes.
+fn columns(sizes: &[Point], layout: &Layout, min_gap: i64) -> Vec<(i64, i64)> {
     let count = layout.slots.iter().map(|slot| slot.layer + 1).max().unwrap_or_default();
     let (mut widths, mut arrivals) = (vec![0; count], vec![0; count]);
-    for (block, slot) in blocks.iter().zip(&layout.slots) {
-        widths[slot.layer] = block.width.max(widths[slot.layer]);
+    for (size, slot) in sizes.iter().zip(&layout.slots) {
+        widths[slot.layer] = size.x.max(widths[slot.layer]);
     }
     for slot in &layout.slots {
         arrivals[slot.layer] += slot.neighbours[0].len();
@@ -155,8 +170,9 @@ fn columns(blocks: &[Block<'_>], layout: &Layout, min_gap: i64) -> Vec<(i64, i64
 }
 
 /// Draws the unconnected blocks in rows below the others, and returns the size of the whole diagram.
-fn rows(out: &mut String, blocks: &[Block<'_>], (right, bottom): (i64, i64), embedding: Embedding) -> (i64, i64) {
-    let max_width = right.max(MIN_ROW_WIDTH);
+fn rows(out: &mut String, blocks: &[Block<'_>], end: Point, embedding: Embedding, direction: Direction) -> (i64, i64) {
+    let Point { x: right, y: bottom } = end;
+    let max_width = right.max(if direction == Direction::Right { MIN_ROW_WIDTH } else { MIN_NARROW_ROW_WIDTH });
     let (mut widest, mut x, mut y, mut next_y) = (right, MARGIN, bottom + GAP, bottom);
     for block in blocks {
         if x > MARGIN && x + block.width > max_width {

@@ -105,6 +105,17 @@ fn draws_the_shop_in_svg() {
 }
 
 #[test]
+fn a_node_is_not_stretched_to_the_width_of_its_layer() {
+    let topology = load_manifest(SHOP).topology.unwrap();
+    let picture = graph(&topology, &topology.environments[0]).svg();
+    let width = |picture: &str| {
+        let node = picture.lines().find(|line| line.contains("<title>orders:")).unwrap();
+        node.split(" width=\"").nth(1).unwrap().split('"').next().unwrap().to_owned()
+    };
+    assert_eq!(width(&picture), width(&data_flow(&topology).svg()));
+}
+
+#[test]
 fn an_empty_diagram_renders() {
     let topology = load_section("").topology.unwrap();
     let picture = data_flow(&topology).svg();

@@ -2,8 +2,9 @@
 // The selection is the URL fragment, so that links can select a node and the back button clears it.
 (() => {
   const all = (selector) => [...document.querySelectorAll(selector)];
-  const nodes = () => all(".picture [data-node]");
-  const edges = () => all(".picture [data-from]");
+  const SHOWN = ":is(.picture:not([data-down]) > :first-child, .picture[data-down] > :last-child)";
+  const nodes = () => all(`${SHOWN} [data-node]`);
+  const edges = () => all(`${SHOWN} [data-from]`);
   // An edge can end at a node or at the group around it.
   const idsOf = (node) => [node.dataset.node, node.closest("[data-group]")?.dataset.group];
   let query = "";
@@ -103,6 +104,6 @@
   });
 
   const observer = new MutationObserver(() => { if (query || location.hash) show(); });
-  observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ["data-node", "data-from", "data-dimmed"] });
+  observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ["data-node", "data-from", "data-dimmed", "data-down"] });
   if (location.hash) show();
 })();

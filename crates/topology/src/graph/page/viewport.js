@@ -4,16 +4,25 @@
   const STEP = 1.3;
   const MAX_SCALE = 3;
   const DRAG_THRESHOLD = 4;
-  // The scale, height and scroll position of each zoomed viewport, by label.
+  // Below this scale, text is hard to read.
+  const MIN_READABLE_SCALE = 0.65;
+  // The scale and the scroll position of each zoomed viewport, by label.
   const views = new Map();
   const viewportOf = (event) => event.target.closest?.(".picture");
-  const sizeOf = (viewport) => viewport.firstElementChild.viewBox.baseVal;
+  // A small diagram has a second drawing, which runs downwards.
+  const drawingOf = (viewport) => ("down" in viewport.dataset ? viewport.lastElementChild : viewport.firstElementChild);
+  const sizeOf = (viewport) => drawingOf(viewport).viewBox.baseVal;
+
+  function orient(viewport) {
+    const [wide, narrow] = [...viewport.children].map((drawing) => viewport.offsetWidth / drawing.viewBox.baseVal.width);
+    viewport.toggleAttribute("data-down", wide < MIN_READABLE_SCALE && narrow > wide * STEP);
+  }
 
   function apply(viewport) {
     const view = views.get(viewport.ariaLabel);
-    const { style } = viewport.firstElementChild;
+    if (!view) orient(viewport);
+    const { style } = drawingOf(viewport);
     const { width, height } = sizeOf(viewport);
-    viewport.style.height = view ? `${view.height}px` : "";
     style.width = view ? `${width * view.scale}px` : "";
     style.height = view ? `${height * view.scale}px` : "";
   }
@@ -25,13 +34,13 @@
 
   // The point of the diagram at (x, y) stays there.
   function zoom(viewport, factor, x, y) {
-    const svg = viewport.firstElementChild;
+    const svg = drawingOf(viewport);
     const frame = viewport.getBoundingClientRect();
     [x, y] = [x ?? frame.left + frame.width / 2, y ?? frame.top + frame.height / 2];
     const [before, { width, height }] = [svg.getBoundingClientRect(), sizeOf(viewport)];
     const current = Math.min(before.width / width, before.height / height);
     const scale = Math.min(Math.max(current * factor, fitScale(viewport)), MAX_SCALE);
-    views.set(viewport.ariaLabel, { scale, height: frame.height });
+    views.set(viewport.ariaLabel, { scale });
     apply(viewport);
     const after = svg.getBoundingClientRect();
     const shift = (point, from, to) => to + (point - from) * (scale / current) - point;
@@ -43,6 +52,7 @@
 
   function fit(viewport) {
     views.delete(viewport.ariaLabel);
+    drawingOf(viewport).removeAttribute("style");
     apply(viewport);
     if (viewport.scrollWidth > viewport.clientWidth || viewport.scrollHeight > viewport.clientHeight + 1) zoom(viewport, 0);
   }
@@ -80,8 +90,9 @@
 
   let drag;
   document.addEventListener("pointerdown", (event) => {
-    const viewport = event.target.closest(".picture > svg")?.parentElement;
-    const isDrag = viewport && event.pointerType === "mouse" && event.button === 0;
+    const viewport = viewportOf(event);
+    const isScrollbar = event.target === viewport && (event.offsetX >= viewport.clientWidth || event.offsetY >= viewport.clientHeight);
+    const isDrag = viewport && !isScrollbar && event.pointerType === "mouse" && event.button === 0;
     drag = isDrag && { viewport, x: event.clientX, y: event.clientY, left: viewport.scrollLeft, top: viewport.scrollTop };
   });
   document.addEventListener("pointermove", (event) => {
@@ -125,5 +136,6 @@
   }
   const observer = new MutationObserver(attach);
   observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ["viewBox"] });
+  addEventListener("resize", attach);
   attach();
 })();

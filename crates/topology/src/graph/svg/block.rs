@@ -1,7 +1,7 @@
 //! The units of layout: the card of a node, or a box around the cards of a group.
 
 use super::card::{Card, DETAIL};
-use super::{Embedding, Escaped, line};
+use super::{Direction, Embedding, Escaped, line};
 use crate::graph::text_width::width;
 use crate::graph::{Group, Node, NodeKind, Overlay};
 
@@ -63,9 +63,19 @@ impl<'g> Block<'g> {
         usize::from(matches!(&self.content, Content::Node(card) if card.node.kind == NodeKind::Topic))
     }
 
-    /// The height of the part of each side where edges may attach.
-    pub(super) fn port_range(&self) -> i64 {
+    /// The distance between the bounds of the block and the sides where edges arrive and leave. An edge that leaves
+    /// downwards starts below the footnote.
+    pub(super) fn insets(&self, direction: Direction) -> [i64; 2] {
         match &self.content {
+            Content::Node(card) if direction == Direction::Down && card.footnote_height() > 0 => [card.footnote_height(), -4],
+            _ => [0, 0],
+        }
+    }
+
+    /// The length of the part of each side where edges may attach.
+    pub(super) fn port_range(&self, direction: Direction) -> i64 {
+        match &self.content {
+            _ if direction == Direction::Down => self.width - 50,
             Content::Node(card) if card.node.kind == NodeKind::Topic => 12,
             Content::Node(card) => card.height() - 20,
             Content::Group { .. } => self.height - 20,

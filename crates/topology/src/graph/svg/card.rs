@@ -8,10 +8,10 @@ use crate::graph::text_width::{Line, lines};
 use crate::graph::{Health, Mark, Node, NodeKind, NodeOverlay};
 
 const NAME: Font =
-    Font { size: 13, line_height: 16, attributes: " class=\"name\" font-size=\"13\" font-weight=\"600\"" };
-pub(super) const DETAIL: Font = Font { size: 11, line_height: 14, attributes: "" };
+    Font { size: 14, line_height: 17, attributes: " class=\"name\" font-size=\"14\" font-weight=\"600\"" };
+pub(super) const DETAIL: Font = Font { size: 12, line_height: 15, attributes: "" };
 
-const SIDE_PADDING: i64 = 11;
+const SIDE_PADDING: i64 = 10;
 const TOP_PADDING: i64 = 8;
 const MIN_WIDTH: i64 = 100;
 /// The width of the detail and footnote lines is rounded up to a multiple of this, so that changing measurements rarely
@@ -73,7 +73,7 @@ impl<'g> Card<'g> {
 
     pub(super) fn draw(&self, out: &mut String, Point { x, y }: Point, width: i64, embedding: Embedding) {
         let (node, height, centre) = (self.node, self.height(), x + width / 2);
-        let radius = if node.kind == NodeKind::Topic { 23 } else { 8 };
+        let radius = if node.kind == NodeKind::Topic { 24 } else { 8 };
         let stroke = match node.mark {
             None => "",
             Some(Mark::Touched) => " stroke-width=\"2.25\"",
