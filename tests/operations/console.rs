@@ -4,6 +4,8 @@ mod acls;
 mod charts;
 mod manifest;
 mod messages;
+mod navigation;
+mod proxy;
 mod services;
 mod graph;
 mod schemas;

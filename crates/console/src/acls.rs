@@ -7,6 +7,7 @@ pub(crate) mod decision;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
+use topology::Topology;
 use topology::access::{Acl, Operation, Resource, Right};
 
 /// The principal of a client that does not authenticate.
@@ -59,6 +60,10 @@ pub(crate) enum AclStatus {
     Missing,
     /// On the cluster, but not in the manifest.
     Undeclared,
+    /// Needed by a service and not on the cluster, but the manifest has no `access` section and so creates no ACLs. The
+    /// service may well have access by other means.
+    #[serde(rename = "missing")]
+    Unmanaged,
     /// In both.
     Applied,
     /// On the cluster; there is no manifest to compare with.
@@ -88,12 +93,13 @@ impl AclReport {
     }
 
     /// The ACLs of the cluster and the manifest, without duplicates, ordered by principal and resource.
-    pub(crate) fn entries(&self) -> Vec<AclEntry<'_>> {
+    pub(crate) fn entries(&self, topology: Option<&Topology>) -> Vec<AclEntry<'_>> {
         let listed = if let ClusterAcls::Listed { acls, .. } = &self.cluster { Some(acls) } else { None };
         let declared = self.declared.iter().flatten().map(|(acl, reasons)| {
             let status = match listed {
                 Some(listed) if listed.contains(acl) => AclStatus::Applied,
-                Some(_) => AclStatus::Missing,
+                Some(_) if is_managed(topology) => AclStatus::Missing,
+                Some(_) => AclStatus::Unmanaged,
                 None => AclStatus::Declared,
             };
             AclEntry { acl, status, reasons }
@@ -107,9 +113,14 @@ impl AclReport {
     }
 }
 
+/// Whether `topology apply` creates the ACLs that the manifest derives.
+pub(crate) fn is_managed(topology: Option<&Topology>) -> bool {
+    topology.is_some_and(|topology| topology.access.is_some())
+}
+
 impl AclEntry<'_> {
     /// Whether this ACL counts in access decisions. The cluster's ACLs count or, if unknown, the manifest's.
     pub(crate) fn is_evaluated(&self) -> bool {
-        self.status != AclStatus::Missing
+        !matches!(self.status, AclStatus::Missing | AclStatus::Unmanaged)
     }
 }

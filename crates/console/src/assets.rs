@@ -24,6 +24,7 @@ const STYLE: &str = concat!(
 const SCRIPT: &str = concat!(
     include_str!("assets/refresh.js"),
     include_str!("assets/search.js"),
+    include_str!("assets/tables.js"),
     include_str!("assets/chart.js"),
     include_str!("assets/messages.js"),
 );

@@ -3,7 +3,7 @@
 //! | layer | modules |
 //! |---|---|
 //! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy |
-//! | polling | `poller`, in the background; `layouts` caches replicas and sizes; `tail` and `scans` read records |
+//! | polling | `poller`, in the background; `layouts` caches replicas and sizes, and `subject_names` the subjects; `tail` and `scans` read records |
 //! | history | `offset_history`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `history_line` is the saved form |
 //! | analysis | `attention` lists problems; `live` and `diagram_cache` draw the data flow; `scrape` and `figures` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` |
 //! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
@@ -17,6 +17,7 @@ pub mod access;
 mod external_url;
 mod poller;
 mod layouts;
+mod subject_names;
 mod confirmations;
 mod tail;
 mod scans;

@@ -4,7 +4,8 @@
 pub(crate) struct SampleLine<'a> {
     pub(crate) name: &'a str,
     pub(crate) value: f64,
-    labels: &'a str,
+    /// The text between the braces.
+    pub(crate) labels: &'a str,
 }
 
 impl<'a> SampleLine<'a> {

@@ -33,6 +33,7 @@ use crate::diagram_cache::DiagramCache;
 use crate::layouts::Layouts;
 use crate::poller::{Poller, run_detached};
 use crate::scans::Scans;
+use crate::subject_names::SubjectNames;
 use crate::system::System;
 use crate::tail::Tails;
 use crate::ui::{self, Alerts, Section, Site, View};
@@ -53,6 +54,7 @@ struct Console {
     tails: Tails,
     scans: Scans,
     layouts: Arc<Layouts>,
+    subject_names: SubjectNames,
     overview_diagram_cache: DiagramCache,
     full_diagram_cache: DiagramCache,
 }
@@ -64,6 +66,8 @@ type Routes = Router<Arc<Console>>;
 pub(crate) fn router(poller: Arc<Poller>, token: String, guard: Guard) -> Router {
     let site = Arc::new(Site {
         name: poller.system.place(),
+        title: poller.system.title(),
+        has_registry: poller.system.has_registry(),
         allows_writes: poller.system.actor().is_some(),
         has_manifest: poller.system.topology().is_some(),
     });
@@ -90,6 +94,7 @@ pub(crate) fn router(poller: Arc<Poller>, token: String, guard: Guard) -> Router
         guard,
         layouts: Layouts::start(&poller),
         poller,
+        subject_names: SubjectNames::default(),
         confirmations: Confirmations::default(),
         readers: Semaphore::new(READERS),
         tails: Tails::default(),

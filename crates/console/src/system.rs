@@ -26,6 +26,16 @@ pub trait System: Send + Sync + 'static {
     /// The display name of the system, such as that of its environment.
     fn place(&self) -> String;
 
+    /// A short name for the titles of pages. Default: [`System::place`].
+    fn title(&self) -> String {
+        self.place()
+    }
+
+    /// Whether a schema registry is configured. Default: yes.
+    fn has_registry(&self) -> bool {
+        true
+    }
+
     /// The `Actor` that performs actions. Default: none, so the console is read-only.
     fn actor(&self) -> Option<&dyn Actor> {
         None
@@ -105,6 +115,11 @@ pub trait System: Send + Sync + 'static {
 
     /// The subjects of the schema registry.
     fn subjects(&self) -> Result<Vec<Subject>, String>;
+
+    /// The names of the registry's subjects. Default: those of [`System::subjects`].
+    fn subject_names(&self) -> Result<Vec<String>, String> {
+        Ok(self.subjects()?.into_iter().map(|subject| subject.name).collect())
+    }
 
     /// The versions of a subject, and how `new` differs from `old`. Default: the latest version and its predecessor.
     fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String>;

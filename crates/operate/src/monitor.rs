@@ -29,5 +29,5 @@ pub use self::process::{process_details, process_log};
 pub use self::produce::{preview_record, produce_record, sample_record};
 pub use self::scan::scan;
 pub use self::search::search;
-pub use self::subjects::{schema_fields, subjects, versions};
+pub use self::subjects::{schema_fields, subject_names, subjects, versions};
 pub use self::tail::tail;

@@ -118,6 +118,29 @@ fn without_an_authorizer_anyone_has_access() {
     }
 }
 
+#[test]
+fn acls_that_the_manifest_does_not_manage_are_no_problem() {
+    let builder = Cluster::builder()
+        .brokers(1)
+        .config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+        .config("super.users", "User:ANONYMOUS");
+    let cluster = builder.start().expect("a cluster starts");
+    let shop = "topics: { payments: { value: string } }\nconsumers: { billing: { topics: [payments] } }\n";
+    let servers = cluster.bootstrap_servers();
+    let shop = Team::new("shop", &servers, shop);
+    shop.expect(&["apply", "--yes"], 0, &[]);
+    let console = Console::start_in(shop.folder(), &[], &[]);
+    for (path, expected) in [
+        ("/acls", "Principals</dt><dd>1<"),
+        ("/acls?view=all&status=Not%20managed", "User:shop-billing"),
+        ("/acls?topic=payments", ">Allowed<"),
+    ] {
+        let page = console.get(path, None).1;
+        let content = page.split("<main").nth(1).unwrap_or_default();
+        assert!(content.contains(expected) && !content.contains(" bad\""), "{path}: {content}");
+    }
+}
+
 /// Whether the console shows the operation as allowed for a user who connects from this machine.
 fn allows(access: &Value, user: &str, operation: &str) -> bool {
     let rows = access["acls"]["principals"].as_array().expect("there is a list of principals");

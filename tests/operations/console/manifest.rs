@@ -44,7 +44,7 @@ fn the_drift_page_shows_the_plan_the_drift_and_the_runs() {
     assert!(page.contains("Blocked") && page.contains("until these problems are solved"), "{page}");
     project.registry.process.kill();
     let page = console.get("/drift", None).1;
-    assert!(page.contains("The plan unavailable") && page.contains(ids[0]), "{page}");
+    assert!(page.contains("The plan is unavailable") && page.contains(ids[0]), "{page}");
 }
 
 #[test]

@@ -47,6 +47,22 @@ fn a_subject_has_a_field_table_and_a_diff() {
     console.wait_for_text("/schemas/orders-value", "Schema unavailable");
 }
 
+#[test]
+fn the_diff_lists_changes_that_do_not_affect_compatibility() {
+    let project = TestProject::start();
+    let id = json!({ "name": "id", "type": "string" });
+    for fields in [json!([id]), json!([id, { "name": "note", "type": "string", "default": "" }])] {
+        let schema = json!({ "type": "record", "name": "Audit", "fields": fields }).to_string();
+        let request = ureq::post(format!("{}/subjects/audit/versions", project.registry.url));
+        request.send_json(json!({ "schema": schema })).expect("the registry accepts the request");
+    }
+    let console = Console::start(&project, &[]);
+    for (versions, change) in [("old=1&new=2", ">Added<"), ("old=2&new=1", ">Removed<")] {
+        let page = console.get(&format!("/schemas/audit?{versions}"), None).1;
+        assert!(page.contains(">note<") && page.contains(change) && !page.contains(">id<"), "{page}");
+    }
+}
+
 fn assert_references_are_followed_and_docs_escaped(project: &TestProject, console: &Console) {
     let schema = json!({ "type": "record", "name": "Audit", "fields": [
         { "name": "order", "type": "shop.Order", "doc": "<script>alert(1)</script>" }] });

@@ -36,7 +36,15 @@ impl System for Adapter {
     }
 
     fn place(&self) -> String {
+        self.backend.place()
+    }
+
+    fn title(&self) -> String {
         self.backend.title()
+    }
+
+    fn has_registry(&self) -> bool {
+        self.backend.loaded().context.connection.registry.is_some()
     }
 
     fn actor(&self) -> Option<&dyn Actor> {
@@ -121,6 +129,10 @@ impl System for Adapter {
 
     fn subjects(&self) -> Result<Vec<Subject>, String> {
         as_text(monitor::subjects(&self.backend.loaded().context.connection))
+    }
+
+    fn subject_names(&self) -> Result<Vec<String>, String> {
+        as_text(monitor::subject_names(&self.backend.loaded().context.connection))
     }
 
     fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String> {

@@ -2,12 +2,14 @@
 // the user or another script has changed in the page stays: focus, typed text, open details, the zoom of a graph.
 //
 // * `main[data-live]` is fetched every second, unless it also has `data-paused`.
+// * While a live page is not refreshed, `#state` says why, and how old the page is.
 // * `a[data-in-place]` and `form[data-instant]` change the URL and patch the page.
 // * The document receives the event `refreshed` after each patch.
 {
   const INTERVAL_MS = 1000;
   const TIMEOUT_MS = 30_000;
   const TYPING_MS = 150;
+  const STALE_MS = 5000;
   const status = document.getElementById("state");
   const shown = document.querySelector(".workspace main");
 
@@ -48,7 +50,7 @@
   };
 
   const regions = new Map();
-  for (const selector of shown ? ["main", "#sidebar"] : []) {
+  for (const selector of shown ? ["main", "#sidebar", ".top"] : []) {
     const region = document.querySelector(selector);
     // A document without a window, in which custom elements stay inert.
     const copy = document.implementation.createHTMLDocument().importNode(region, true);
@@ -56,26 +58,50 @@
     regions.set(selector, copy);
   }
 
+  let [refreshedAt, hasFailed, isWaiting] = [Date.now(), false, false];
+
+  const whyStale = () => {
+    if (hasFailed) return "The console is not responding.";
+    if (!("live" in shown.dataset)) return "";
+    if ("paused" in shown.dataset) return "Paused.";
+    if (!getSelection().isCollapsed) return "Updates are paused while text is selected.";
+    return isWaiting && Date.now() - refreshedAt > STALE_MS ? "The console is slow to respond." : "";
+  };
+
+  const showAge = () => {
+    const [why, seconds] = [whyStale(), Math.floor((Date.now() - refreshedAt) / 1000)];
+    const age = seconds < 120 ? `${seconds} s` : seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+    // A screen reader announces the reason once, and ignores the age.
+    const [reason, detail] = status.children;
+    if (reason.textContent !== why) reason.textContent = why;
+    if (why || detail.textContent) detail.textContent = why && ` This page is ${age} old.`;
+    if (why) status.className = hasFailed ? "bad" : "warning";
+  };
+
   let latest = 0;
   const refresh = async () => {
     const request = ++latest;
+    isWaiting = true;
     try {
       const response = await fetch(location.href, { signal: AbortSignal.timeout(TIMEOUT_MS) });
       const page = new DOMParser().parseFromString(await response.text(), "text/html");
       if (request !== latest) return;
       if (response.status === 401) return location.reload();
+      // A proxy answers with a page of its own while the console is down.
+      if (!page.querySelector(".workspace main")) throw new Error("not a page of the console");
       for (const [selector, old] of regions) {
         const next = page.querySelector(selector);
         patch(old, next);
         regions.set(selector, next);
       }
       document.title = page.title;
-      if (status.textContent) status.textContent = "";
+      [refreshedAt, hasFailed] = [Date.now(), false];
       document.dispatchEvent(new Event("refreshed"));
     } catch {
-      const time = new Date().toISOString().slice(11, 19);
-      if (!status.textContent) status.textContent = `The console has not responded since ${time} UTC.`;
+      if (request === latest) hasFailed = true;
     }
+    isWaiting = request !== latest && isWaiting;
+    showAge();
   };
 
   const tick = async () => {
@@ -104,7 +130,13 @@
     event.preventDefault();
     show(link.href);
   });
-  if (shown) setTimeout(tick, INTERVAL_MS);
+  if (shown) {
+    setTimeout(tick, INTERVAL_MS);
+    setInterval(showAge, INTERVAL_MS);
+  }
+  // The server never sees the fragment of a link, but the redirect after signing in keeps that of the form.
+  const login = document.querySelector(".login form");
+  if (login) login.action += location.hash;
   // On a phone the menu scrolls sideways.
   const entry = document.querySelector(".menu [aria-current]");
   if (entry) entry.parentElement.scrollLeft = entry.offsetLeft - 120;

@@ -15,7 +15,7 @@ use maud::{Markup, html};
 use topology::Topology;
 use topology::access::Resource;
 
-use crate::acls::{ANONYMOUS, AclEntry, AclReport, AclStatus, ClusterAcls};
+use crate::acls::{ANONYMOUS, AclEntry, AclReport, AclStatus, ClusterAcls, is_managed};
 use crate::ui::{self, Page, Section, Tile, Tone, View, units};
 
 /// The query parameter that selects a resource of each type.
@@ -37,7 +37,7 @@ pub(crate) fn requested(view: &View) -> Option<(Resource, &str)> {
 }
 
 pub(crate) fn acls(view: &View, topology: Option<&Topology>, report: &AclReport) -> Html<String> {
-    let entries = report.entries();
+    let entries = report.entries(topology);
     if let Some((resource, name)) = requested(view) {
         return access::page(view, topology, report, &entries, (resource, name));
     }
@@ -62,7 +62,7 @@ pub(crate) fn acls(view: &View, topology: Option<&Topology>, report: &AclReport)
     let tabs = [("By principal", "/acls"), ("By resource", "/acls?view=resources"), ("All ACLs", "/acls?view=all")];
     page.tabs(tabs.map(|(title, href)| (title, href.to_owned())), tab).render(html! {
         (source_notice(report))
-        @if report.is_listed() { (summary(report, &entries)) }
+        @if report.is_listed() { (summary(topology, &entries)) }
         div .card { (table) }
         (scope(topology, report))
     })
@@ -83,22 +83,30 @@ fn lookup(topology: Option<&Topology>) -> Markup {
     }
 }
 
-fn summary(report: &AclReport, entries: &[AclEntry<'_>]) -> Markup {
+fn summary(topology: Option<&Topology>, entries: &[AclEntry<'_>]) -> Markup {
     let present = || entries.iter().filter(|entry| entry.is_evaluated());
-    let principals: BTreeSet<&str> = present().map(|entry| entry.acl.principal.as_str()).collect();
+    let principals: BTreeSet<&str> = entries.iter().map(|entry| entry.acl.principal.as_str()).collect();
+    let with_acls: BTreeSet<&str> = present().map(|entry| entry.acl.principal.as_str()).collect();
     let difference = |label: &str, detail: &str, status: AclStatus| {
         let count = entries.iter().filter(|entry| entry.status == status).count();
         let (name, tone) = labels::status_style(status);
-        let tile = Tile::new(label, units::count(count)).detail(detail).link(format!("/acls?view=all&status={name}"));
+        let tile = Tile::new(label, units::count(count))
+            .detail(detail)
+            .link(format!("/acls?view=all&status={}", ui::encode(name)));
         if count > 0 { tile.tone(tone) } else { tile }
     };
     let mut tiles = vec![
         Tile::new("ACLs on the cluster", units::count(present().count())),
-        Tile::new("Principals", units::count(principals.len())),
+        Tile::new("Principals", units::count(principals.len()))
+            .detail(format!("{} with ACLs on the cluster", units::count(with_acls.len()))),
         Tile::new("DENY rules", units::count(present().filter(|entry| entry.acl.is_denial).count())),
     ];
-    if report.declared.is_some() {
-        tiles.push(difference("Missing", "only in the manifest", AclStatus::Missing));
+    if topology.is_some() {
+        tiles.push(if is_managed(topology) {
+            difference("Missing", "only in the manifest", AclStatus::Missing)
+        } else {
+            difference("Not managed", "the manifest has no access section", AclStatus::Unmanaged)
+        });
         tiles.push(difference("Undeclared", "only on the cluster", AclStatus::Undeclared));
     }
     ui::tiles(tiles)

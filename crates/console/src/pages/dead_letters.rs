@@ -84,9 +84,9 @@ fn queue(view: &View, topology: Option<&Topology>, queue: &DlqErrors) -> Markup 
     let own_page = format!("/dead-letters?service={}", encode(service));
     let can_replay = obstacle.is_none() && groups.iter().any(|group| group.waiting > 0);
     let aside = html! {
-        a .button .small href=(ui::path("/topics", topic)) { "Browse topic" }
+        a href=(ui::path("/topics", topic)) { "Browse topic" }
         @if !selected.is_empty() { a .button .small href=(own_page) { "All errors" } }
-        @else if can_replay { a .button .small href=(replay_url(service, "all", "yes")) { (verb(view)) " all" } }
+        @else if can_replay { a .button .small .primary[view.site.allows_writes] href=(replay_url(service, "all", "yes")) { (verb(view)) " all" } }
     };
     let body = html! {
         @if !is_complete {

@@ -6,6 +6,7 @@
 mod subject;
 mod fields;
 mod diff;
+mod field_changes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,6 +31,10 @@ pub(crate) fn subjects(
     let page = Page::new(view, Section::Schemas, "Schemas");
     let subjects = match subjects {
         Ok(subjects) => subjects,
+        Err(_) if !view.site.has_registry => {
+            let hint = html! { "Start the console with " code { "--registry-url" } " to see its subjects." };
+            return page.render(ui::empty("No schema registry is configured.", hint));
+        }
         Err(why) => return page.render(ui::unavailable("Schema registry", why)),
     };
     if subjects.is_empty() {

@@ -7,6 +7,7 @@ use maud::html;
 use topology::Topology;
 
 use crate::poller::PolledState;
+use crate::subject_names::Names;
 use crate::ui::{self, Page, Section, View, units};
 
 const MAX_RESULTS: usize = 20;
@@ -35,7 +36,7 @@ impl Kind {
     }
 }
 
-pub(crate) fn search(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
+pub(crate) fn search(view: &View, topology: Option<&Topology>, polled: &PolledState, subjects: &Names) -> Html<String> {
     let query = view.get("q").trim();
     let page = Page::new(view, None, "Search");
     if query.is_empty() {
@@ -43,7 +44,8 @@ pub(crate) fn search(view: &View, topology: Option<&Topology>, polled: &PolledSt
             html! { "Press " kbd { "/" } " and type the name of a topic, service, group or subject, or a record key." };
         return page.render(ui::empty("Nothing to search for.", hint));
     }
-    let found = matches(names(topology, polled), query);
+    let registered = subjects.iter().flat_map(|names| names.iter()).map(|name| (Kind::Subject, name.as_str()));
+    let found = matches(names(view, topology, polled).chain(registered), query);
     let (best_topic, encoded) = (found.iter().find(|(kind, _)| *kind == Kind::Topic), ui::encode(query));
     page.render(ui::card(format!("Results for “{query}”"), html! {
         ul .results {
@@ -53,6 +55,9 @@ pub(crate) fn search(view: &View, topology: Option<&Topology>, polled: &PolledSt
             }
             @if found.len() > MAX_RESULTS {
                 li { p .muted { (units::count(found.len() - MAX_RESULTS)) " more match. Type more of the name." } }
+            }
+            @for (what, why) in [("Topics", polled.comparison.as_ref().err()), ("Groups", polled.sample.groups.as_ref().err()), ("Subjects", subjects.as_ref().err())] {
+                @if let Some(why) = why { li { p .warning { (what) " were not searched: " (why) } } }
             }
             @if let Some((_, topic)) = best_topic {
                 li { a href={ "/acls?topic=" (ui::encode(topic)) } { "Who can read and write " (topic) " " small { "ACLs" } } }
@@ -65,7 +70,11 @@ pub(crate) fn search(view: &View, topology: Option<&Topology>, polled: &PolledSt
     }))
 }
 
-fn names<'a>(topology: Option<&'a Topology>, polled: &'a PolledState) -> impl Iterator<Item = (Kind, &'a str)> {
+fn names<'a>(
+    view: &'a View,
+    topology: Option<&'a Topology>,
+    polled: &'a PolledState,
+) -> impl Iterator<Item = (Kind, &'a str)> {
     let services = topology.into_iter().flat_map(|topology| &topology.services);
     let cluster = polled.comparison.iter().flat_map(|comparison| {
         let declared = comparison.desired.topics.keys().map(topology::name::TopicName::as_str);
@@ -73,7 +82,8 @@ fn names<'a>(topology: Option<&'a Topology>, polled: &'a PolledState) -> impl It
         let subjects = comparison.desired.subjects.keys().map(|subject| (Kind::Subject, subject.as_str()));
         topics.map(|name| (Kind::Topic, name)).chain(subjects)
     });
-    let pages = Section::MENU.into_iter().flat_map(|(_, sections)| sections).map(|section| section.entry());
+    let pages = Section::MENU.into_iter().flat_map(|(_, sections)| sections);
+    let pages = pages.filter(|section| section.is_available(&view.site)).map(|section| section.entry());
     services
         .map(|service| (Kind::Service, service.name.as_str()))
         .chain(cluster)

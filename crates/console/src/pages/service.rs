@@ -4,7 +4,7 @@
 //! * `diagnosis`: why it is behind or failing.
 //! * `overview`: tiles and charts; `diagram` and `flow`: the stages of a processor.
 //! * `state`: interactive queries; `entity`: the events of one entity of an aggregate.
-//! * `instances`: its instances and partitions; `output`: their logs and raw metrics.
+//! * `instances`: its instances and partitions; `output`: their logs; `metrics`: their metrics.
 
 mod snapshot;
 mod diagnosis;
@@ -15,6 +15,7 @@ mod state;
 mod entity;
 mod instances;
 mod output;
+mod metrics;
 
 use axum::response::Html;
 use maud::html;
@@ -110,6 +111,6 @@ pub(crate) fn service(view: &View, snapshot: &Snapshot<'_>, fetched: &Fetched) -
         Tab::State => page.render(state::state(view, snapshot, fetched)),
         Tab::Instances => page.live().render(instances::instances(view, snapshot)),
         Tab::Logs => page.live().render(output::logs(view, snapshot, &fetched.logs)),
-        Tab::Metrics => page.render(output::metrics(view, snapshot)),
+        Tab::Metrics => page.render(metrics::metrics(view, snapshot)),
     }
 }

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::{Routes, Shared, json_result};
 use crate::acls::decision::{self, PrincipalAccess};
-use crate::acls::{AclEntry, ClusterAcls};
+use crate::acls::{AclEntry, ClusterAcls, is_managed};
 use crate::pages;
 use crate::system::System;
 use crate::ui::View;
@@ -22,6 +22,8 @@ struct AclDocument<'a> {
     cluster: &'static str,
     cluster_problem: Option<&'a str>,
     may_allow_everyone: Option<bool>,
+    /// Whether the manifest has an `access` section. Without one, a `missing` ACL is not a difference to apply.
+    is_managed: bool,
     /// The console's principal, if it evidently bypasses ACLs.
     super_user: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -36,7 +38,8 @@ async fn acls(State(console): Shared, view: View) -> Html<String> {
 
 async fn acls_document(State(console): Shared, view: View) -> Response {
     let report = console.query(<dyn System>::acls).await;
-    let entries = report.entries();
+    let topology = console.poller.system.topology();
+    let entries = report.entries(topology.as_deref());
     let (cluster, cluster_problem, may_allow_everyone) = match &report.cluster {
         ClusterAcls::Listed { may_allow_everyone, .. } => ("listed", None, Some(*may_allow_everyone)),
         ClusterAcls::NoAuthorizer => ("no_authorizer", None, None),
@@ -50,6 +53,7 @@ async fn acls_document(State(console): Shared, view: View) -> Response {
             cluster,
             cluster_problem,
             may_allow_everyone,
+            is_managed: is_managed(topology.as_deref()),
             super_user: report.super_user(),
             bindings,
             principals,

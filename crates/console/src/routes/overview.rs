@@ -21,7 +21,9 @@ async fn overview(State(console): Shared, view: View) -> Html<String> {
 }
 
 async fn search(State(console): Shared, view: View) -> Html<String> {
-    pages::search::search(&view, console.poller.system.topology().as_deref(), &console.poller.polled())
+    let subjects =
+        if view.site.has_registry { console.subject_names.get(&console.poller).await } else { Ok([].into()) };
+    pages::search::search(&view, console.poller.system.topology().as_deref(), &console.poller.polled(), &subjects)
 }
 
 async fn system_document(State(console): Shared) -> Response {

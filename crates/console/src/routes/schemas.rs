@@ -43,8 +43,10 @@ async fn subject(State(console): Shared, view: View, Path(name): Path<String>) -
     };
     let content = match (&versions, tab) {
         (Err(why), _) => schemas::unavailable(&view, why),
-        (Ok(versions), Tab::Fields) => schemas::fields(&view, versions, &console.fields(&name, versions).await),
-        (Ok(versions), Tab::Diff) => schemas::diff(versions),
+        (Ok(versions), Tab::Fields) => {
+            schemas::fields(&view, versions, &console.fields(&name, versions.new.version).await)
+        }
+        (Ok(versions), Tab::Diff) => schemas::diff(&view, versions, &console.both_fields(&name, versions).await),
         (Ok(versions), Tab::Source) => schemas::source(&versions.new),
     };
     schemas::subject(&view, console.poller.system.topology().as_deref(), (&name, versions.as_ref().ok()), &content)
@@ -76,7 +78,7 @@ async fn fields_document(
     Query(selection): Query<Selection>,
 ) -> Response {
     let fields = match console.versions(&name, selection).await {
-        Ok(versions) => console.fields(&name, &versions).await,
+        Ok(versions) => console.fields(&name, versions.new.version).await,
         Err(why) => Err(why),
     };
     json_result("schema", fields)
@@ -88,8 +90,17 @@ impl Console {
         self.query(move |system| system.versions(&subject, old, new)).await
     }
 
-    async fn fields(&self, subject: &str, versions: &Versions) -> Result<SchemaFields, String> {
-        let (subject, version) = (subject.to_owned(), versions.new.version);
+    async fn both_fields(
+        &self,
+        subject: &str,
+        Versions { old, new, .. }: &Versions,
+    ) -> Result<[SchemaFields; 2], String> {
+        let old = old.as_ref().unwrap_or(new);
+        Ok([self.fields(subject, old.version).await?, self.fields(subject, new.version).await?])
+    }
+
+    async fn fields(&self, subject: &str, version: u32) -> Result<SchemaFields, String> {
+        let subject = subject.to_owned();
         self.query(move |system| system.schema_fields(&subject, version)).await
     }
 }

@@ -58,6 +58,11 @@ impl Counts {
         selected.fold(0.0, |sum, (_, value)| sum + value)
     }
 
+    /// The value of the counter that a line belongs to, if it is one of [`Counter`].
+    pub(crate) fn of(&self, sample: &SampleLine<'_>) -> Option<f64> {
+        self.values.get(&counter_key(sample)?).copied()
+    }
+
     /// Whether the instance exports a counter for a topic or a stage.
     pub(crate) fn has(&self, counter: Counter, label: &str) -> bool {
         self.values.contains_key(&(counter, label.to_owned()))
@@ -95,6 +100,11 @@ impl Counts {
         }
         Some(lower)
     }
+}
+
+fn counter_key(sample: &SampleLine<'_>) -> Option<(Counter, String)> {
+    let subject = sample.label("topic").or_else(|| sample.label("stage")).unwrap_or_default();
+    Some((Counter::of(sample.name.strip_prefix("topology_")?)?, subject.to_owned()))
 }
 
 fn increase<K: Ord + Clone>(now: &BTreeMap<K, f64>, earlier: &BTreeMap<K, f64>) -> Option<BTreeMap<K, f64>> {
@@ -147,8 +157,7 @@ impl Exposition {
                 *self.counts.buckets.entry(bound.to_bits()).or_default() += value;
             }
             _ => {
-                let subject = label("topic").or_else(|| label("stage")).unwrap_or_default();
-                self.counts.values.insert((Counter::of(name)?, subject.to_owned()), value);
+                self.counts.values.insert(counter_key(&sample)?, value);
             }
         }
         Some(())

@@ -37,9 +37,10 @@ pub(crate) fn notice(tone: Tone, content: impl Render) -> Markup {
     html! { div class={ "notice " (tone.class()) } { (content) } }
 }
 
-/// The notice for data that could not be read. `what` is a noun phrase, such as `Consumer lag`.
+/// The notice for data that could not be read. `what` is a noun phrase, such as `Consumer lag` or `The plan`. With an
+/// article, which must be followed by a singular, it starts a sentence; without one, it is a label.
 pub(crate) fn unavailable(what: &str, why: &str) -> Markup {
-    notice(Tone::Bad, html! { strong { (what) " unavailable: " } (why) })
+    notice(Tone::Bad, html! { strong { (what) @if what.starts_with("The ") { " is" } " unavailable: " } (why) })
 }
 
 /// The placeholder for an empty list. `title` says what is missing, and `hint` how to get it.

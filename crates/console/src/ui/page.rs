@@ -3,7 +3,7 @@
 use axum::response::Html;
 use maud::{DOCTYPE, Markup, Render, html};
 
-use super::{Tone, View, badge, empty, units};
+use super::{Site, Tone, View, badge, empty, units};
 use crate::assets;
 use crate::series::Range;
 
@@ -32,6 +32,17 @@ impl Section {
         ("Kafka", &[Self::Topics, Self::Groups, Self::Schemas, Self::Brokers, Self::Acls]),
         ("Manifest", &[Self::Drift, Self::Cost]),
     ];
+
+    /// Whether the section has anything to show. The sidebar and the search omit the others.
+    pub(crate) fn is_available(self, site: &Site) -> bool {
+        match self {
+            Self::Overview | Self::Topics | Self::Groups | Self::Brokers | Self::Acls => true,
+            Self::Schemas => site.has_registry,
+            Self::Graph | Self::Services | Self::Processors | Self::DeadLetters | Self::Drift | Self::Cost => {
+                site.has_manifest
+            }
+        }
+    }
 
     /// The section's URL path, its title, and its icon as an SVG path in a 16×16 box.
     pub(crate) fn entry(self) -> (&'static str, &'static str, &'static str) {
@@ -141,17 +152,18 @@ impl<'a> Page<'a> {
                 }
             }
         };
-        document(&format!("{} · {}", self.title, self.view.site.name), &body)
+        document(&format!("{} · {}", self.title, self.view.site.title), &body)
     }
 
     fn top_bar(&self) -> Markup {
         let parent = self.section.map(Section::entry).filter(|(_, title, _)| *title != self.title);
+        let placeholder = if self.view.site.has_manifest { "Search, or follow a key" } else { "Search" };
         html! {
             header .top {
                 p .crumbs { @if let Some((href, title, _)) = parent { a href=(href) { (title) } " / " } (self.title) }
-                p #state role="status" {}
+                p #state role="status" { span {} span aria-hidden="true" {} }
                 form #search role="search" action="/search" {
-                    input type="search" name="q" placeholder="Search, or follow a key" autocomplete="off"
+                    input type="search" name="q" placeholder=(placeholder) autocomplete="off"
                         aria-label="Search topics, groups, services and keys" aria-keyshortcuts="/";
                     kbd aria-hidden="true" { "/" }
                     div #suggestions hidden {}
@@ -201,10 +213,11 @@ fn sidebar(view: &View, current: Option<Section>) -> Markup {
     };
     html! {
         nav #sidebar aria-label="Pages" {
-            p .brand { strong { (view.site.name) } small { @if view.site.allows_writes { "writes allowed" } @else { "read-only" } } }
+            p .brand { strong title=(view.site.name) { (view.site.title) } small { @if view.site.allows_writes { "writes allowed" } @else { "read-only" } } }
             div .menu {
                 @for (heading, sections) in Section::MENU {
-                    @if !heading.is_empty() { p .menu-heading { (heading) } }
+                    @let sections: Vec<_> = sections.iter().filter(|section| section.is_available(&view.site)).collect();
+                    @if !heading.is_empty() && !sections.is_empty() { p .menu-heading { (heading) } }
                     @for &section in sections {
                         @let (href, title, path) = section.entry();
                         a href=(href) aria-current=[(Some(section) == current).then_some("page")] {

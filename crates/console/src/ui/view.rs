@@ -12,9 +12,12 @@ use crate::series::Range;
 pub(crate) struct Site {
     /// The system and its environment, such as `shop on local`.
     pub(crate) name: String,
+    /// The name in the sidebar and in the titles of pages, which is short also for a cluster without a manifest.
+    pub(crate) title: String,
     /// Whether the console was started with `--allow-writes`.
     pub(crate) allows_writes: bool,
     pub(crate) has_manifest: bool,
+    pub(crate) has_registry: bool,
 }
 
 /// The problem counts and warnings that every page shows.

@@ -79,13 +79,24 @@ impl Backend {
     }
 
     /// The names of the topology and its environment, or else the bootstrap servers.
-    pub fn title(&self) -> String {
+    pub fn place(&self) -> String {
         let loaded = self.loaded();
         match (loaded.context.topology(), &loaded.environment) {
             (Some(topology), Some(environment)) if !self.config.is_overridden => {
                 format!("{} on {}", topology.name, environment.name)
             }
             _ => loaded.context.connection.bootstrap_servers.join(", "),
+        }
+    }
+
+    /// Like [`Self::place`], but with at most one address.
+    pub fn title(&self) -> String {
+        let loaded = self.loaded();
+        let first = loaded.context.connection.bootstrap_servers.first().and_then(|servers| servers.split(',').next());
+        match (loaded.context.topology(), first) {
+            (None, Some(server)) => format!("Kafka on {server}"),
+            (Some(topology), Some(server)) if self.config.is_overridden => format!("{} on {server}", topology.name),
+            _ => self.place(),
         }
     }
 

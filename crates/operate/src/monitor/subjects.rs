@@ -45,6 +45,12 @@ pub fn subjects(connection: &Connection) -> Result<Vec<Subject>, Failure> {
     Ok(subjects)
 }
 
+/// The name of every subject, in order.
+pub fn subject_names(connection: &Connection) -> Result<Vec<String>, Failure> {
+    let client = client(connection)?;
+    client.subjects(Listing::default()).map_err(|refusal| client.error("list its subjects", refusal).into())
+}
+
 /// The versions of a subject, and how `new` differs from `old`. By default, compares the latest two versions.
 pub fn versions(
     connection: &Connection,

@@ -49,7 +49,8 @@ pub(super) fn write(graph: &Graph, overlay: &Overlay, embedding: Embedding, dire
     let edges: Vec<&Edge> = edges.into_iter().map(|(edge, _)| edge).collect();
     let label = arrows::label_size(&edges, overlay).map(|size| direction.turn(size));
     let room = if label.is_some() && direction == Direction::Right { LABEL_ROOM } else { 0 };
-    let sizes: Vec<Point> = flowing.iter().map(|block| direction.turn(Point { x: block.width, y: block.height })).collect();
+    let sizes: Vec<Point> =
+        flowing.iter().map(|block| direction.turn(Point { x: block.width, y: block.height })).collect();
     let item = |(block, size): (&Block<'_>, &Point)| Item { height: size.y + room, first_layer: block.first_layer() };
     let layout = layout(&flowing.iter().zip(&sizes).map(item).collect::<Vec<_>>(), &chains);
     let columns = columns(&sizes, &layout, label.map_or(0, arrows::label_gap));

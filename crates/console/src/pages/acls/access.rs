@@ -3,7 +3,7 @@
 use axum::response::Html;
 use maud::{Markup, html};
 use topology::Topology;
-use topology::access::{Acl, Operation, Pattern, Resource};
+use topology::access::{Acl, Operation, Pattern, Resource, Right};
 
 use super::{labels, lookup, scope, source_badge, source_notice};
 use crate::acls::decision::{self, Decision, PrincipalAccess};
@@ -101,7 +101,10 @@ fn table<'a>(
         .sorted_by(|row| row.principal);
     for &operation in main {
         table = table
-            .text(labels::operation(operation), move |row| cell(&row.operations[&operation], allowed))
+            .text(labels::operation(operation), move |row| match &row.operations[&operation] {
+                Decision::NotAllowed if is_needed(row, operation) => without_acl(report),
+                decision => cell(decision, allowed),
+            })
             .sorted_by(move |row| row.operations[&operation].clone());
     }
     table
@@ -122,10 +125,25 @@ fn table<'a>(
         .render(view, rows)
 }
 
+/// Whether a service needs an operation for which the manifest creates no ACL.
+fn is_needed(row: &PrincipalAccess<'_>, operation: Operation) -> bool {
+    let allows = |right: &Right| right.allows(&Right { operation, ..right.clone() });
+    row.acls.iter().any(|entry| entry.status == AclStatus::Unmanaged && allows(&entry.acl.right))
+}
+
+/// The access of a service that has no ACL. Nothing says that it connects as the principal that the manifest derives.
+fn without_acl(report: &AclReport) -> Markup {
+    if report.super_user() == Some(ANONYMOUS) {
+        html! { (ui::badge(Tone::Good, "Allowed")) " " small .hosts { "without a login" } }
+    } else {
+        html! { (ui::badge(Tone::Info, "Needed")) " " small .hosts { "no ACL for this principal" } }
+    }
+}
+
 fn cell(decision: &Decision<'_>, (tone, allowed): (Tone, &str)) -> Markup {
     match decision {
         Decision::Denied => ui::badge(Tone::Bad, "Denied"),
-        Decision::NotAllowed => html! { span .muted { "No" } },
+        Decision::NotAllowed => html! { span .muted { "No ACL" } },
         _ => html! { (ui::badge(tone, allowed)) (hosts(decision)) },
     }
 }
@@ -144,7 +162,7 @@ fn explanation(entry: &AclEntry<'_>) -> Markup {
         (labels::permission(entry.acl))
         @if right.pattern == Pattern::Prefixed || right.name == "*" { " on " (labels::pattern(labels::pattern_of(entry.acl))) }
         @if !entry.reasons.is_empty() { ": " (labels::reasons(entry.reasons)) }
-        @if matches!(entry.status, AclStatus::Missing | AclStatus::Undeclared) { " " (labels::status(entry.status)) }
+        @if matches!(entry.status, AclStatus::Missing | AclStatus::Unmanaged | AclStatus::Undeclared) { " " (labels::status(entry.status)) }
     }
 }
 

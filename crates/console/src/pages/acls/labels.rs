@@ -66,6 +66,7 @@ pub(super) fn status_style(status: AclStatus) -> (&'static str, Tone) {
     match status {
         AclStatus::Missing => ("Missing", Tone::Bad),
         AclStatus::Undeclared => ("Undeclared", Tone::Warning),
+        AclStatus::Unmanaged => ("Not managed", Tone::Neutral),
         AclStatus::Applied => ("Applied", Tone::Good),
         AclStatus::Present => ("Present", Tone::Neutral),
         AclStatus::Declared => ("Declared", Tone::Neutral),

@@ -33,8 +33,24 @@ impl<'a, K> Bucket<'a, K> {
         self.entries.iter().filter(|entry| entry.is_evaluated()).map(|entry| entry.acl)
     }
 
-    fn allowing(&self, operation: Operation) -> impl Iterator<Item = &'a Acl> {
-        self.acls().filter(move |acl| !acl.is_denial && [operation, Operation::All].contains(&acl.right.operation))
+    /// Lists a part of each ACL that allows an operation, and then of each that a service needs but that is not managed.
+    fn allowing<T: Copy + Ord>(
+        &self,
+        operation: Operation,
+        part: impl Fn(&'a Acl) -> Option<T>,
+        render: fn(T) -> Markup,
+    ) -> Markup {
+        let parts = |is_selected: fn(&AclEntry<'a>) -> bool| -> BTreeSet<T> {
+            let acls = self.entries.iter().filter(|entry| is_selected(entry)).map(|entry| entry.acl);
+            acls.filter(|acl| !acl.is_denial && [operation, Operation::All].contains(&acl.right.operation))
+                .filter_map(&part)
+                .collect()
+        };
+        let (allowed, needed) = (parts(AclEntry::is_evaluated), parts(|entry| entry.status == AclStatus::Unmanaged));
+        html! {
+            @if !allowed.is_empty() || needed.is_empty() { (first_few(&allowed, render)) }
+            @if !needed.is_empty() { div { small { "needed: " } (first_few(&needed, render)) } }
+        }
     }
 
     fn worst_status(&self) -> Option<AclStatus> {
@@ -60,8 +76,11 @@ impl<'a, K> Bucket<'a, K> {
 
 pub(super) fn principals<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
     let patterns = |row: &Bucket<'a, &'a str>, resource, operation| {
-        let acls = row.allowing(operation).filter(|acl| acl.right.resource == resource);
-        first_few(&acls.map(labels::pattern_of).collect(), labels::pattern)
+        row.allowing(
+            operation,
+            |acl| (acl.right.resource == resource).then(|| labels::pattern_of(acl)),
+            labels::pattern,
+        )
     };
     Table::<Bucket<'a, &'a str>>::new("ACLs by principal", "principal")
         .prefix("principal-")
@@ -79,7 +98,7 @@ pub(super) fn principals<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
 
 pub(super) fn resources<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
     let principals = |row: &Bucket<'a, ResourcePattern<'a>>, operation| {
-        first_few(&row.allowing(operation).map(|acl| acl.principal.as_str()).collect(), labels::principal)
+        row.allowing(operation, |acl| Some(acl.principal.as_str()), labels::principal)
     };
     Table::<Bucket<'a, ResourcePattern<'a>>>::new("ACLs by resource", "resource")
         .searchable(|row| row.key.1)

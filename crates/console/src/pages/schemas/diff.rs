@@ -1,12 +1,14 @@
 //! Two versions of a subject side by side, with the effect of each change on compatibility.
 
 use maud::{Markup, html};
+use monitoring::SchemaFields;
 use serde_json::Value;
 
+use super::field_changes::field_changes;
 use super::subject::{MAX_LINES, truncated};
 use crate::pages::drift::with_code;
 use crate::system::Versions;
-use crate::ui::{self, Tile, Tone, units};
+use crate::ui::{self, Tile, Tone, View, units};
 
 /// A line of a schema, with its number.
 type Line<'a> = (usize, &'a str);
@@ -19,7 +21,8 @@ enum Row<'a> {
     Changed(Option<Line<'a>>, Option<Line<'a>>),
 }
 
-pub(crate) fn diff(versions: &Versions) -> Markup {
+/// `fields` are those of the old and of the new version.
+pub(crate) fn diff(view: &View, versions: &Versions, fields: &Result<[SchemaFields; 2], String>) -> Markup {
     let Versions { old, new, differences, lines, problem, .. } = versions;
     let Some(old) = old else {
         return ui::empty(
@@ -44,7 +47,14 @@ pub(crate) fn diff(versions: &Versions) -> Markup {
     };
     html! {
         @if let Some(why) = problem { (ui::unavailable("Compatibility", why)) }
-        @if let Some(differences) = differences { (levels(&differences["levels"])) (changes(&differences["differences"])) }
+        @if let Some(differences) = differences { (levels(&differences["levels"])) }
+        (ui::card("Changes", html! {
+            @match fields {
+                Ok([old, new]) => (field_changes(view, old, new)),
+                Err(why) => (ui::unavailable("Fields", why)),
+            }
+            @if let Some(differences) = differences { h3 { "Effect on compatibility" } (effects(&differences["differences"])) }
+        }))
         (ui::card("Side by side", body))
     }
 }
@@ -62,7 +72,7 @@ fn levels(levels: &Value) -> Markup {
     }))
 }
 
-fn changes(differences: &Value) -> Markup {
+fn effects(differences: &Value) -> Markup {
     let differences = differences.as_array().map_or(&[][..], Vec::as_slice);
     let effect = |effect: &Value| match effect.as_str() {
         Some("breaks") => ui::badge(Tone::Bad, "Breaks"),
@@ -70,9 +80,9 @@ fn changes(differences: &Value) -> Markup {
         Some(_) => ui::badge(Tone::Good, "Safe"),
         None => ui::badge(Tone::Neutral, "No effect"),
     };
-    let body = html! {
+    html! {
         @if differences.is_empty() { p .muted { "No change affects compatibility." } } @else {
-            div .scroll .schema-changes tabindex="0" role="region" aria-label="Changes" {
+            div .scroll .schema-changes tabindex="0" role="region" aria-label="Effect on compatibility" {
                 table {
                     thead { tr { @for title in ["Change", "Backward", "Forward", "Rule"] { th scope="col" { (title) } } } }
                     tbody {
@@ -90,8 +100,7 @@ fn changes(differences: &Value) -> Markup {
             }
             p .muted { code { "topology schema explain RULE" } " explains a rule and how to satisfy it." }
         }
-    };
-    ui::card("Changes", body)
+    }
 }
 
 /// Pairs the removed and the added lines of a unified diff. The old text has `old_lines` lines.

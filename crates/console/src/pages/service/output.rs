@@ -1,13 +1,9 @@
-//! The logs and the raw metrics of a service's instances.
+//! The logs of a service's instances.
 
 use maud::{Markup, html};
 
 use super::Snapshot;
-use crate::pages::services::no_addresses;
 use crate::ui::{self, View, json, units};
-
-/// The maximum number of raw metric lines shown.
-const MAX_METRIC_LINES: usize = 2_000;
 
 /// The end of the log of a process.
 #[derive(Debug)]
@@ -29,7 +25,7 @@ pub(super) fn logs(view: &View, snapshot: &Snapshot<'_>, logs: &[Log]) -> Markup
         a href=(super::Tab::Instances.href(snapshot.name())) { "instances tab" } " shows the last error of each instance."
     };
     html! {
-        @if logs.is_empty() { (ui::empty("No logs are available here.", hint)) } @else { (filter(view, "log lines")) }
+        @if logs.is_empty() { (ui::empty("No logs are available here.", hint)) } @else { (filter(view)) }
         @for log in logs { (log_card(view, log)) }
     }
 }
@@ -52,39 +48,8 @@ pub(crate) fn log_card(view: &View, Log { process, lines }: &Log) -> Markup {
     ui::card(html! { "Log of " (process) }, body)
 }
 
-pub(super) fn metrics(view: &View, snapshot: &Snapshot<'_>) -> Markup {
-    let instances = snapshot.instances;
-    let Some(selected) = instances.iter().find(|it| it.name == view.get("instance")).or(instances.first()) else {
-        let is_supervised = !snapshot.processes.is_empty();
-        let absent = || ui::empty("There are no metrics.", "No running instance exports them.");
-        return if is_supervised { absent() } else { no_addresses(snapshot.name()) };
-    };
-    let others = html! {
-        @if instances.len() > 1 {
-            @for instance in instances {
-                a .button .small href=(view.with(&[("instance", &instance.name)])) { (instance.name) } " "
-            }
-        }
-    };
-    let body = match &selected.report {
-        Err(why) => ui::unavailable("Metrics", why),
-        Ok(report) => html! {
-            @let lines: Vec<&str> = matching(view, report.metrics.lines()).collect();
-            p .muted {
-                "Read from " code { (selected.address) "/metrics" }
-                @if let Some(at_ms) = selected.responded_at() { " at " (units::clock(at_ms)) " UTC" } "."
-                @if lines.len() > MAX_METRIC_LINES { " Only the first " (units::count(MAX_METRIC_LINES)) " lines are shown." }
-            }
-            pre {
-                @for line in lines.iter().take(MAX_METRIC_LINES) { span .muted[line.starts_with('#')] { (line) "\n" } }
-            }
-        },
-    };
-    html! { (filter(view, "metrics")) (ui::card_with(html! { "Metrics of " (selected.name) }, others, body)) }
-}
-
-fn filter(view: &View, what: &str) -> Markup {
-    let label = format!("Filter {what}");
+fn filter(view: &View) -> Markup {
+    let label = "Filter log lines";
     html! {
         form .toolbar data-instant {
             input type="search" name="search" value=(view.get("search")) placeholder=(label) aria-label=(label) autocomplete="off";

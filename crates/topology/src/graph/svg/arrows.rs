@@ -50,7 +50,12 @@ pub(super) struct Arrows<'a> {
 }
 
 impl<'a> Arrows<'a> {
-    pub(super) fn new(layout: &'a Layout, columns: &'a [(i64, i64)], blocks: &[Block<'_>], direction: Direction) -> Self {
+    pub(super) fn new(
+        layout: &'a Layout,
+        columns: &'a [(i64, i64)],
+        blocks: &[Block<'_>],
+        direction: Direction,
+    ) -> Self {
         let (mut ports, mut sides) = (BTreeMap::new(), Vec::new());
         for (index, block) in blocks.iter().enumerate() {
             let width = direction.turn(Point { x: block.width, y: block.height }).x;

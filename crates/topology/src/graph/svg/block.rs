@@ -67,7 +67,9 @@ impl<'g> Block<'g> {
     /// downwards starts below the footnote.
     pub(super) fn insets(&self, direction: Direction) -> [i64; 2] {
         match &self.content {
-            Content::Node(card) if direction == Direction::Down && card.footnote_height() > 0 => [card.footnote_height(), -4],
+            Content::Node(card) if direction == Direction::Down && card.footnote_height() > 0 => {
+                [card.footnote_height(), -4]
+            }
             _ => [0, 0],
         }
     }

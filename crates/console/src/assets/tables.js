@@ -1,0 +1,42 @@
+// Fits every table to its card, so that no column is out of view. Without this script, a wide table scrolls sideways.
+//
+// A cell with a very long word may break it. If the table is still too wide, all its text wraps, and if that is not
+// enough, each row becomes a block of labelled values.
+{
+  const LAYOUTS = ["wrapped", "stacked"];
+  const LONG_WORD = /\S{36}/;
+  const SHORT_TEXT = 24;
+  const tables = () => document.querySelectorAll(".scroll > table:not(.schema-diff)");
+
+  /** @param {HTMLTableElement} table */
+  const describeCells = (table) => {
+    const titles = [...(table.tHead?.rows[0]?.cells ?? [])].map((cell) => cell.textContent);
+    for (const cell of table.querySelectorAll(":scope > tbody > tr > *")) {
+      const [text, title] = [cell.textContent, titles[cell.cellIndex] ?? ""];
+      cell.toggleAttribute("data-long", LONG_WORD.test(text));
+      cell.toggleAttribute("data-wide", text.length > SHORT_TEXT);
+      if (cell.dataset.label !== title) cell.dataset.label = title;
+    }
+  };
+
+  // A refresh never returns to a wider layout, so that changing figures do not make the table jump.
+  const fit = () => {
+    for (const table of tables()) describeCells(table);
+    for (const table of tables()) {
+      for (const layout of LAYOUTS.slice(LAYOUTS.indexOf(table.dataset.layout) + 1)) {
+        if (table.offsetWidth > table.parentElement.clientWidth + 1) table.dataset.layout = layout;
+      }
+    }
+  };
+
+  let width = innerWidth;
+  addEventListener("resize", () => {
+    if (width === innerWidth) return;
+    width = innerWidth;
+    for (const table of tables()) delete table.dataset.layout;
+    fit();
+  });
+  document.addEventListener("refreshed", fit);
+  document.addEventListener("toggle", fit, true);
+  fit();
+}
