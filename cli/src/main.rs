@@ -6,6 +6,7 @@
 //! * [`project`]: the selected project and environment; [`baseline`]: the project at another revision.
 //! * [`scaffold`]: new projects; [`generation`] and [`disk`]: generated files; [`runtime_source`]: the embedded source
 //!   of the runtime; [`renamed`]: the code of renamed and removed services; [`cargo`]: building the services.
+//! * [`user_state`]: the directory for state outside a project.
 //! * [`render`]: diagnostics and records; [`table`], [`plural`] and [`humanize`]: text formatting.
 //! * [`interrupt`]: signal handling; [`unresponsive`]: reporting unresponsive brokers.
 //! * [`target`]: the cluster of a command, and the guard against deleting on the wrong one.
@@ -27,6 +28,7 @@ mod table;
 mod plural;
 mod events;
 mod unresponsive;
+mod user_state;
 mod cargo;
 mod renamed;
 mod target;

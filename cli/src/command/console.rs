@@ -3,6 +3,7 @@
 mod adapter;
 mod actions;
 mod listener;
+mod muted_groups;
 
 use operate::internal::console::{ActionTracker, Backend, Config, Loaded};
 use operate::monitor::ServiceAddress;

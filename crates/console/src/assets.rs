@@ -17,6 +17,7 @@ const STYLE: &str = concat!(
     include_str!("assets/manifest.css"),
     include_str!("assets/messages.css"),
     include_str!("assets/services.css"),
+    include_str!("assets/overview.css"),
     include_str!("assets/graph.css"),
     include_str!("assets/schemas.css"),
 );

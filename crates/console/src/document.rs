@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use launch::status::ProcessStatus;
 use monitoring::{ProcessDetails, SearchResult};
-use provision::observed::{Controllers, ObservedTopic};
+use provision::observed::{BrokerLiveness, Controllers, ObservedTopic};
 use provision::{GroupStatus, Plan};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::attention::{Reason, reasons};
-use crate::figures;
 use crate::history::Verdict;
+use crate::metric_totals;
 use crate::offset_history::{OffsetHistory, Point};
 use crate::poller::PolledState;
 
@@ -24,7 +24,11 @@ pub(crate) struct SystemDocument<'a> {
     processes: Option<&'a [ProcessStatus]>,
     groups: Option<Vec<GroupDocument<'a>>>,
     groups_problem: Option<&'a String>,
+    muted_groups: Vec<&'a str>,
     brokers: Option<u32>,
+    expected_brokers: &'a [BrokerLiveness],
+    offline_partitions: Option<usize>,
+    under_replicated_partitions: Option<usize>,
     controllers: Option<&'a Controllers>,
     topics: Option<&'a BTreeMap<String, ObservedTopic>>,
     plan: Option<&'a Plan>,
@@ -56,7 +60,7 @@ pub(crate) struct RecordsDocument<'a> {
 }
 
 pub(crate) fn system<'a>(environment: &'a str, polled: &'a PolledState) -> SystemDocument<'a> {
-    let comparison = polled.comparison.as_ref();
+    let (comparison, replication) = (polled.comparison.as_ref(), polled.replication());
     SystemDocument {
         format_version: 1,
         environment,
@@ -64,7 +68,11 @@ pub(crate) fn system<'a>(environment: &'a str, polled: &'a PolledState) -> Syste
         processes: polled.sample.processes.as_ref().map(|status| &status.processes[..]),
         groups: groups(polled).ok(),
         groups_problem: polled.sample.groups.as_ref().err(),
-        brokers: comparison.ok().map(|comparison| comparison.observed.brokers),
+        muted_groups: polled.muted.names().collect(),
+        brokers: polled.broker_counts().and_then(|(up, _)| u32::try_from(up).ok()),
+        expected_brokers: &polled.liveness.brokers,
+        offline_partitions: replication.map(|counts| counts.offline),
+        under_replicated_partitions: replication.map(|counts| counts.under_replicated),
         controllers: comparison.ok().and_then(|comparison| comparison.controllers.as_ref()),
         topics: comparison.ok().map(|comparison| &comparison.observed.topics),
         plan: comparison.ok().map(|comparison| &comparison.plan),
@@ -114,7 +122,7 @@ pub(crate) fn process(
     json!({
         "format_version": 1,
         "process": process,
-        "metrics": details.metrics.as_ref().ok().map(|text| figures::read(text)),
+        "metrics": details.metrics.as_ref().ok().map(|text| metric_totals::read(text)),
         "metrics_problem": details.metrics.as_ref().err(),
         "log": details.log.as_ref().ok(),
         "log_problem": details.log.as_ref().err(),

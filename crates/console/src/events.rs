@@ -1,4 +1,5 @@
-//! Restarts, rebalances and applies of the last day. Charts mark them, so that a rise in lag can be traced to its cause.
+//! Broker failures, restarts, rebalances and applies of the last day. Charts mark them, so that a rise in lag can be
+//! traced to its cause.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -21,6 +22,14 @@ pub(crate) enum EventKind {
     Restart,
     Rebalance,
     Apply,
+    BrokerDown,
+    BrokerUp,
+}
+
+impl EventKind {
+    pub(crate) fn is_of_broker(self) -> bool {
+        matches!(self, Self::BrokerDown | Self::BrokerUp)
+    }
 }
 
 /// Something that can explain a change in a chart.
@@ -46,6 +55,7 @@ impl Events {
         // The text of an apply changes while it runs.
         let is_same = |known: &Event| match event.kind {
             EventKind::Apply => known.at_ms == event.at_ms,
+            EventKind::BrokerDown | EventKind::BrokerUp => known.at_ms == event.at_ms && known.text == event.text,
             EventKind::Rebalance => known.at_ms.abs_diff(event.at_ms) < MERGE_MS,
             EventKind::Restart => known.at_ms.abs_diff(event.at_ms) < MERGE_MS && known.text == event.text,
         };

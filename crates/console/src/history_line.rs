@@ -25,20 +25,43 @@ pub(crate) struct HistoryLine<'a> {
     /// The events since the previous line.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) events: Vec<Event>,
+    /// Holds the failures and returns of brokers in the text. Earlier releases skip a line that has them in `events`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    broker_events: Vec<Event>,
 }
 
 impl<'a> HistoryLine<'a> {
     pub(crate) fn new(at: u64, groups: impl Iterator<Item = (&'a str, (i64, i64))>) -> Self {
         let groups = groups.map(|(name, point)| (name.into(), point)).collect();
-        Self { version: VERSION, at, groups, series: BTreeMap::new(), events: Vec::new() }
+        Self { version: VERSION, at, groups, series: BTreeMap::new(), events: Vec::new(), broker_events: Vec::new() }
     }
 
     /// Parses a line. Returns `None` if it is truncated or has another format version.
     pub(crate) fn read(text: &'a str) -> Option<Self> {
-        serde_json::from_str(text).ok().filter(|line: &Self| line.version == VERSION)
+        let mut line = serde_json::from_str(text).ok().filter(|line: &Self| line.version == VERSION)?;
+        line.events.append(&mut line.broker_events);
+        Some(line)
     }
 
-    pub(crate) fn text(&self) -> String {
-        serde_json::to_string(self).expect("strings and numbers serialize to JSON")
+    pub(crate) fn text(mut self) -> String {
+        self.broker_events = self.events.extract_if(.., |event| event.kind.is_of_broker()).collect();
+        serde_json::to_string(&self).expect("strings and numbers serialize to JSON")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::events::EventKind;
+
+    #[test]
+    fn broker_events_are_added_to_a_released_line_without_changing_its_fields() {
+        let released = r#"{"version":1,"at":9,"groups":{"a":[1,2]},"events":[{"at_ms":5,"kind":"restart","subject":"","text":"b"}]}"#;
+        let mut line = HistoryLine::read(released).unwrap();
+        let (subject, text) = (String::new(), "broker 2 failed".to_owned());
+        line.events.push(Event { at_ms: 7, kind: EventKind::BrokerDown, subject, text });
+        let (events, text) = (line.events.clone(), line.text());
+        assert!(text.starts_with(&format!("{},\"broker_events\":", released.strip_suffix('}').unwrap())), "{text}");
+        assert_eq!(HistoryLine::read(&text).unwrap().events, events);
     }
 }

@@ -3,9 +3,9 @@
 //! | layer | modules |
 //! |---|---|
 //! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy |
-//! | polling | `poller`, in the background; `layouts` caches replicas and sizes, and `subject_names` the subjects; `tail` and `scans` read records |
+//! | polling | `poller`, in the background; `freshness` dates and schedules its polls; `subject_names` caches the subjects; `tail` and `scans` read records |
 //! | history | `offset_history`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `history_line` is the saved form |
-//! | analysis | `attention` lists problems; `live` and `diagram_cache` draw the data flow; `scrape` and `figures` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` |
+//! | analysis | `attention` lists problems, except those of `muted` groups; `live` and `diagram_cache` draw the data flow; `scrape` and `metric_totals` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` |
 //! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
 //! | HTTP | `routes` and `server`; `mount` adds the path prefix and the time range to links; `confirmations` runs a confirmed write once |
 //!
@@ -16,7 +16,7 @@ pub mod action;
 pub mod access;
 mod external_url;
 mod poller;
-mod layouts;
+mod freshness;
 mod subject_names;
 mod confirmations;
 mod tail;
@@ -29,11 +29,12 @@ mod events;
 mod throughput;
 mod history_line;
 mod attention;
+mod muted;
 mod live;
 mod diagram_cache;
 mod prometheus;
 mod scrape;
-mod figures;
+mod metric_totals;
 mod acls;
 mod cost;
 mod lineage;

@@ -8,7 +8,7 @@ mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use provision::{GroupStatus, Layout};
+use provision::GroupStatus;
 use topology::Topology;
 use topology::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, Overlay, data_flow};
 use topology::ir::Service;
@@ -31,7 +31,7 @@ pub(crate) struct LiveGraph {
 
 impl LiveGraph {
     /// Builds the graph of the declared topics and services.
-    pub(crate) fn declared(topology: &Topology, polled: &PolledState, layout: Option<&Layout>) -> Self {
+    pub(crate) fn declared(topology: &Topology, polled: &PolledState) -> Self {
         let (mut graph, mut overlay) = (data_flow(topology), Overlay::default());
         graph.title = format!("{}: live view", topology.name);
         let services: BTreeMap<&str, &Service> =
@@ -40,7 +40,7 @@ impl LiveGraph {
         for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
             let (name, entry) = (node.label[0].as_str(), overlay.node(&node.id));
             if node.kind == NodeKind::Topic {
-                node.mark = health::topic(entry, name, polled, layout);
+                node.mark = health::topic(entry, name, polled);
                 topics.insert(node.id.clone(), name.to_owned());
             } else if let Some(service) = services.get(name) {
                 node.mark = health::service(entry, service, polled);
@@ -65,9 +65,9 @@ impl LiveGraph {
     }
 
     /// Like `declared`, but adds undeclared topics and groups, the brokers and the registry.
-    pub(crate) fn full(topology: &Topology, polled: &PolledState, layout: Option<&Layout>) -> Self {
-        let mut live = Self::declared(topology, polled, layout);
-        let mut undeclared = live.undeclared_topics(polled, layout);
+    pub(crate) fn full(topology: &Topology, polled: &PolledState) -> Self {
+        let mut live = Self::declared(topology, polled);
+        let mut undeclared = live.undeclared_topics(polled);
         let groups = live.undeclared_groups(topology, polled, &undeclared);
         undeclared.extend(groups);
         let cluster = live.cluster(polled);
@@ -79,7 +79,7 @@ impl LiveGraph {
         live
     }
 
-    fn undeclared_topics(&mut self, polled: &PolledState, layout: Option<&Layout>) -> Vec<Node> {
+    fn undeclared_topics(&mut self, polled: &PolledState) -> Vec<Node> {
         let Ok(found) = &polled.comparison else { return Vec::new() };
         let declared: BTreeSet<&str> =
             found.desired.topics.keys().chain(found.desired.external.topics.keys()).map(TopicName::as_str).collect();
@@ -89,7 +89,7 @@ impl LiveGraph {
         let mut nodes = Vec::new();
         for ((name, topic), number) in self.limit(others, "undeclared topic", "/topics") {
             let (id, about) = (format!("other_topic_{number}"), format!("partitions: {}", topic.partitions));
-            health::topic(self.overlay.node(&id), name, polled, layout);
+            health::topic(self.overlay.node(&id), name, polled);
             nodes.push(Node { id, kind: NodeKind::Topic, label: [name.clone(), about], mark: Some(Mark::Undeclared) });
         }
         nodes
@@ -131,7 +131,8 @@ impl LiveGraph {
         for (broker, _) in self.limit(polled.liveness.brokers.iter(), "broker", "/brokers") {
             let (id, label) =
                 (format!("broker_{}", broker.id), [format!("broker {}", broker.id), broker.address.clone()]);
-            let mark = health::server(self.overlay.node(&id), "/brokers", broker.problem.as_deref());
+            let mark =
+                health::server(self.overlay.node(&id), &format!("/brokers/{}", broker.id), broker.problem.as_deref());
             nodes.push(Node { id, kind: NodeKind::Broker, label, mark });
         }
         if let Ok(comparison) = &polled.comparison {
@@ -212,7 +213,7 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
             controllers: None,
         }));
         polled.record_sample(Sample::of(groups));
-        let LiveGraph { graph, overlay, .. } = LiveGraph::full(&topology, &polled, None);
+        let LiveGraph { graph, overlay, .. } = LiveGraph::full(&topology, &polled);
 
         let nodes = graph.groups.iter().flat_map(|group| &group.nodes);
         let marked: Vec<_> = nodes.filter_map(|node| Some((node.label[0].as_str(), node.mark?))).collect();

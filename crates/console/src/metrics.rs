@@ -15,9 +15,9 @@ use prometheus_client::registry::Registry;
 use provision::observed::{Broker, BrokerLiveness, Folder, Partition};
 use provision::{ClusterLiveness, GroupStatus, Layout};
 
+use crate::freshness::{Measurement, Source};
 use crate::history::Verdict;
-use crate::layouts::SharedLayout;
-use crate::poller::PolledState;
+use crate::poller::{PolledState, Replication, SharedLayout};
 use crate::system::Comparison;
 
 /// Selects the low or high watermark of a partition.
@@ -37,18 +37,21 @@ pub(crate) struct Metrics {
     sample: Arc<Sample>,
     comparison: Option<Arc<Comparison>>,
     liveness: ClusterLiveness,
+    measurements: [Measurement; 4],
     /// The verdict and the time lag in seconds of each group in `sample`.
     verdicts: Vec<(Verdict, u64)>,
 }
 
 impl Metrics {
-    pub(crate) fn of(layout: SharedLayout, polled: &PolledState) -> Self {
+    pub(crate) fn of(polled: &PolledState) -> Self {
         let verdict = |GroupStatus { group, .. }: &GroupStatus| {
             (polled.verdict(group), polled.history(group).age().map_or(0, |age| age.milliseconds / 1000))
         };
         let verdicts = polled.sample.groups.iter().flatten().map(verdict).collect();
         let (sample, comparison) = (Arc::clone(&polled.sample), polled.comparison.clone().ok());
-        Self { layout, sample, comparison, liveness: polled.liveness.clone(), verdicts }
+        let sources = [Source::Liveness, Source::Comparison, Source::Layout, Source::Groups];
+        let (layout, measurements) = (Arc::clone(&polled.layout), sources.map(|source| polled.freshness.of(source)));
+        Self { layout, measurements, sample, comparison, liveness: polled.liveness.clone(), verdicts }
     }
 
     /// Encodes the metrics and passes them to `send` in chunks of a few kilobytes. Stops if `send` returns an error.
@@ -63,7 +66,8 @@ impl Metrics {
             layout.brokers.iter().all(|broker| broker.problem.is_none())
                 && layout.partitions().all(|partition| partition.first.is_some() && partition.end.is_some())
         };
-        self.layout.as_ref().as_ref().is_ok_and(is_told)
+        self.measurements.iter().all(|measurement| measurement.is_current())
+            && self.layout.as_ref().as_ref().is_ok_and(is_told)
             && self.sample.groups.as_ref().is_ok_and(|groups| groups.iter().all(|group| group.problem.is_none()))
             && self.comparison.as_ref().is_some_and(|comparison| comparison.registry_problem.is_none())
     }
@@ -75,14 +79,15 @@ impl Collector for Metrics {
         let version = labels(&[("version", &env!("CARGO_PKG_VERSION"))]);
         families.gauge(
             "kminion_exporter_up",
-            "1 if the cluster, its consumer groups and the registry were all read completely.",
+            "1 if the cluster, its consumer groups and the registry were all read completely and recently.",
             [(version, u32::from(self.is_complete()))],
         )?;
+        freshness(&mut families, &self.measurements)?;
         let responds =
             |broker: &BrokerLiveness| (labels(&[("broker_id", &broker.id)]), u32::from(broker.problem.is_none()));
         families.gauge(
             "topology_broker_up",
-            "1 if the broker responds.",
+            "1 if the broker responds. Every broker that has replicas is listed.",
             self.liveness.brokers.iter().map(responds),
         )?;
         if let Ok(layout) = &*self.layout {
@@ -98,6 +103,18 @@ impl Collector for Metrics {
         }
         processes(&mut families, &self.sample)
     }
+}
+
+fn freshness(families: &mut Families<'_>, measurements: &[Measurement]) -> fmt::Result {
+    let by_source = |measurement: &Measurement| labels(&[("source", &measurement.source.as_str())]);
+    let ages = measurements.iter().filter_map(|found| Some((by_source(found), found.age_ms? / 1000)));
+    families.gauge(
+        "topology_poll_age_seconds",
+        "Time since the start of the last completed poll, in seconds.",
+        ages,
+    )?;
+    let stale = measurements.iter().map(|found| (by_source(found), u32::from(!found.is_current())));
+    families.gauge("topology_poll_stale", "1 if the data of the poll is stale, or missing because it failed.", stale)
 }
 
 fn compared(families: &mut Families<'_>, comparison: &Comparison) -> fmt::Result {
@@ -166,10 +183,10 @@ fn topics(families: &mut Families<'_>, layout: &Layout, comparison: Option<&Comp
     let help = "Size of the topic including all replicas, in bytes.";
     families.gauge("kminion_kafka_topic_log_dir_size_total_bytes", help, sizes)?;
     water_marks(families, layout)?;
-    let count = |is_meant: fn(&&Partition) -> bool| [(Labels::new(), layout.partitions().filter(is_meant).count())];
-    let leaderless = count(|partition| partition.leader.is_none());
+    let Replication { offline, under_replicated } = Replication::of(layout.partitions());
+    let leaderless = [(Labels::new(), offline)];
     families.gauge("topology_partitions_leaderless", "Number of offline partitions (without a leader).", leaderless)?;
-    let lacking = count(|partition| partition.in_sync.len() < partition.replicas.len());
+    let lacking = [(Labels::new(), under_replicated)];
     families.gauge(
         "topology_partitions_under_replicated",
         "Number of partitions with a replica outside the ISR.",

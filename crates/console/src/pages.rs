@@ -2,6 +2,7 @@
 
 pub(crate) mod acls;
 pub(crate) mod action;
+pub(crate) mod broker;
 pub(crate) mod brokers;
 pub(crate) mod config;
 pub(crate) mod cost;
@@ -12,8 +13,10 @@ pub(crate) mod graph;
 pub(crate) mod group;
 pub(crate) mod groups;
 pub(crate) mod messages;
+mod muting;
 pub(crate) mod overview;
 pub(crate) mod partitions;
+mod problems;
 pub(crate) mod process;
 mod reassignments;
 pub(crate) mod schemas;

@@ -1,78 +1,61 @@
 //! Polls the system in the background, and holds the latest results.
+//!
+//! * `schedule`: the threads; `polls`: what each of them reads.
+//! * `cluster`: the state of brokers and replicas.
+
+mod schedule;
+mod polls;
+mod cluster;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use launch::status::ProcessStatus;
 use monitoring::Sample;
-use provision::{ClusterLiveness, GroupStatus, Layout};
+use provision::{ClusterLiveness, GroupStatus};
 use tokio::sync::oneshot;
+use topology::Topology;
 
-use crate::events::{self, Event, EventKind, Events};
+use self::cluster::BrokerObservations;
+pub(crate) use self::cluster::{Replication, SharedLayout};
+pub(crate) use self::schedule::Poller;
+use crate::events::{self, Events};
+use crate::freshness::Freshness;
 use crate::history::{DAY_MS, History, SPARSE_MS, Verdict, WINDOW_MS, per_second};
 use crate::history_line::HistoryLine;
+use crate::muted::MutedGroups;
 use crate::offset_history::{OffsetHistory, Point};
 use crate::scrape::Instances;
 use crate::series::{Key, Metric, Store};
-use crate::system::{Comparison, System};
+use crate::system::Comparison;
 use crate::throughput::Throughput;
 use crate::ui::units;
 
-/// The bounds on the interval between two runs of a poll.
-#[derive(Clone, Copy, Debug)]
-struct PollIntervals {
-    /// The minimum interval while a page is open.
-    active: Duration,
-    /// The minimum interval while no page is open.
-    idle: Duration,
-    /// The upper limit on the backoff after slow responses.
-    max: Duration,
-}
-
-/// The intervals for polling processes and consumer groups.
-const SAMPLE: PollIntervals =
-    PollIntervals { active: Duration::from_secs(2), idle: Duration::from_secs(10), max: Duration::from_secs(15) };
-
-/// The intervals for comparing the cluster with the manifest.
-const COMPARE: PollIntervals =
-    PollIntervals { active: Duration::from_secs(10), idle: Duration::from_mins(1), max: Duration::from_mins(5) };
-
-/// The intervals for checking broker liveness. A broker failure must be visible within three seconds.
-const LIVENESS: PollIntervals =
-    PollIntervals { active: Duration::from_secs(1), idle: Duration::from_secs(10), max: Duration::from_secs(1) };
-
-/// The intervals for scraping the metrics of service instances.
-const SCRAPE: PollIntervals =
-    PollIntervals { active: Duration::from_secs(5), idle: Duration::from_secs(15), max: Duration::from_secs(5) };
-
-/// The intervals for counting dead letters, which reads every dead-letter topic.
-const DEAD_LETTERS: PollIntervals =
-    PollIntervals { active: Duration::from_secs(5), idle: Duration::from_hours(1), max: Duration::from_mins(2) };
-
-/// The intervals for reading the run history, which supplies the apply markers in charts.
-const APPLIES: PollIntervals =
-    PollIntervals { active: Duration::from_secs(5), idle: Duration::from_mins(5), max: Duration::from_mins(5) };
-
-/// A page counts as open for this long after its last request.
-const PAGE_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The pause after a poll as a multiple of its duration, so that polling takes about 1 % of the brokers' time.
-pub(crate) const BACKOFF_FACTOR: u32 = 100;
+/// The error in place of a result before its first poll has ended.
+const NOT_READ_YET: &str = "the first request for it is still waiting for a response";
 
 /// The latest results. Large parts are shared, so that a long response can be written while polling continues.
 #[derive(Debug)]
 pub(crate) struct PolledState {
     pub(crate) sample: Arc<Sample>,
     pub(crate) comparison: Result<Arc<Comparison>, String>,
+    /// The manifest as of the last comparison.
+    pub(crate) topology: Option<Arc<Topology>>,
+    pub(crate) layout: SharedLayout,
+    /// Every broker that is live or has replicas.
     pub(crate) liveness: ClusterLiveness,
+    brokers: BrokerObservations,
+    /// When each result was measured.
+    pub(crate) freshness: Freshness,
+    pub(crate) muted: MutedGroups,
     pub(crate) series: Store,
     pub(crate) events: Events,
     pub(crate) instances: Instances,
     pub(crate) throughput: Throughput,
-    /// The number of dead letters that have not been replayed, if it is known.
-    pub(crate) dead_letters: Option<usize>,
+    /// The number of dead letters that have not been replayed.
+    pub(crate) dead_letters: Result<usize, String>,
     /// Whether `dead_letters` is a lower bound, because a queue was not read to its end.
     pub(crate) has_more_dead_letters: bool,
     groups: BTreeMap<String, TrackedGroup>,
@@ -95,17 +78,23 @@ struct TrackedGroup {
 impl PolledState {
     /// The state before the first sample.
     pub(crate) fn new(comparison: Result<Comparison, String>) -> Self {
-        let (sample, comparison) = (Arc::new(Sample::of(Vec::new())), comparison.map(Arc::new));
+        let sample = Arc::new(Sample { groups: Err(NOT_READ_YET.to_owned()), ..Sample::of(Vec::new()) });
+        let comparison = comparison.map(Arc::new);
         let (groups, empty_history) = (BTreeMap::new(), History::default());
         Self {
             sample,
             comparison,
+            topology: None,
+            layout: Arc::new(Err(NOT_READ_YET.to_owned())),
             liveness: ClusterLiveness::default(),
+            brokers: BrokerObservations::default(),
+            freshness: Freshness::default(),
+            muted: MutedGroups::default(),
             series: Store::default(),
             events: Events::default(),
             instances: Instances::default(),
             throughput: Throughput::default(),
-            dead_letters: None,
+            dead_letters: Err(NOT_READ_YET.to_owned()),
             has_more_dead_letters: false,
             groups,
             unread: BTreeMap::new(),
@@ -139,12 +128,6 @@ impl PolledState {
     /// A process that `topology up` runs.
     pub(crate) fn process(&self, name: &str) -> Option<&ProcessStatus> {
         self.sample.processes.iter().flat_map(|status| &status.processes).find(|process| process.record.name == name)
-    }
-
-    /// Whether every known broker is unresponsive.
-    pub(crate) fn is_cluster_down(&self) -> bool {
-        let brokers = &self.liveness.brokers;
-        !brokers.is_empty() && brokers.iter().all(|broker| broker.problem.is_some())
     }
 
     /// Restores a saved line of history. Lines must come oldest first.
@@ -219,11 +202,6 @@ impl PolledState {
         Some(text)
     }
 
-    /// Records the sizes and end offsets of all partitions.
-    pub(crate) fn record_layout(&mut self, layout: &Layout) {
-        self.throughput.record_layout(&mut self.series, now(), layout);
-    }
-
     fn record_unread(&mut self, at: u64, written: &BTreeMap<String, i64>) {
         self.unread.retain(|topic, _| written.contains_key(topic));
         for (topic, end) in written {
@@ -240,104 +218,6 @@ pub(crate) fn now() -> u64 {
     u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// A system and its latest poll results.
-pub(crate) struct Poller {
-    pub(crate) system: Box<dyn System>,
-    polled: Mutex<PolledState>,
-    last_request: Mutex<Instant>,
-}
-
-impl std::fmt::Debug for Poller {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Poller").finish_non_exhaustive()
-    }
-}
-
-impl Poller {
-    /// Polls once, and then in the background until the poller is dropped.
-    pub(crate) fn start(system: Box<dyn System>) -> Arc<Self> {
-        let mut polled = PolledState::new(system.compare());
-        system.recall(&mut |line| polled.restore(line));
-        let poller = Arc::new(Self { system, polled: Mutex::new(polled), last_request: Mutex::new(Instant::now()) });
-        poller.sample();
-        repeat(&poller, SAMPLE, Self::sample);
-        poller.scrape();
-        repeat(&poller, SCRAPE, Self::scrape);
-        repeat(&poller, LIVENESS, |poller| {
-            let liveness = poller.system.pulse();
-            poller.lock().liveness = liveness;
-            Duration::ZERO
-        });
-        repeat(&poller, COMPARE, |poller| {
-            let started = Instant::now();
-            let comparison = poller.system.compare().map(Arc::new);
-            poller.lock().comparison = comparison;
-            started.elapsed()
-        });
-        repeat(&poller, DEAD_LETTERS, |poller| {
-            let started = Instant::now();
-            let queues = poller.system.dead_letters().ok();
-            let mut polled = poller.lock();
-            polled.has_more_dead_letters = queues.iter().flatten().any(|queue| !queue.is_whole);
-            polled.dead_letters = queues.map(|queues| queues.iter().map(|queue| queue.waiting).sum());
-            started.elapsed()
-        });
-        repeat(&poller, APPLIES, Self::mark_applies);
-        poller
-    }
-
-    fn mark_applies(&self) -> Duration {
-        let started = Instant::now();
-        let applies = self.system.applies().unwrap_or_default();
-        let events = &mut self.lock().events;
-        for apply in applies.into_iter().filter(|apply| apply.at_ms + DAY_MS > now()) {
-            events.add(Event {
-                at_ms: apply.at_ms,
-                kind: EventKind::Apply,
-                subject: String::new(),
-                text: apply.summary,
-            });
-        }
-        started.elapsed()
-    }
-
-    fn scrape(&self) -> Duration {
-        let (topology, scrapes) = (self.system.topology(), self.system.scrape());
-        let PolledState { instances, events, series, .. } = &mut *self.lock();
-        instances.update(scrapes, events);
-        if let Some(topology) = topology {
-            instances.record(&topology, series, now());
-        }
-        Duration::ZERO
-    }
-
-    fn sample(&self) -> Duration {
-        let sample = self.system.now();
-        let took = sample.took;
-        let line = self.lock().record_sample(sample);
-        if let Some(line) = line {
-            self.system.remember(&line);
-        }
-        took
-    }
-
-    /// Locks the polled state for a request, and notes that a page is open.
-    pub(crate) fn polled(&self) -> MutexGuard<'_, PolledState> {
-        *lock(&self.last_request) = Instant::now();
-        self.lock()
-    }
-
-    /// Whether a page was requested recently.
-    pub(crate) fn has_open_page(&self) -> bool {
-        lock(&self.last_request).elapsed() < PAGE_IDLE_TIMEOUT
-    }
-
-    /// Locks the polled state for a background task, which does not count as an open page.
-    pub(crate) fn lock(&self) -> MutexGuard<'_, PolledState> {
-        lock(&self.polled)
-    }
-}
-
 /// Locks a mutex, ignoring poisoning.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -348,23 +228,6 @@ pub(crate) async fn run_detached<T: Send + 'static>(work: impl FnOnce() -> T + S
     let (done, finished) = oneshot::channel();
     thread::spawn(move || drop(done.send(work())));
     finished.await.expect("the thread sends its result unless it panics")
-}
-
-/// Runs `poll` repeatedly on a thread. It returns the cluster's response time, which determines the next interval.
-fn repeat(poller: &Arc<Poller>, intervals: PollIntervals, poll: fn(&Poller) -> Duration) {
-    let poller = Arc::downgrade(poller);
-    thread::spawn(move || {
-        let (mut pause, mut started) = (intervals.active, Instant::now());
-        loop {
-            thread::sleep(pause);
-            let Some(poller) = poller.upgrade() else { break };
-            if !poller.has_open_page() && started.elapsed() < intervals.idle {
-                continue;
-            }
-            started = Instant::now();
-            pause = intervals.active.max((poll(&poller) * BACKOFF_FACTOR).min(intervals.max));
-        }
-    });
 }
 
 #[cfg(test)]

@@ -6,10 +6,12 @@ mod brokers;
 mod cost;
 mod dead_letters;
 mod drift;
+mod freshness;
 mod graph;
 mod groups;
 mod messages;
 mod metrics;
+mod muting;
 mod overview;
 mod produce;
 mod schemas;
@@ -23,6 +25,7 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{FromRequestParts, Query, State};
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
+use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use tokio::sync::Semaphore;
@@ -30,7 +33,7 @@ use tokio::sync::Semaphore;
 use crate::access::Guard;
 use crate::confirmations::Confirmations;
 use crate::diagram_cache::DiagramCache;
-use crate::layouts::Layouts;
+use crate::freshness::Source;
 use crate::poller::{Poller, run_detached};
 use crate::scans::Scans;
 use crate::subject_names::SubjectNames;
@@ -53,7 +56,6 @@ struct Console {
     readers: Semaphore,
     tails: Tails,
     scans: Scans,
-    layouts: Arc<Layouts>,
     subject_names: SubjectNames,
     overview_diagram_cache: DiagramCache,
     full_diagram_cache: DiagramCache,
@@ -82,17 +84,17 @@ pub(crate) fn router(poller: Arc<Poller>, token: String, guard: Guard) -> Router
         .merge(groups::router())
         .merge(messages::router())
         .merge(metrics::router())
+        .merge(muting::router())
         .merge(overview::router())
         .merge(produce::router(&site))
         .merge(schemas::router())
         .merge(services::router())
         .merge(topics::router())
         .fallback(async |view: View| not_found(&view));
-    routes.with_state(Arc::new(Console {
+    let console = Arc::new(Console {
         site,
         token,
         guard,
-        layouts: Layouts::start(&poller),
         poller,
         subject_names: SubjectNames::default(),
         confirmations: Confirmations::default(),
@@ -101,7 +103,8 @@ pub(crate) fn router(poller: Arc<Poller>, token: String, guard: Guard) -> Router
         scans: Scans::default(),
         overview_diagram_cache: DiagramCache::default(),
         full_diagram_cache: DiagramCache::default(),
-    }))
+    });
+    routes.layer(middleware::from_fn_with_state(Arc::clone(&console), freshness::track)).with_state(console)
 }
 
 /// Whether a route's path starts with this segment.
@@ -126,13 +129,22 @@ impl FromRequestParts<Arc<Console>> for View {
     async fn from_request_parts(parts: &mut Parts, console: &Arc<Console>) -> Result<Self, Self::Rejection> {
         let Query(query) = Query::try_from_uri(&parts.uri)?;
         let polled = console.poller.polled();
+        let problems = attention::problems(&polled);
         let alerts = Alerts {
-            problems: attention::reasons(&polled).len(),
-            dead_letters: polled.dead_letters.unwrap_or(0),
+            problems: problems.len(),
+            problem_tone: problems.first().map(|reason| reason.severity.tone()).unwrap_or_default(),
+            // A badge has no room for an age.
+            dead_letters: polled
+                .dead_letters
+                .clone()
+                .ok()
+                .filter(|_| !polled.freshness.of(Source::DeadLetters).stale)
+                .unwrap_or(0),
+            stale: polled.freshness.stale(freshness::sources(parts.uri.path())),
             is_manifest_stale: polled.comparison.as_ref().is_ok_and(|found| found.manifest_problem.is_some()),
         };
         let path = ui::link_path(parts.uri.path());
-        Ok(Self { site: Arc::clone(&console.site), alerts, path, query })
+        Ok(Self { site: Arc::clone(&console.site), form_token: console.token.clone(), alerts, path, query })
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 
 use crate::access::{Access, Guard, TlsListener};
 use crate::external_url::ExternalUrl;
-use crate::poller::{Poller, run_detached};
+use crate::poller::Poller;
 use crate::system::System;
 use crate::{assets, mount, routes, ui};
 
@@ -23,7 +23,7 @@ use crate::{assets, mount, routes, ui};
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; \
                       form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// Serves the console until the future is dropped. The first response waits for the first poll of the system.
+/// Serves the console until the future is dropped. The first response waits up to ten seconds for the first polls.
 ///
 /// # Errors
 ///
@@ -48,7 +48,7 @@ pub async fn serve_at<S: System>(
 }
 
 async fn run(listener: TcpListener, guard: Guard, system: Box<dyn System>) -> io::Result<()> {
-    let poller = run_detached(move || Poller::start(system)).await;
+    let poller = Poller::start(system).await;
     let token = RunId::new().map_err(io::Error::other)?.as_str().to_owned();
     let routes = routes::router(poller, token, guard.clone())
         .layer(middleware::from_fn_with_state(guard.clone(), check_access))

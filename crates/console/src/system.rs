@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
 use monitoring::{DlqSummary, ProcessDetails, RecordQuery, Sample, SearchResult, StateRequest, TailEvent};
-use provision::observed::{Controllers, ObservedTopic};
+use provision::observed::{Controllers, Defaults, EffectiveSetting, ObservedTopic};
 use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
 use serde_json::Value;
 use topology::Topology;
@@ -132,6 +132,28 @@ pub trait System: Send + Sync + 'static {
     /// Reads the configuration of a topic that [`System::compare`] returned without one. Default: an error.
     fn describe_topic(&self, _name: &str, _topic: ObservedTopic) -> Result<ObservedTopic, String> {
         Err("this console reads only the configuration of declared topics".to_owned())
+    }
+
+    /// Every setting of a topic, with the source of its value. Default: the overrides and the defaults of `topic`, or
+    /// those from [`System::describe_topic`] if it has none.
+    fn topic_settings(&self, name: &str, topic: ObservedTopic) -> Result<Vec<EffectiveSetting>, String> {
+        let is_described = !topic.config.is_empty() || topic.defaults != Defaults::default();
+        Ok(if is_described { topic } else { self.describe_topic(name, topic)? }.settings())
+    }
+
+    /// Every setting of a broker. Default: an error.
+    fn broker_settings(&self, _id: i32) -> Result<Vec<EffectiveSetting>, String> {
+        Err("this console does not read the configuration of brokers".to_owned())
+    }
+
+    /// The text that [`System::save_muted_groups`] last saved for a cluster. Default: none.
+    fn load_muted_groups(&self, _cluster_id: &str) -> Option<String> {
+        None
+    }
+
+    /// Saves the list of a cluster's muted groups, for the next start of the console. Default: an error.
+    fn save_muted_groups(&self, _cluster_id: &str, _text: &str) -> Result<(), String> {
+        Err("this console has no storage".to_owned())
     }
 
     /// The brokers and their replicas.

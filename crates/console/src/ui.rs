@@ -15,7 +15,7 @@ pub(crate) mod chart;
 pub(crate) mod json;
 pub(crate) mod units;
 
-pub(crate) use blocks::{Tile, Tone, badge, card, card_with, empty, notice, tiles, unavailable};
+pub(crate) use blocks::{Tile, Tone, badge, card, card_with, empty, notice, staleness, tiles, unavailable};
 pub(crate) use links::{
     action_link, encode, group_link, link_path, path, route_path, service_link, service_links, topic_link, topic_links,
 };

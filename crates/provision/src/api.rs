@@ -36,6 +36,7 @@ pub mod observed {
     pub use crate::monitor::lag::{GroupMember, GroupStatus, PartitionLag};
     pub use crate::monitor::layout::{Broker, Controllers, Folder, Layout, Partition, Reassignment};
     pub use crate::monitor::liveness::{BrokerLiveness, ClusterLiveness};
+    pub use crate::monitor::settings::{EffectiveSetting, SettingSource};
     pub use crate::monitor::sizes::TopicLog;
     pub use crate::resource::acl::model::{Decision, ObservedAccess, ObservedAcl, ObservedAuthorizer, decision};
     pub use crate::resource::replica::model::{PlacedBroker, PlacedPartition, Placement};
@@ -171,7 +172,7 @@ pub mod status {
 /// Polls the liveness of the brokers of a cluster over persistent connections.
 pub mod liveness {
     pub use crate::api::aliases::liveness::*;
-    pub use crate::monitor::liveness::LivenessPoller;
+    pub use crate::monitor::liveness::{LivenessPoller, expected_brokers};
 }
 
 /// The errors of cluster and registry operations, each with advice.

@@ -4,6 +4,7 @@ pub(crate) mod status;
 pub(crate) mod poller;
 pub(crate) mod lag;
 pub(crate) mod layout;
+pub(crate) mod settings;
 pub(crate) mod sizes;
 pub(crate) mod liveness;
 pub(crate) mod unresponsive;

@@ -33,9 +33,9 @@ fn the_console_reports_failures() {
 
     project.registry.process.kill();
     edit(&project.path().join("topology.yaml"), "value: visit", "value: vist");
-    let page = console.wait_for_text("/", "the schemas cannot be compared with the manifest");
+    let page = console.wait_for_text("/", "The schema registry is unavailable.");
     assert!(page.contains("not responding") && page.contains("<dt>Topics</dt>"), "{page}");
-    console.wait_for_text("/", "the previous version of the manifest: it has errors now");
+    console.wait_for_text("/api/system", "the previous version of the manifest: it has errors now");
     console.wait_for_text("/cost", "uses its previous version");
     assert!(
         console.document("/api/plan")["error"]

@@ -14,6 +14,7 @@ use worktree::Files;
 use crate::args::DataDirArgs;
 use crate::command::Scope;
 use crate::failure::Failure;
+use crate::user_state;
 
 /// The data directory of a running cluster: that of `--data`, else that of the project's running `up`, else the user's
 /// default.
@@ -37,13 +38,11 @@ fn of_project(scope: &Scope) -> Option<PathBuf> {
 }
 
 fn of_user() -> Result<PathBuf, Failure> {
-    let state = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-    let state = state.or_else(|| Some(std::env::home_dir()?.join(".local/state")));
-    let state = state.ok_or_else(|| {
+    let state = user_state::directory().ok_or_else(|| {
         Failure::environment("this user has no home directory, where cluster data is stored by default")
             .help("choose a directory with `--data DIR`")
     })?;
-    Ok(state.join("topology/cluster"))
+    Ok(state.join("cluster"))
 }
 
 /// Resolves a directory that the user has named. Its symbolic links are checked here, because the cluster follows them.

@@ -11,12 +11,13 @@ use console::{
 };
 use operate::internal::console::{Backend, Comparison};
 use operate::monitor;
-use provision::observed::{ObservedAccess, ObservedTopic};
+use provision::observed::{EffectiveSetting, ObservedAccess, ObservedTopic};
 use provision::runs::Runs;
 use provision::{ClusterLiveness, Drift, Layout, Observed, Plan};
 use serde_json::Value;
 use topology::Topology;
 
+use super::muted_groups;
 use crate::args::Endpoints;
 use crate::failure::Failure;
 
@@ -145,6 +146,22 @@ impl System for Adapter {
 
     fn describe_topic(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, String> {
         as_text(self.backend.describe_topic(name, topic))
+    }
+
+    fn topic_settings(&self, name: &str, _topic: ObservedTopic) -> Result<Vec<EffectiveSetting>, String> {
+        as_text(self.backend.topic_settings(name))
+    }
+
+    fn broker_settings(&self, id: i32) -> Result<Vec<EffectiveSetting>, String> {
+        as_text(self.backend.broker_settings(id))
+    }
+
+    fn load_muted_groups(&self, cluster_id: &str) -> Option<String> {
+        muted_groups::load(cluster_id)
+    }
+
+    fn save_muted_groups(&self, cluster_id: &str, text: &str) -> Result<(), String> {
+        as_text(muted_groups::save(cluster_id, text))
     }
 
     fn layout(&self) -> Result<Layout, String> {

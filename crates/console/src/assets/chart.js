@@ -2,7 +2,10 @@
 {
   const FONT = "11px system-ui, sans-serif";
   const MARKER_REACH_PX = 8;
-  const MARKERS = { restart: ["--bad", "R"], rebalance: ["--muted", "B"], apply: ["--series-3", "A"] };
+  const MARKER_WIDTH_PX = 11;
+
+  /** @param {string} kind The colour of a marker, which the style sheet also gives to its legend. */
+  const markerToken = (kind) => `--marker-${kind.replace("_", "-")}`;
 
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(`
@@ -147,20 +150,21 @@
     #drawMarkers(plot) {
       const { ctx: context, bbox } = plot;
       context.save();
-      context.font = `bold ${9 * devicePixelRatio}px system-ui, sans-serif`;
+      context.font = `${10 * devicePixelRatio}px system-ui, sans-serif`;
       [context.textAlign, context.textBaseline, context.lineWidth] = ["center", "bottom", devicePixelRatio];
       context.setLineDash([3 * devicePixelRatio, 3 * devicePixelRatio]);
-      let labelled = Infinity;
-      for (const [time, kind] of this.#chart.markers) {
+      const labelled = [];
+      for (const [time, kind, , symbol] of this.#chart.markers) {
         const x = Math.round(plot.valToPos(time, "x", true));
-        context.strokeStyle = context.fillStyle = this.#color(MARKERS[kind][0]);
+        context.strokeStyle = context.fillStyle = this.#color(markerToken(kind));
         context.beginPath();
         context.moveTo(x, bbox.top);
         context.lineTo(x, bbox.top + bbox.height);
         context.stroke();
-        if (labelled - x < 9 * devicePixelRatio) continue;
-        context.fillText(MARKERS[kind][1], x, bbox.top - 2);
-        labelled = x;
+        // The most important markers come first, and get the room for their symbols.
+        if (labelled.some((other) => Math.abs(other - x) < MARKER_WIDTH_PX * devicePixelRatio)) continue;
+        context.fillText(symbol, x, bbox.top - 2);
+        labelled.push(x);
       }
       context.restore();
     }
@@ -181,7 +185,7 @@
       this.#tip.replaceChildren(
         `${clock(time, 19)} UTC`,
         ...series.map(([label], at) => row(`${label}: ${values[at] === null ? "no data" : UNITS[unit][1](values[at])}`, `--series-${at}`)),
-        ...markers.filter(([at]) => isNear(at)).slice(0, 5).map(([at, kind, text]) => row(`${clock(at, 19)} ${text}`, MARKERS[kind][0])),
+        ...markers.filter(([at]) => isNear(at)).slice(0, 5).map(([at, kind, text]) => row(`${clock(at, 19)} ${text}`, markerToken(kind))),
       );
       const x = left + plot.over.offsetLeft;
       const isLeftHalf = x < this.clientWidth / 2;

@@ -4,21 +4,16 @@
 //! node that is missing.
 
 use launch::state::{Phase, ProcessRecord};
-use provision::{GroupStatus, Layout};
+use provision::GroupStatus;
 use topology::graph::{Health, Mark, NodeOverlay};
 use topology::ir::Service;
 
 use crate::history::Verdict;
-use crate::poller::PolledState;
+use crate::poller::{PolledState, Replication};
 use crate::ui::{self, units};
 
 /// A topic gets an icon only if it has a problem, so that the icons of services stand out.
-pub(super) fn topic(
-    entry: &mut NodeOverlay,
-    name: &str,
-    polled: &PolledState,
-    layout: Option<&Layout>,
-) -> Option<Mark> {
+pub(super) fn topic(entry: &mut NodeOverlay, name: &str, polled: &PolledState) -> Option<Mark> {
     entry.link = Some(ui::path("/topics", name));
     let observed = &polled.comparison.as_ref().ok()?.observed;
     let Some(topic) = observed.topics.get(name) else {
@@ -30,9 +25,7 @@ pub(super) fn topic(
         return Some(Mark::Absent);
     };
     entry.detail = Some(units::plural(usize::try_from(topic.partitions).unwrap_or(usize::MAX), "partition"));
-    let partitions = layout?.topics.get(name)?;
-    let offline = partitions.iter().filter(|partition| partition.leader.is_none()).count();
-    let under_replicated = partitions.iter().filter(|found| found.in_sync.len() < found.replicas.len()).count();
+    let Replication { offline, under_replicated } = Replication::of(polled.layout()?.topics.get(name)?);
     if offline > 0 {
         report(entry, Health::Critical, &format!("{} offline", units::plural(offline, "partition")));
     } else if under_replicated > 0 {

@@ -1,15 +1,15 @@
 //! The brokers page: the balance of leaders and replicas, and the offline and under-replicated partitions.
 
-use std::collections::BTreeMap;
-
 use axum::response::Html;
 use maud::{Markup, html};
+use provision::Layout;
 use provision::observed::{Broker, BrokerLiveness, Controllers, Folder, Partition};
 use provision::render::ids;
-use provision::{ClusterLiveness, Layout};
 
 use super::size::Size;
 use super::{partitions, reassignments};
+use crate::attention;
+use crate::poller::{PolledState, Replication};
 use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
 /// Skew is shown only if there are at least this many partitions per broker; with fewer, it is meaningless.
@@ -18,31 +18,30 @@ const MIN_PARTITIONS_FOR_SKEW: usize = 10;
 /// The smallest deviation from an even distribution that is shown.
 const SKEW_PERCENT: i64 = 10;
 
-/// A broker from the cluster metadata, or one that appears only in replica lists.
-#[derive(Default)]
-struct Row<'a> {
-    id: i32,
-    broker: Option<&'a Broker>,
-    leaders: usize,
-    replicas: usize,
-    out_of_sync: usize,
+/// A broker that is live or has replicas.
+pub(super) struct Row<'a> {
+    pub(super) liveness: &'a BrokerLiveness,
+    /// `None` if the cluster metadata does not list the broker.
+    pub(super) broker: Option<&'a Broker>,
+    pub(super) leaders: usize,
+    pub(super) replicas: usize,
+    pub(super) out_of_sync: usize,
 }
 
-pub(crate) fn brokers(view: &View, liveness: &ClusterLiveness, layout: &Result<Layout, String>) -> Html<String> {
+impl Row<'_> {
+    pub(super) fn status(&self) -> Markup {
+        if self.liveness.problem.is_none() { ui::badge(Tone::Good, "Up") } else { ui::badge(Tone::Bad, "Down") }
+    }
+}
+
+pub(crate) fn brokers(view: &View, polled: &PolledState) -> Html<String> {
     Page::new(view, Section::Brokers, "Brokers").live().render(html! {
-        // The liveness check detects a failed broker sooner than the cluster metadata does.
-        @for BrokerLiveness { id, address, problem, silent_ms } in &liveness.brokers {
-            @if let Some(why) = problem {
-                @let silence = units::duration(silent_ms / 1000 * 1000);
-                (ui::notice(Tone::Bad, format!("Broker {id} at {address} has not responded for {silence}: {why}")))
-            }
-        }
-        @match layout {
-            Err(why) => (ui::unavailable("Brokers", why)),
+        @for broker in &polled.liveness.brokers { (failure(broker)) }
+        @match &*polled.layout {
+            Err(why) => (ui::unavailable("Replicas", why)),
             Ok(layout) => {
-                @let rows = rows(layout);
-                (summary(liveness, layout, &rows))
-                div .card { (table(view, liveness, layout, rows)) }
+                (summary(polled, layout))
+                div .card { (table(view, layout, rows(polled))) }
                 (degraded(view, layout))
                 (reassignments::reassignments(view, layout))
             },
@@ -50,63 +49,74 @@ pub(crate) fn brokers(view: &View, liveness: &ClusterLiveness, layout: &Result<L
     })
 }
 
-fn rows(layout: &Layout) -> Vec<Row<'_>> {
-    let live =
-        layout.brokers.iter().map(|broker| (broker.id, Row { id: broker.id, broker: Some(broker), ..Row::default() }));
-    let mut rows: BTreeMap<i32, Row<'_>> = live.collect();
-    for partition in layout.partitions() {
-        for &id in &partition.replicas {
-            let row = rows.entry(id).or_insert_with(|| Row { id, ..Row::default() });
-            row.replicas += 1;
-            row.leaders += usize::from(partition.leader == Some(id));
-            row.out_of_sync += usize::from(!partition.in_sync.contains(&id));
+/// The notice for a broker that is down; empty for one that is up.
+pub(super) fn failure(broker: &BrokerLiveness) -> Markup {
+    html! {
+        @if let Some(reason) = attention::of_broker(broker) {
+            (ui::notice(Tone::Bad, html! { strong { (reason.summary) } " " (reason.evidence) }))
         }
     }
-    rows.into_values().collect()
 }
 
-fn is_up(liveness: &ClusterLiveness, row: &Row<'_>) -> bool {
-    row.broker.is_some() && !liveness.brokers.iter().any(|broker| broker.id == row.id && broker.problem.is_some())
+/// The brokers, ordered by id.
+pub(super) fn rows(polled: &PolledState) -> Vec<Row<'_>> {
+    let listed = |id| polled.layout()?.brokers.iter().find(|broker| broker.id == id);
+    let brokers = polled.liveness.brokers.iter();
+    let mut rows: Vec<Row<'_>> = brokers
+        .map(|liveness| Row { liveness, broker: listed(liveness.id), leaders: 0, replicas: 0, out_of_sync: 0 })
+        .collect();
+    for partition in polled.layout().into_iter().flat_map(Layout::partitions) {
+        for id in &partition.replicas {
+            let Ok(index) = rows.binary_search_by_key(id, |row| row.liveness.id) else { continue };
+            rows[index].replicas += 1;
+            rows[index].leaders += usize::from(partition.leader == Some(*id));
+            rows[index].out_of_sync += usize::from(!partition.in_sync.contains(id));
+        }
+    }
+    rows
 }
 
-fn summary(liveness: &ClusterLiveness, layout: &Layout, rows: &[Row<'_>]) -> Markup {
-    let up = rows.iter().filter(|row| is_up(liveness, row)).count();
-    let counter = |label, tone, test: fn(&&Partition) -> bool| {
-        let count = layout.partitions().filter(test).count();
+/// The tile with the number of brokers that are up, out of those that should be.
+pub(super) fn count_tile(polled: &PolledState) -> Tile {
+    let counts = polled.broker_counts();
+    let tile = Tile::optional("Brokers", counts.map(|(up, all)| format!("{up} / {all}")));
+    tile.tone(if counts.is_some_and(|(up, all)| up < all) { Tone::Bad } else { Tone::Neutral })
+}
+
+fn summary(polled: &PolledState, layout: &Layout) -> Markup {
+    let Replication { offline, under_replicated } = Replication::of(layout.partitions());
+    let counter = |label, tone, count: usize| {
         Tile::new(label, units::count(count)).tone(if count > 0 { tone } else { Tone::Neutral })
     };
     ui::tiles([
-        Tile::new("Brokers", format!("{up} / {}", rows.len())).tone(if up < rows.len() {
-            Tone::Bad
-        } else {
-            Tone::Neutral
-        }),
-        counter("Partitions", Tone::Neutral, |_| true),
-        counter("Under-replicated", Tone::Warning, |partition| partition.in_sync.len() < partition.replicas.len()),
-        counter("Offline", Tone::Bad, |partition| partition.leader.is_none()),
+        count_tile(polled),
+        counter("Partitions", Tone::Neutral, layout.partitions().count()),
+        counter("Under-replicated", Tone::Warning, under_replicated),
+        counter("Offline", Tone::Bad, offline),
         Tile::new("Size", Size::of(layout, layout.partitions()).to_string()),
     ])
 }
 
-fn table(view: &View, liveness: &ClusterLiveness, layout: &Layout, rows: Vec<Row<'_>>) -> Markup {
-    let (partitions, replicas) = (layout.partitions().count(), rows.iter().map(|row| row.replicas).sum());
+fn table(view: &View, layout: &Layout, rows: Vec<Row<'_>>) -> Markup {
+    let (leaders, replicas) = (rows.iter().map(|row| row.leaders).sum(), rows.iter().map(|row| row.replicas).sum());
+    let brokers = rows.len();
     let is_controller = |id| layout.controllers.as_ref().is_some_and(|Controllers { leader, .. }| *leader == id);
     let text = |text: Option<&String>| html! { (text.map_or(units::UNKNOWN, String::as_str)) };
     Table::<Row<'_>>::new("Brokers", "broker")
-        .text(
-            "Broker",
-            |row| html! { (row.id) @if is_controller(row.id) { " " (ui::badge(Tone::Info, "Controller")) } },
-        )
-        .sorted_by(|row| row.id)
-        .text("Status", |row| {
-            if is_up(liveness, row) { ui::badge(Tone::Good, "Up") } else { ui::badge(Tone::Bad, "Not responding") }
+        .text("Broker", |row| {
+            html! {
+                a href={ "/brokers/" (row.liveness.id) } { "Broker " (row.liveness.id) }
+                @if is_controller(row.liveness.id) { " " (ui::badge(Tone::Info, "Controller")) }
+            }
         })
-        .text("Address", |row| text(row.broker.map(|broker| format!("{}:{}", broker.host, broker.port)).as_ref()))
+        .sorted_by(|row| row.liveness.id)
+        .text("Status", Row::status)
+        .text("Address", |row| text(Some(&row.liveness.address).filter(|address| !address.is_empty())))
         .text("Rack", |row| text(row.broker.and_then(|broker| broker.rack.as_ref())))
         .text("Version", |row| text(row.broker.and_then(|broker| broker.release.as_ref())))
-        .number("Leaders", |row| share(row.leaders, partitions, layout.brokers.len()))
+        .number("Leaders", |row| share(row.leaders, leaders, brokers))
         .sorted_by(|row| row.leaders)
-        .number("Replicas", |row| share(row.replicas, replicas, layout.brokers.len()))
+        .number("Replicas", |row| share(row.replicas, replicas, brokers))
         .sorted_by(|row| row.replicas)
         .value("Out of ISR", |row| Some(row.out_of_sync), units::count)
         .text("Log directories", |row| html! { @if let Some(broker) = row.broker { (log_directories(broker)) } })
@@ -125,7 +135,7 @@ fn share(count: usize, total: usize, brokers: usize) -> Markup {
     }
 }
 
-fn log_directories(broker: &Broker) -> Markup {
+pub(super) fn log_directories(broker: &Broker) -> Markup {
     html! {
         @for Folder { path, bytes, disk_bytes, free_bytes } in &broker.folders {
             div {
@@ -144,7 +154,7 @@ fn log_directories(broker: &Broker) -> Markup {
 fn degraded(view: &View, layout: &Layout) -> Markup {
     let all = layout.topics.iter().flat_map(|(topic, partitions)| partitions.iter().map(move |found| (topic, found)));
     let mut rows: Vec<(&String, &Partition)> =
-        all.filter(|(_, found)| found.leader.is_none() || found.in_sync.len() < found.replicas.len()).collect();
+        all.filter(|(_, found)| found.leader.is_none() || found.is_under_replicated()).collect();
     if rows.is_empty() {
         return html! {};
     }

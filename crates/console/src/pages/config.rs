@@ -1,110 +1,135 @@
-//! The configuration of one topic beside what the manifest declares, in readable units.
+//! Every setting of one topic with its source, beside what the manifest declares, in readable units.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use provision::desired::DesiredTopic;
-use provision::observed::ObservedTopic;
+use provision::observed::{EffectiveSetting, ObservedTopic, SettingSource};
 use provision::plan::KEPT_CONFIG;
 use provision::setting::same_value;
 
 use crate::ui::{self, Table, Tone, View, units};
 
-/// The settings that are listed even if neither the topic nor the manifest overrides them.
-const ALWAYS_LISTED: [&str; 7] = [
-    "cleanup.policy",
-    "compression.type",
-    "max.message.bytes",
-    "min.insync.replicas",
-    "retention.bytes",
-    "retention.ms",
-    "segment.bytes",
-];
-
-/// A topic with its configuration; `None` if the cluster had no such topic at the last poll.
-pub(crate) type Described = Result<Option<ObservedTopic>, String>;
-
-struct Setting<'a> {
+struct Row<'a> {
     name: &'a str,
-    /// The topic's override.
-    value: Option<String>,
-    default: Option<&'a str>,
+    /// `None` for the counts, and for a declared setting that the cluster does not report.
+    effective: Option<&'a EffectiveSetting>,
+    /// The value that is set on the topic itself.
+    own: Option<String>,
     declared: Option<String>,
     /// Whether `apply` leaves this setting unchanged.
     is_unmanaged: bool,
 }
 
-impl Setting<'_> {
+impl Row<'_> {
+    fn is_sensitive(&self) -> bool {
+        self.effective.is_some_and(|setting| setting.is_sensitive)
+    }
+
     fn has_drifted(&self) -> bool {
         !self.is_unmanaged
-            && match (&self.value, &self.declared) {
+            && !self.is_sensitive()
+            && match (&self.own, &self.declared) {
                 (Some(value), Some(declared)) => !same_value(self.name, value, declared),
                 (value, declared) => value.is_some() || declared.is_some(),
             }
     }
 }
 
-pub(crate) fn config(view: &View, topic: &Described, declared: Option<&DesiredTopic>) -> Markup {
-    let topic = match topic {
-        Ok(topic) => topic,
+pub(crate) fn config(
+    view: &View,
+    described: &Result<(ObservedTopic, Vec<EffectiveSetting>), String>,
+    declared: Option<&DesiredTopic>,
+) -> Markup {
+    let (topic, settings) = match described {
+        Ok(described) => described,
         Err(why) => return ui::unavailable("The topic's configuration", why),
     };
-    let Some(topic) = topic else {
-        return ui::empty(
-            "The cluster had no such topic at the last poll.",
-            "It may be new, or hidden from this principal.",
-        );
-    };
-    if topic.withheld {
-        return ui::unavailable(
-            "The topic's configuration",
-            "this principal lacks the DescribeConfigs ACL on the topic",
-        );
-    }
-    let mut table = Table::<Setting<'_>>::new("Configuration", "setting")
-        .searchable(|setting| setting.name)
-        .text("Setting", |setting| html! { (setting.name) })
-        .text("Value", |setting| {
-            readable(setting.name, setting.value.as_deref().or(setting.default).unwrap_or(units::UNKNOWN))
+    let mut table = Table::<Row<'_>>::new("Configuration", "setting")
+        .searchable(|row| row.name)
+        .text("Setting", |row| html! { (row.name) })
+        .sorted_by(|row| row.name)
+        .text("Value", |row| {
+            row.effective.map_or_else(|| html! { (row.own.as_deref().unwrap_or(units::UNKNOWN)) }, value)
         })
-        .text(
-            "Source",
-            |setting| html! { @if setting.value.is_some() { "Topic" } @else { span .muted { "Broker default" } } },
-        );
+        .text("Source", |row| row.effective.map_or_else(|| html! { @if row.own.is_some() { "Topic" } }, source))
+        .sorted_by(|row| row.effective.map(|setting| setting.source));
     if declared.is_some() {
-        table = table.text("Manifest", |setting| {
+        table = table.text("Manifest", |row| {
             html! {
-                @match &setting.declared { Some(value) => (readable(setting.name, value)), None => span .muted { "Not set" } }
-                @if setting.has_drifted() { " " (ui::badge(Tone::Warning, "Drift")) }
+                @match &row.declared {
+                    Some(_) if row.is_sensitive() => span .muted { "Hidden" },
+                    Some(value) => (readable(row.name, value)),
+                    None => span .muted { "Not set" },
+                }
+                @if row.has_drifted() { " " (ui::badge(Tone::Warning, "Drift")) }
             }
         });
     }
-    html! { div .card { (table.render(view, settings(topic, declared))) } }
+    html! { div .card { (table.render(view, rows(topic, settings, declared))) } }
 }
 
-fn settings<'a>(topic: &'a ObservedTopic, declared: Option<&'a DesiredTopic>) -> Vec<Setting<'a>> {
-    let number = |name, value: u32, wanted: Option<u32>| Setting {
+/// The counts, then the settings that the topic or the manifest overrides, then the inherited ones.
+fn rows<'a>(
+    topic: &ObservedTopic,
+    settings: &'a [EffectiveSetting],
+    declared: Option<&'a DesiredTopic>,
+) -> Vec<Row<'a>> {
+    let number = |name, value: u32, wanted: Option<u32>| Row {
         name,
-        value: Some(value.to_string()),
-        default: None,
+        effective: None,
+        own: Some(value.to_string()),
         declared: wanted.map(|wanted| wanted.to_string()),
         is_unmanaged: name == "partitions" && declared.is_some_and(|declared| declared.keeps_partitions),
     };
-    let counts = [
+    let mut rows = vec![
         number("partitions", topic.partitions, declared.map(|declared| declared.partitions)),
         number("replication factor", topic.replication_factor, declared.map(|declared| declared.replication_factor)),
     ];
-    let overridden = topic.config.keys().chain(declared.into_iter().flat_map(|declared| declared.config.keys()));
-    let defaults = ALWAYS_LISTED.into_iter().filter(|name| topic.defaults.get(name).is_some());
-    let names: BTreeSet<&str> = overridden.map(String::as_str).chain(defaults).collect();
-    let configs = names.into_iter().map(|name| Setting {
-        name,
-        value: topic.config.get(name).cloned(),
-        default: topic.defaults.get(name).map(String::as_str),
-        declared: declared.and_then(|declared| declared.config.get(name).cloned()),
-        is_unmanaged: KEPT_CONFIG.contains(&name),
-    });
-    counts.into_iter().chain(configs).collect()
+    let wanted = declared.into_iter().flat_map(|declared| declared.config.keys()).map(|name| (name.as_str(), None));
+    let all: BTreeMap<&str, Option<&EffectiveSetting>> =
+        wanted.chain(settings.iter().map(|setting| (setting.name.as_str(), Some(setting)))).collect();
+    rows.extend(
+        all.into_iter().map(|(name, effective)| Row {
+            name,
+            effective,
+            own: effective
+                .filter(|setting| setting.source == SettingSource::Topic)
+                .and_then(|setting| setting.value.clone()),
+            declared: declared.and_then(|declared| declared.config.get(name).cloned()),
+            is_unmanaged: KEPT_CONFIG.contains(&name),
+        }),
+    );
+    rows.sort_by_key(|row| row.own.is_none() && row.declared.is_none());
+    rows
+}
+
+/// The value of a setting of a topic or a broker.
+pub(super) fn value(setting: &EffectiveSetting) -> Markup {
+    html! {
+        @match setting.value.as_deref() {
+            _ if setting.is_sensitive => span .muted { "Hidden (sensitive)" },
+            None => span .muted { "Not set" },
+            Some("") => span .muted { "Empty" },
+            Some(value) => span .setting-value { (readable(&setting.name, value)) },
+        }
+    }
+}
+
+/// Where the value of a setting comes from.
+pub(super) fn source(setting: &EffectiveSetting) -> Markup {
+    let label = match setting.source {
+        SettingSource::Topic => "Topic",
+        SettingSource::DynamicBroker => "Broker, dynamic",
+        SettingSource::DynamicCluster => "Cluster, dynamic",
+        SettingSource::StaticBroker => "Broker, static",
+        SettingSource::Default => "Kafka default",
+        _ => "Inherited",
+    };
+    html! {
+        span .muted[setting.source >= SettingSource::Default] { (label) }
+        @if let Some(name) = &setting.inherited_from { " " small .mono { (name) } }
+    }
 }
 
 /// A duration or a size in readable units, followed by the raw value.
@@ -120,7 +145,7 @@ pub(super) fn in_units(name: &str, value: &str) -> Option<String> {
     };
     match value.parse::<i64>().ok()? {
         i64::MAX => Some("Unlimited".to_owned()),
-        -1 if name.starts_with("retention.") => Some("Unlimited".to_owned()),
+        -1 if name.trim_start_matches("log.").starts_with("retention.") => Some("Unlimited".to_owned()),
         number => u64::try_from(number).ok().map(format),
     }
 }

@@ -30,10 +30,11 @@ pub(crate) fn group(view: &View, topology: Option<&Topology>, polled: &PolledSta
     let subjects = [name, service.unwrap_or(name)];
     let chart = |title, unit, metric| Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&subjects);
     page.badge(groups::status(polled, name))
+        .badge(super::muting::badge(polled, status))
         .description(
             html! { @if let Some(service) = service { "The group of the service " (ui::service_link(service)) "." } },
         )
-        .actions(groups::reset_link(view, topology, name))
+        .actions(html! { (super::muting::toggle(view, polled, status)) (groups::reset_link(view, topology, name)) })
         .with_charts()
         .render(html! {
             @if let Some(why) = &status.problem { (ui::unavailable("Lag", why)) }

@@ -31,14 +31,14 @@ pub(crate) fn groups(view: &View, topology: Option<&Topology>, polled: &PolledSt
 /// The groups, with those that need attention first.
 fn table(view: &View, topology: Option<&Topology>, polled: &PolledState, groups: &[GroupStatus]) -> Markup {
     let mut rows: Vec<&GroupStatus> = groups.iter().collect();
-    rows.sort_by_cached_key(|group| !polled.verdict(&group.group).needs_attention());
+    rows.sort_by_cached_key(|group| !polled.verdict(&group.group).needs_attention() || polled.is_muted(group));
     let mut table = Table::<&GroupStatus>::new("Consumer groups", "group")
         .searchable(|group| group.group.as_str())
         .text("Group", |group| ui::group_link(&group.group))
         .sorted_by(|group| group.group.as_str())
         .text(
             "Status",
-            |group| html! { (status(polled, &group.group)) @if let Some(why) = &group.problem { " " (why) } },
+            |group| html! { (status(polled, &group.group)) " " (super::muting::badge(polled, group)) @if let Some(why) = &group.problem { " " (why) } },
         )
         .sorted_by(|group| polled.verdict(&group.group).as_str())
         .text("State", |group| html! { (group.state) })

@@ -9,8 +9,9 @@ use provision::render::ids;
 use topology::Topology;
 
 use super::topics::Origin;
-use super::{groups, services};
-use crate::attention::{Reason, reasons};
+use super::{brokers, muting, problems, services};
+use crate::attention::reasons;
+use crate::freshness::Source;
 use crate::poller::{PolledState, now};
 use crate::series::{Key, Metric};
 use crate::system::Comparison;
@@ -19,9 +20,6 @@ use crate::ui::{self, Page, Section, Tile, Tone, View, units};
 
 /// The overview omits the diagram and the service table if a system has more topics and services than this.
 const MAX_NODES: usize = 60;
-
-/// The maximum number of problems listed per kind. The linked page shows all of them.
-const MAX_REASONS: usize = 10;
 
 /// The name of the registry's endpoint in `topology up`. The endpoint list skips it, because the registry has its own
 /// line.
@@ -39,14 +37,10 @@ pub(crate) fn overview(
     diagram: Option<&str>,
 ) -> Html<String> {
     let reasons = reasons(polled);
-    let badge = match reasons.len() {
-        0 => ui::badge(Tone::Good, "No problems"),
-        1 => ui::badge(Tone::Bad, "1 problem needs attention"),
-        count => ui::badge(Tone::Bad, format!("{} problems need attention", units::count(count))),
-    };
     let rates = rates(topology, polled);
-    Page::new(view, Section::Overview, "Overview").badge(badge).with_charts().live().render(html! {
-        @if !reasons.is_empty() { (ui::notice(Tone::Bad, problems(topology, &reasons))) }
+    Page::new(view, Section::Overview, "Overview").badge(problems::badge(&reasons)).with_charts().live().render(html! {
+        (problems::list(view, polled, &reasons))
+        (muting::list(view, polled))
         (tiles(topology, polled, &rates))
         @if let Some(diagram) = diagram {
             (ui::card_with("Data flow", html! { a href="/graph" { "Open full size" } }, PreEscaped(diagram)))
@@ -57,30 +51,6 @@ pub(crate) fn overview(
         }
         div .columns { (ui::card("Cluster", cluster(polled))) (chart::event_list(view, polled, None)) }
     })
-}
-
-/// Lists the problems, each with a link to the page that explains it. A problem of a service's group links to the
-/// service's page.
-fn problems(topology: Option<&Topology>, reasons: &[Reason]) -> Markup {
-    let href = |reason: &Reason| match (&reason.subject, reason.page) {
-        (Some(group), "/groups") => match groups::owner(topology, group) {
-            Some(service) => ui::path("/services", service.name.as_str()),
-            None => ui::path("/groups", group),
-        },
-        (Some(name), page) => ui::path(page, name),
-        (None, "/topics") => "/drift".to_owned(),
-        (None, page) => page.to_owned(),
-    };
-    html! {
-        ul .reasons {
-            @for alike in reasons.chunk_by(|one, other| one.page == other.page) {
-                @for reason in alike.iter().take(MAX_REASONS) { li { a href=(href(reason)) { (reason.what) } } }
-                @if alike.len() > MAX_REASONS {
-                    li { a href=(alike[0].page) { "and " (alike.len() - MAX_REASONS) " more of this kind" } }
-                }
-            }
-        }
-    }
 }
 
 /// The produce rates, highest first, without the internal topics of Kafka and of services.
@@ -102,37 +72,32 @@ fn rates<'a>(topology: Option<&Topology>, polled: &'a PolledState) -> Vec<(&'a s
 fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, f64)]) -> Markup {
     let comparison = polled.comparison.as_deref().ok();
     let alarm = |tile: Tile, tone, is_raised: bool| if is_raised { tile.tone(tone) } else { tile };
-    let (known, up) = (
-        polled.liveness.brokers.len(),
-        polled.liveness.brokers.iter().filter(|broker| broker.problem.is_none()).count(),
-    );
-    let brokers = if known > 0 {
-        Some(format!("{up} / {known}"))
-    } else {
-        comparison.map(|found| units::count(found.observed.brokers))
+    let measured = |tile: Tile, source| tile.measured(polled.freshness.of(source));
+    let replication = polled.replication();
+    let under_replicated = replication.map(|counts| counts.under_replicated);
+    let replicas = Tile::optional("Under-replicated", under_replicated.map(units::count));
+    let replicas = match replication.map_or(0, |counts| counts.offline) {
+        0 => alarm(replicas, Tone::Warning, under_replicated > Some(0)),
+        offline => replicas.tone(Tone::Bad).detail(format!("{} offline", units::count(offline))),
     };
-    let under_replicated = comparison.map(|found| found.observed.under_replicated);
     let rate = (!rates.is_empty()).then(|| units::rate(rates.iter().map(|(_, rate)| rate).sum()));
     let mut tiles = vec![
-        alarm(Tile::optional("Brokers", brokers), Tone::Bad, up < known).link("/brokers"),
-        alarm(
-            Tile::optional("Under-replicated", under_replicated.map(units::count)),
-            Tone::Warning,
-            under_replicated > Some(0),
-        )
-        .link("/brokers"),
-        Tile::optional("Records in", rate).link("/topics?sort=-records-in"),
-        total_lag(polled).link("/groups?sort=-lag"),
+        measured(brokers::count_tile(polled), Source::Liveness).link("/brokers"),
+        measured(replicas, Source::Layout).link("/brokers"),
+        measured(Tile::optional("Records in", rate), Source::Layout).link("/topics?sort=-records-in"),
+        measured(total_lag(polled), Source::Groups).link("/groups?sort=-lag"),
     ];
     if topology.is_some() {
+        let waiting = polled.dead_letters.as_ref().ok().copied();
+        let dead_letters =
+            alarm(Tile::optional("Dead letters", waiting.map(units::count)), Tone::Bad, waiting > Some(0));
+        let dead_letters = if polled.has_more_dead_letters { dead_letters.detail("or more") } else { dead_letters };
+        tiles.push(measured(dead_letters, Source::DeadLetters).link("/dead-letters"));
         let changes = comparison.map(|found| found.plan.steps.len());
         let drift = changes.map(|count| if count == 0 { "None".to_owned() } else { units::plural(count, "change") });
-        let dead_letters = Tile::optional("Dead letters", polled.dead_letters.map(units::count));
-        let dead_letters = if polled.has_more_dead_letters { dead_letters.detail("or more") } else { dead_letters };
-        tiles.push(alarm(dead_letters, Tone::Bad, polled.dead_letters > Some(0)).link("/dead-letters"));
         let drift = alarm(Tile::optional("Drift", drift), Tone::Warning, changes > Some(0)).link("/drift");
         let is_partial = comparison.is_some_and(|found| found.registry_problem.is_some());
-        tiles.push(if is_partial { drift.detail("without schemas") } else { drift });
+        tiles.push(measured(if is_partial { drift.detail("without schemas") } else { drift }, Source::Comparison));
     }
     ui::tiles(tiles)
 }
@@ -142,7 +107,11 @@ fn total_lag(polled: &PolledState) -> Tile {
     let tile = Tile::new("Total lag", units::count(groups.iter().filter_map(|group| group.lag).sum::<u64>()));
     let is_partial =
         groups.iter().any(|group| group.problem.is_some() || group.partitions.iter().any(|found| found.end.is_none()));
-    if is_partial { tile.detail("or more: some is unknown") } else { tile }
+    match groups.iter().filter(|group| polled.is_muted(group)).filter_map(|group| group.lag).sum::<u64>() {
+        _ if is_partial => tile.detail("or more: some is unknown"),
+        0 => tile,
+        muted => tile.detail(format!("{} in muted groups", units::count(muted))),
+    }
 }
 
 /// Charts the busiest topics, sorted by name so that each keeps its colour.
@@ -155,9 +124,9 @@ fn throughput(rates: &[(&str, f64)]) -> Chart<'static> {
     names.into_iter().fold(chart, |chart, name| chart.series(name, Key::new(Metric::RecordsIn, name)))
 }
 
-/// Charts the groups with the highest lag, sorted by name.
+/// Charts the groups with the highest lag that are not muted, sorted by name.
 fn lag(polled: &PolledState) -> Chart<'static> {
-    let mut groups: Vec<_> = polled.sample.groups.iter().flatten().collect();
+    let mut groups: Vec<_> = polled.sample.groups.iter().flatten().filter(|group| !polled.is_muted(group)).collect();
     let title = if groups.len() > MAX_SERIES { "Consumer lag of the groups furthest behind" } else { "Consumer lag" };
     groups.sort_by_key(|group| std::cmp::Reverse(group.lag));
     groups.truncate(MAX_SERIES);
@@ -193,7 +162,7 @@ fn controller(controllers: Option<&Controllers>) -> String {
     }
 }
 
-/// The registry, if the manifest has schemas.
+/// The registry, if it is polled.
 fn registry(comparison: &Comparison) -> Markup {
     html! {
         @if let Some(registry) = &comparison.observed.registry {

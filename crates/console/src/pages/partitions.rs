@@ -35,7 +35,7 @@ pub(crate) fn partitions(view: &View, layout: &Result<Layout, String>, topic: &s
 pub(super) fn status(partition: &Partition) -> Markup {
     match partition.leader {
         None => ui::badge(Tone::Bad, "Offline"),
-        Some(_) if partition.in_sync.len() < partition.replicas.len() => ui::badge(Tone::Warning, "Under-replicated"),
+        Some(_) if partition.is_under_replicated() => ui::badge(Tone::Warning, "Under-replicated"),
         Some(_) => ui::badge(Tone::Good, "In sync"),
     }
 }

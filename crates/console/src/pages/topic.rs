@@ -1,7 +1,9 @@
 //! The header and tabs of a topic's page, and its Overview tab.
 
+use axum::response::Html;
 use maud::{Markup, html};
-use provision::{GroupStatus, Layout};
+use provision::GroupStatus;
+use provision::observed::ObservedTopic;
 use topology::Topology;
 use topology::ir::Side;
 
@@ -54,15 +56,27 @@ pub(crate) fn page<'a>(
     }
 }
 
+/// The page for a topic that the cluster does not have. It shows the topic once that exists.
+pub(crate) fn not_found(view: &View, polled: &PolledState, name: &str) -> Html<String> {
+    let mut declared = polled.comparison.iter().flat_map(|comparison| comparison.desired.topics.keys());
+    let hint = html! {
+        @if declared.any(|topic| topic.as_str() == name) {
+            "The manifest declares it, so " code { "topology apply" } " creates it, unless it exists and is hidden from this principal."
+        } @else {
+            "It may have been deleted, or be hidden from this principal. " a href="/topics" { "List all topics" } "."
+        }
+    };
+    Page::new(view, Section::Topics, name).live().render(ui::empty("The cluster has no such topic.", hint))
+}
+
 pub(crate) fn overview(
     view: &View,
     topology: Option<&Topology>,
     polled: &PolledState,
-    layout: Option<&Layout>,
     name: &str,
-    described: &config::Described,
+    described: &Result<ObservedTopic, String>,
 ) -> Markup {
-    let topic = described.as_ref().ok().and_then(Option::as_ref);
+    let topic = described.as_ref().ok();
     let users = topology.map(topics::users).unwrap_or_default().remove(name).unwrap_or_default();
     let chart = |title, unit, metric| {
         let chart = Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&users.writers);
@@ -72,7 +86,7 @@ pub(crate) fn overview(
         @if let Err(why) = described { (ui::unavailable("The topic's configuration", why)) }
         (ui::tiles([
             Tile::optional("Records in", polled.throughput.rate(name, now()).map(units::rate)),
-            Tile::optional("Size", layout.and_then(|layout| Size::of_topic(layout, name)).map(|size| size.to_string())).detail("with all replicas"),
+            Tile::optional("Size", polled.layout().and_then(|layout| Size::of_topic(layout, name)).map(|size| size.to_string())).detail("with all replicas"),
             Tile::optional("Partitions", topic.map(|topic| units::count(topic.partitions))),
             Tile::optional("Replication factor", topic.map(|topic| units::count(topic.replication_factor))),
             Tile::optional("Retention", topic.and_then(config::retention)),

@@ -18,9 +18,7 @@ pub(super) fn router() -> Routes {
 
 async fn graph(State(console): Shared, view: View) -> Html<String> {
     let Some(topology) = console.poller.system.topology() else { return pages::graph::without_manifest(&view) };
-    let layout = console.layouts.latest().await;
-    let live =
-        LiveGraph::full(&topology, &console.poller.polled(), layout.as_deref().and_then(|found| found.as_ref().ok()));
+    let live = LiveGraph::full(&topology, &console.poller.polled());
     let diagram = console.full_diagram_cache.of(&live.graph, &live.overlay);
     pages::graph::graph(&view, &console.poller.polled(), &live, &diagram)
 }
@@ -29,19 +27,15 @@ async fn graph_document(State(console): Shared) -> Response {
     let Some(topology) = console.poller.system.topology() else {
         return json(StatusCode::NOT_FOUND, &document::error("the graph needs a manifest"));
     };
-    let live = LiveGraph::full(&topology, &console.poller.polled(), None);
+    let live = LiveGraph::full(&topology, &console.poller.polled());
     ([(header::CONTENT_TYPE, "application/json")], live.graph.json()).into_response()
 }
 
 impl Console {
     /// The diagram that the overview embeds: only the declared topics and services. `None` without a manifest.
     pub(super) fn overview_diagram(&self) -> Option<Arc<str>> {
-        let (topology, layout) = (self.poller.system.topology()?, self.layouts.cached());
-        let live = LiveGraph::declared(
-            &topology,
-            &self.poller.polled(),
-            layout.as_deref().and_then(|found| found.as_ref().ok()),
-        );
+        let topology = self.poller.system.topology()?;
+        let live = LiveGraph::declared(&topology, &self.poller.polled());
         Some(self.overview_diagram_cache.of(&live.graph, &live.overlay))
     }
 }

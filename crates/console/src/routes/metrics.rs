@@ -22,8 +22,7 @@ pub(super) fn router() -> Routes {
 }
 
 async fn metrics(State(console): Shared, headers: HeaderMap) -> Response {
-    let layout = console.layouts.fresh().await;
-    let metrics = Metrics::of(layout, &console.poller.polled());
+    let metrics = Metrics::of(&console.poller.polled());
     // A large cluster has megabytes of metrics, so they are streamed.
     let (chunks, mut written) = mpsc::channel(MAX_PENDING_CHUNKS);
     thread::spawn(move || {

@@ -5,6 +5,11 @@
 
 use maud::{Markup, Render, html};
 
+use crate::freshness::Measurement;
+
+/// A tile gives the age of a value that is older than this, even if the value is not stale yet.
+const RECENT_MS: u64 = 20_000;
+
 /// The severity of a status, shown as a colour. The text must state it too, so that colour is never the only signal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Tone {
@@ -41,6 +46,12 @@ pub(crate) fn notice(tone: Tone, content: impl Render) -> Markup {
 /// article, which must be followed by a singular, it starts a sentence; without one, it is a label.
 pub(crate) fn unavailable(what: &str, why: &str) -> Markup {
     notice(Tone::Bad, html! { strong { (what) @if what.starts_with("The ") { " is" } " unavailable: " } (why) })
+}
+
+/// The notice that gives the ages of stale data; empty if there is none.
+pub(crate) fn staleness(stale: &[Measurement]) -> Markup {
+    let ages = html! { strong { "Some figures are stale." } @for source in stale { " " (source.sentence()) } };
+    html! { @if !stale.is_empty() { (notice(Tone::Warning, ages)) } }
 }
 
 /// The placeholder for an empty list. `title` says what is missing, and `hint` how to get it.
@@ -81,6 +92,15 @@ impl Tile {
     /// Adds a line below the value.
     pub(crate) fn detail(self, detail: impl Into<String>) -> Self {
         Self { detail: detail.into(), ..self }
+    }
+
+    /// Adds the age of the value to the line below it, if the value is stale or not recent.
+    pub(crate) fn measured(mut self, measurement: Measurement) -> Self {
+        let is_old = measurement.stale || measurement.age_ms > Some(RECENT_MS);
+        if let Some(ago) = measurement.ago().filter(|_| is_old && !measurement.failed) {
+            self.detail = format!("{}{}as of {ago}", self.detail, if self.detail.is_empty() { "" } else { ", " });
+        }
+        self
     }
 
     pub(crate) fn tone(self, tone: Tone) -> Self {

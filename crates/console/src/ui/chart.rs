@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::{View, card, units};
-use crate::events::Event;
+use crate::events::{Event, EventKind};
 use crate::poller::{PolledState, now};
 use crate::series::{self, Key, Metric, Point};
 
@@ -17,6 +17,15 @@ pub(crate) const MAX_SERIES: usize = 6;
 /// The maximum number of event markers in a chart.
 const MAX_MARKERS: usize = 60;
 const MAX_LISTED: usize = 10;
+
+/// Each kind of marker, with its class in the style sheet, its symbol and its entry in the legend.
+const MARKERS: [(EventKind, &str, &str, &str); 5] = [
+    (EventKind::BrokerDown, "marker-broker-down", "▼", "Broker failed"),
+    (EventKind::BrokerUp, "marker-broker-up", "▲", "Broker returned"),
+    (EventKind::Restart, "marker-restart", "■", "Restart"),
+    (EventKind::Rebalance, "marker-rebalance", "○", "Rebalance"),
+    (EventKind::Apply, "marker-apply", "◆", "Apply"),
+];
 
 /// The unit in which a chart's values are formatted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,8 +98,12 @@ impl<'a> Chart<'a> {
         }
         let omitted = lines.len().saturating_sub(MAX_SERIES);
         lines.truncate(MAX_SERIES);
-        let markers = events(view, polled, self.subjects).take(MAX_MARKERS);
-        let markers: Vec<Value> = markers.map(|event| json!([event.at_ms / 1000, event.kind, event.text])).collect();
+        let mut marked: Vec<&Event> = events(view, polled, self.subjects).collect();
+        // A broker failure causes many rebalances, which must not displace it.
+        marked.sort_by_key(|event| !event.kind.is_of_broker());
+        marked.truncate(MAX_MARKERS);
+        let marker = |event: &&Event| json!([event.at_ms / 1000, event.kind, event.text, symbol(event.kind).1]);
+        let markers: Vec<Value> = marked.iter().map(marker).collect();
         let series: Vec<Value> = lines.iter().map(|(label, _, points)| json!([label, encode(points, start)])).collect();
         let data =
             json!({ "start": start, "end": end, "unit": self.unit.name(), "series": series, "markers": markers });
@@ -111,9 +124,27 @@ impl<'a> Chart<'a> {
                 }
                 @if omitted > 0 { li .muted { (omitted) " more not shown" } }
             }
+            @if !marked.is_empty() {
+                ul .legend .muted aria-label="Markers" {
+                    @for (kind, _, _, label) in MARKERS {
+                        @if marked.iter().any(|event| event.kind == kind) { li { (icon(kind)) (label) } }
+                    }
+                }
+            }
         };
         card(&self.title, body)
     }
+}
+
+/// The class and the symbol of a kind of marker.
+fn symbol(kind: EventKind) -> (&'static str, &'static str) {
+    let (_, class, symbol, _) = MARKERS.into_iter().find(|(of, ..)| *of == kind).expect("every kind has a marker");
+    (class, symbol)
+}
+
+fn icon(kind: EventKind) -> Markup {
+    let (class, symbol) = symbol(kind);
+    html! { span class={ "marker " (class) } aria-hidden="true" { (symbol) } }
 }
 
 /// Points as `seconds after start:value`, separated by spaces. A gap has no value.
@@ -147,10 +178,10 @@ pub(crate) fn event_list(view: &View, polled: &PolledState, subjects: Option<&[&
     let list = html! {
         ul .events {
             @for event in events.iter().take(MAX_LISTED) {
-                li { time .mono { (units::clock(event.at_ms)) } " " (event.text) }
+                li { time .mono { (units::clock(event.at_ms)) } " " (icon(event.kind)) (event.text) }
             }
             @if events.len() > MAX_LISTED { li .muted { "and " (events.len() - MAX_LISTED) " earlier" } }
         }
     };
-    html! { @if !events.is_empty() { (card("Restarts, rebalances and applies (UTC)", list)) } }
+    html! { @if !events.is_empty() { (card("Events (UTC)", list)) } }
 }

@@ -148,6 +148,8 @@ impl<'a> Page<'a> {
                     @if self.view.alerts.is_manifest_stale {
                         (super::notice(super::Tone::Warning, "The manifest cannot be reloaded, so the console uses its previous version."))
                     }
+                    // The overview has the ages in its list of problems.
+                    @if self.section != Some(Section::Overview) { (super::staleness(&self.view.alerts.stale)) }
                     (content)
                 }
             }
@@ -211,6 +213,7 @@ fn sidebar(view: &View, current: Option<Section>) -> Markup {
         Section::DeadLetters => view.alerts.dead_letters,
         _ => 0,
     };
+    let tone = |section| if section == Section::Overview { view.alerts.problem_tone } else { Tone::Bad };
     html! {
         nav #sidebar aria-label="Pages" {
             p .brand { strong title=(view.site.name) { (view.site.title) } small { @if view.site.allows_writes { "writes allowed" } @else { "read-only" } } }
@@ -222,7 +225,7 @@ fn sidebar(view: &View, current: Option<Section>) -> Markup {
                         @let (href, title, path) = section.entry();
                         a href=(href) aria-current=[(Some(section) == current).then_some("page")] {
                             (icon(path)) (title)
-                            @if alert(section) > 0 { " " (badge(Tone::Bad, units::count(alert(section)))) }
+                            @if alert(section) > 0 { " " (badge(tone(section), units::count(alert(section)))) }
                         }
                     }
                 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use maud::{Markup, html};
 
-use super::encode;
+use super::{Tone, encode};
+use crate::freshness::Measurement;
 use crate::series::Range;
 
 /// What all pages of a console have in common.
@@ -21,10 +22,14 @@ pub(crate) struct Site {
 }
 
 /// The problem counts and warnings that every page shows.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Alerts {
     pub(crate) problems: usize,
+    /// The tone of the most severe problem.
+    pub(crate) problem_tone: Tone,
     pub(crate) dead_letters: usize,
+    /// The stale sources among those that the page shows.
+    pub(crate) stale: Vec<Measurement>,
     /// Whether the manifest has errors, so that its previous version is in use.
     pub(crate) is_manifest_stale: bool,
 }
@@ -33,6 +38,8 @@ pub(crate) struct Alerts {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct View {
     pub(crate) site: Arc<Site>,
+    /// The CSRF token for the forms of the page.
+    pub(crate) form_token: String,
     pub(crate) alerts: Alerts,
     /// The path, still percent-encoded.
     pub(crate) path: String,

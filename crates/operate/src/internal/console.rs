@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use launch::state::State;
 use launch::status::Status;
 use monitoring::Sample;
-use provision::observed::ObservedTopic;
+use provision::observed::{EffectiveSetting, ObservedTopic};
 use provision::{ClusterLiveness, ClusterPoller, Layout, LivenessPoller, Target};
 use tokio::runtime::{Builder, Runtime};
 
@@ -119,6 +119,16 @@ impl Backend {
     pub fn describe_topic(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, Failure> {
         let (poller, name) = (self.poller.clone(), name.to_owned());
         Ok(self.request(async move { poller.describe(&name, topic).await })?)
+    }
+
+    pub fn topic_settings(&self, name: &str) -> Result<Vec<EffectiveSetting>, Failure> {
+        let (poller, name) = (self.poller.clone(), name.to_owned());
+        Ok(self.request(async move { poller.topic_settings(&name).await })?)
+    }
+
+    pub fn broker_settings(&self, id: i32) -> Result<Vec<EffectiveSetting>, Failure> {
+        let poller = self.poller.clone();
+        Ok(self.request(async move { poller.broker_settings(id).await })?)
     }
 
     pub fn layout(&self) -> Result<Layout, Failure> {

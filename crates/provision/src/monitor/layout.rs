@@ -2,7 +2,7 @@
 
 mod read;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Serialize, Serializer};
 
@@ -106,6 +106,19 @@ impl Layout {
     /// All partitions.
     pub fn partitions(&self) -> impl Iterator<Item = &Partition> {
         self.topics.values().flatten()
+    }
+
+    /// The brokers that have replicas, but are not among the live brokers.
+    pub fn missing_brokers(&self) -> BTreeSet<i32> {
+        let replicas = self.partitions().flat_map(|partition| partition.replicas.iter().copied());
+        replicas.filter(|id| !self.brokers.iter().any(|broker| broker.id == *id)).collect()
+    }
+}
+
+impl Partition {
+    /// Whether a replica is outside the ISR.
+    pub fn is_under_replicated(&self) -> bool {
+        self.in_sync.len() < self.replicas.len()
     }
 }
 

@@ -13,11 +13,12 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::status::with_lag_timeouts;
 use super::unresponsive::SilentBroker;
-use crate::client::cluster::broker;
 use crate::client::cluster::errors::reason;
+use crate::client::cluster::{Cluster, broker};
 use crate::client::connection::Connection;
-use crate::model::error::Reason;
+use crate::model::error::{Error, Reason};
 
 /// A broker that does not respond within this time is down, or too busy to be useful.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -37,12 +38,44 @@ pub struct ClusterLiveness {
 pub struct BrokerLiveness {
     /// Its id.
     pub id: i32,
-    /// Its advertised address.
+    /// Its advertised address; empty if the broker is known only from replica assignments.
     pub address: String,
     /// Why it does not respond, if it does not.
     pub problem: Option<String>,
     /// How long it has been unresponsive, in milliseconds.
     pub silent_ms: u64,
+}
+
+impl ClusterLiveness {
+    /// Marks as down the brokers that have replicas but are not in the cluster metadata, and adds those that were never
+    /// seen. A broker that still responds is among them once the controller has fenced it.
+    pub fn add_missing(&mut self, missing: impl IntoIterator<Item = i32>) {
+        for id in missing {
+            let index = self.brokers.binary_search_by_key(&id, |broker| broker.id).unwrap_or_else(|index| {
+                self.brokers.insert(index, BrokerLiveness { id, address: String::new(), problem: None, silent_ms: 0 });
+                index
+            });
+            let why = || "it has replicas, but is not among the live brokers of the cluster".to_owned();
+            self.brokers[index].problem.get_or_insert_with(why);
+        }
+    }
+}
+
+/// Checks once every broker that the cluster lists or that has replicas.
+///
+/// # Errors
+///
+/// If no broker responds.
+pub async fn expected_brokers(connection: &Connection) -> Result<ClusterLiveness, Error> {
+    let (mut probe, connection) = (LivenessProbe::new(connection), with_lag_timeouts(connection));
+    let (mut liveness, cluster) = tokio::join!(probe.probe(), Cluster::connect(&connection));
+    let cluster = cluster?;
+    let metadata = krafka::__private::kafka_metadata(&cluster.kafka);
+    for topic in metadata.topics_arc() {
+        let replicas = topic.partitions_iter().flat_map(|partition| partition.replicas.iter().copied());
+        liveness.add_missing(replicas.filter(|id| metadata.broker(*id).is_none()));
+    }
+    Ok(liveness)
 }
 
 /// Polls which brokers respond.
@@ -59,6 +92,9 @@ impl LivenessPoller {
     }
 
     /// Checks which brokers respond. Takes two seconds if one does not, and four if none does.
+    ///
+    /// It does not read replica assignments, so it omits a broker that left the cluster before the first call; see
+    /// [`ClusterLiveness::add_missing`].
     pub async fn look(&mut self) -> ClusterLiveness {
         self.probe.probe().await
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use krafka::admin::ConfigResource;
 use tokio::sync::Mutex;
 use topology::ir::Start;
 use topology::name::GroupId;
@@ -15,12 +16,15 @@ use super::lag::GroupStatus;
 use super::lag::all_groups::MemberCache;
 use super::lag::subscription::Subscription;
 use super::layout::{Controllers, Layout};
+use super::settings::EffectiveSetting;
 use super::status::with_lag_timeouts;
 use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
+use crate::client::registry::Client;
 use crate::engine::observe::{observe_connected, observe_registry};
 use crate::model::error::Error;
 use crate::resource::state::{Desired, Observed};
+use crate::resource::subject::model::ObservedRegistry;
 use crate::resource::topic::model::ObservedTopic;
 
 /// Polls the resources of a cluster and the lag of its consumer groups.
@@ -84,6 +88,13 @@ impl ClusterPoller {
         })
     }
 
+    /// Reads the global settings of the registry, which shows that it responds. `None` if there is no registry.
+    pub async fn registry(&self) -> Result<Option<ObservedRegistry>, Error> {
+        let Some(endpoint) = &self.connection.registry else { return Ok(None) };
+        let client = Client::of(endpoint, &with_lag_timeouts(&self.connection))?;
+        client.observe_settings().await
+    }
+
     /// Reads the brokers and their replicas. This queries every broker and partition, so do not call it in a loop.
     pub async fn layout(&self) -> Result<Layout, Error> {
         self.current().await?.layout().await
@@ -94,6 +105,16 @@ impl ClusterPoller {
         let mut topics = BTreeMap::from([(name.to_owned(), topic)]);
         self.connected().await?.describe(&[name.to_owned()], &mut topics).await?;
         Ok(topics.remove(name).unwrap_or_default())
+    }
+
+    /// Every setting of a topic, including its defaults.
+    pub async fn topic_settings(&self, name: &str) -> Result<Vec<EffectiveSetting>, Error> {
+        self.connected().await?.settings(ConfigResource::topic(name)).await
+    }
+
+    /// Every setting of a broker, without the values of sensitive ones.
+    pub async fn broker_settings(&self, id: i32) -> Result<Vec<EffectiveSetting>, Error> {
+        self.connected().await?.settings(ConfigResource::broker(id)).await
     }
 
     /// The active controller and the quorum, or `None` if the cluster does not report them.

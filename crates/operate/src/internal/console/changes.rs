@@ -44,7 +44,7 @@ impl Backend {
     pub fn compare(&self) -> Result<Comparison, Failure> {
         let manifest_problem = self.reload().err().map(|failure| failure.sentence());
         let (desired, poller) = (self.loaded().desired(), self.poller.clone());
-        let (mut desired, (observed, registry_problem), controllers) = self.request(async move {
+        let (mut desired, (mut observed, mut registry_problem), controllers) = self.request(async move {
             let observed = poller.observe(&desired).await?;
             Ok::<_, provision::Error>((desired, observed, poller.controllers().await))
         })?;
@@ -52,6 +52,14 @@ impl Backend {
             desired.subjects.clear();
         }
         let plan = provision::plan(&desired, &observed);
+        if self.loaded().context.topology().is_none() {
+            // No subject is declared, so the comparison has not contacted the registry.
+            let poller = self.poller.clone();
+            match self.request(async move { poller.registry().await }) {
+                Ok(registry) => observed.registry = registry,
+                Err(error) => registry_problem = Some(error),
+            }
+        }
         let registry_problem = registry_problem.map(|error| Failure::from(error).sentence());
         Ok(Comparison { desired, observed, plan, registry_problem, manifest_problem, controllers })
     }

@@ -91,6 +91,20 @@ impl Client {
         self.observe_after(&desired.subjects, self.external_subjects(&desired.external).await?).await
     }
 
+    /// Reads only the global settings. `None` if the registry responds, but withholds them from this principal.
+    pub(crate) async fn observe_settings(&self) -> Result<Option<ObservedRegistry>, Error> {
+        match self.blocking(Self::defaults).await {
+            Ok(GlobalSettings { level: compatibility, policy }) => Ok(Some(ObservedRegistry {
+                url: self.url().to_owned(),
+                compatibility,
+                policy,
+                subjects: BTreeMap::new(),
+            })),
+            Err(Refusal { reason: Reason::Authorization(_), .. }) => Ok(None),
+            Err(refusal) => Err(self.error("return its settings", refusal)),
+        }
+    }
+
     /// Gives each subject of a renamed topic that has no version yet the versions of the old topic's subject, so that
     /// its schema is checked against the records that are copied.
     pub(crate) async fn inherit_versions(&self, desired: &Desired, observed: &mut Observed) -> Result<(), Error> {

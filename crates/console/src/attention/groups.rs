@@ -1,0 +1,79 @@
+//! Describes why a consumer group needs attention.
+
+use provision::GroupStatus;
+use topology::name::GroupId;
+
+use super::{Reason, Severity, names};
+use crate::history::Verdict;
+use crate::poller::PolledState;
+use crate::ui::units;
+
+/// The longest part of a service's error that is quoted, in characters.
+const MAX_ERROR_LENGTH: usize = 120;
+
+pub(super) fn problem(polled: &PolledState, status: &GroupStatus) -> Option<Reason> {
+    let (group, verdict) = (status.group.as_str(), polled.verdict(&status.group));
+    let has_offsets = status.partitions.iter().all(|partition| partition.end.is_some());
+    if (status.problem.is_none() && has_offsets && !verdict.needs_attention()) || polled.is_muted(status) {
+        return None;
+    }
+    let mut services = polled.topology.iter().flat_map(|topology| &topology.services);
+    let service = services.find(|service| service.group().map(GroupId::as_str) == Some(group));
+    let service = service.map(|service| service.name.as_str());
+    let name = service.unwrap_or(group);
+    if status.problem.is_some() || !verdict.needs_attention() {
+        let why = status.problem.as_deref().unwrap_or("the end offset of a partition could not be read");
+        let reason = Reason::new(Severity::Warning, "/groups", &format!("the lag of group {group} is unknown"), why);
+        return Some(Reason { summary: format!("The lag of {name} is unknown."), ..reason }.about(group));
+    }
+    // On a shared cluster, a group without members is more often retired than broken.
+    let is_critical = matches!(verdict, Verdict::Stalled | Verdict::Stopped) && !polled.is_abandoned(status);
+    let evidence = [cause(verdict), backlog(polled, status), service.and_then(|name| last_error(polled, name))];
+    Some(Reason {
+        what: format!("group {group}: {}, lag {}", verdict.label(), status.lag.unwrap_or_default()),
+        page: "/groups",
+        severity: if is_critical { Severity::Critical } else { Severity::Warning },
+        summary: summary(name, verdict, status),
+        evidence: evidence.into_iter().flatten().collect::<Vec<_>>().join(" "),
+        subject: Some(group.to_owned()),
+    })
+}
+
+fn summary(name: &str, verdict: Verdict, status: &GroupStatus) -> String {
+    let behind = status.partitions.iter().filter(|partition| partition.lag > Some(0));
+    let mut topics: Vec<&str> = behind.map(|partition| partition.topic.as_str()).collect();
+    topics.dedup();
+    let place = if topics.is_empty() { String::new() } else { format!(" on {}", names(topics.into_iter())) };
+    match verdict {
+        Verdict::Stopped => format!("{name} has stopped{place}."),
+        Verdict::Rewound => format!("{name} was rewound{place}."),
+        _ => format!("{name} is {}{place}.", verdict.label()),
+    }
+}
+
+fn cause(verdict: Verdict) -> Option<String> {
+    let cause = match verdict {
+        Verdict::Stopped => "The group has no members.",
+        Verdict::Stalled => "The group has members, but a committed offset does not advance.",
+        Verdict::FallsBehind => "Records arrive faster than the group consumes them.",
+        Verdict::Rewound => "A committed offset has moved back, so records are processed again.",
+        _ => return None,
+    };
+    Some(cause.to_owned())
+}
+
+fn backlog(polled: &PolledState, status: &GroupStatus) -> Option<String> {
+    let lag = status.lag.filter(|lag| *lag > 0)?;
+    let age = polled.history(&status.group).age().map(|age| units::duration(age.milliseconds / 1000 * 1000));
+    let age = age.map(|age| format!(", and the oldest unread record has waited for {age}")).unwrap_or_default();
+    Some(format!("Its lag is {}{age}.", units::count(lag)))
+}
+
+/// The latest error of an instance of a service.
+fn last_error(polled: &PolledState, service: &str) -> Option<String> {
+    let mut instances = polled.instances.of(service).iter();
+    let error = instances.find_map(|instance| instance.report.as_ref().ok()?.last_error.as_ref())?;
+    let line = error.lines().next()?.replace('`', "'");
+    let ellipsis = if line.chars().count() > MAX_ERROR_LENGTH { "…" } else { "" };
+    Some(format!("Its latest error is `{}{ellipsis}`.", line.chars().take(MAX_ERROR_LENGTH).collect::<String>()))
+}

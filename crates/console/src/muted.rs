@@ -1,0 +1,99 @@
+//! The abandoned consumer groups that the list of problems ignores.
+//!
+//! Muting changes no figure, no status and no metric. It ends as soon as the group is used again.
+
+use std::collections::BTreeMap;
+
+use provision::GroupStatus;
+use serde::{Deserialize, Serialize};
+use topology::name::GroupId;
+
+use crate::poller::PolledState;
+
+const VERSION: u32 = 1;
+
+/// The muted groups of a cluster.
+#[derive(Debug, Default)]
+pub(crate) struct MutedGroups {
+    /// The sum of each group's committed offsets when it was muted.
+    groups: BTreeMap<String, i64>,
+    cluster_id: Option<String>,
+    /// Why the list could not be saved.
+    pub(crate) problem: Option<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Saved {
+    version: u32,
+    groups: BTreeMap<String, i64>,
+}
+
+impl MutedGroups {
+    pub(crate) fn names(&self) -> impl ExactSizeIterator<Item = &str> {
+        self.groups.keys().map(String::as_str)
+    }
+
+    pub(crate) fn mute(&mut self, status: &GroupStatus) {
+        self.groups.insert(status.group.clone(), committed(status));
+    }
+
+    pub(crate) fn unmute(&mut self, group: &str) {
+        self.groups.remove(group);
+    }
+
+    /// Unmutes the groups that are in use again, and returns whether there were any.
+    pub(crate) fn unmute_active<'a>(&mut self, groups: impl Iterator<Item = &'a GroupStatus>) -> bool {
+        let before = self.groups.len();
+        for status in groups {
+            if !self.contains(status) {
+                self.unmute(&status.group);
+            }
+        }
+        self.groups.len() < before
+    }
+
+    /// Whether the list belongs to this cluster.
+    pub(crate) fn is_of(&self, cluster_id: &str) -> bool {
+        self.cluster_id.as_deref() == Some(cluster_id)
+    }
+
+    /// Adds the list that was saved for a cluster. A damaged list, or one of another version, mutes nothing.
+    pub(crate) fn restore(&mut self, cluster_id: &str, text: Option<&str>) {
+        if self.cluster_id.replace(cluster_id.to_owned()).is_some() {
+            self.groups.clear();
+        }
+        let saved = text.and_then(|text| serde_json::from_str::<Saved>(text).ok());
+        self.groups.extend(saved.into_iter().filter(|saved| saved.version == VERSION).flat_map(|saved| saved.groups));
+    }
+
+    /// The cluster id and the text to save; `None` until the cluster is known.
+    pub(crate) fn saved_form(&self) -> Option<(String, String)> {
+        let text = serde_json::to_string(&Saved { version: VERSION, groups: self.groups.clone() });
+        Some((self.cluster_id.clone()?, text.expect("strings and numbers serialize to JSON")))
+    }
+
+    /// A consumer that assigns its own partitions is no member, so a new commit also counts as use.
+    fn contains(&self, status: &GroupStatus) -> bool {
+        status.members == 0 && self.groups.get(&status.group).is_some_and(|then| committed(status) <= *then)
+    }
+}
+
+impl PolledState {
+    pub(crate) fn is_muted(&self, status: &GroupStatus) -> bool {
+        self.muted.contains(status) && !self.is_declared(&status.group)
+    }
+
+    /// Whether a group has no members and belongs to no service of the manifest.
+    pub(crate) fn is_abandoned(&self, status: &GroupStatus) -> bool {
+        status.members == 0 && status.problem.is_none() && !self.is_declared(&status.group)
+    }
+
+    fn is_declared(&self, group: &str) -> bool {
+        let mut services = self.topology.iter().flat_map(|topology| &topology.services);
+        services.any(|service| service.group().map(GroupId::as_str) == Some(group))
+    }
+}
+
+fn committed(status: &GroupStatus) -> i64 {
+    status.partitions.iter().filter_map(|partition| partition.committed).fold(0, i64::saturating_add)
+}

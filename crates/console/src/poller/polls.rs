@@ -1,0 +1,110 @@
+//! Reads each source from the system, and stores the result. A failure replaces the previous result.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::{PolledState, Poller, lock, now};
+use crate::events::{Event, EventKind};
+use crate::freshness::{Outcome, Source};
+use crate::history::DAY_MS;
+
+impl Poller {
+    pub(super) fn poll(&self, source: Source) -> Outcome {
+        let started = Instant::now();
+        let has_succeeded = match source {
+            Source::Groups => return self.sample(),
+            Source::Liveness => self.check_brokers(),
+            Source::Comparison => self.compare(),
+            Source::Layout => self.read_layout(),
+            Source::DeadLetters => self.count_dead_letters(),
+            Source::Services => self.scrape(),
+            Source::Applies => self.mark_applies(),
+        };
+        if has_succeeded { Outcome::Read(started.elapsed()) } else { Outcome::Failed }
+    }
+
+    /// Saves the muted groups. If that fails, they stay muted until the console stops.
+    pub(crate) fn save_muted_groups(&self) {
+        let _saving = lock(&self.saving);
+        let Some((cluster_id, text)) = self.polled().muted.saved_form() else { return };
+        let saved = self.system.save_muted_groups(&cluster_id, &text);
+        self.polled().muted.problem = saved.err();
+    }
+
+    fn sample(&self) -> Outcome {
+        let sample = self.system.now();
+        let (took, has_failed) = (sample.took, sample.groups.is_err());
+        let mut polled = self.polled();
+        let line = polled.record_sample(sample);
+        let PolledState { muted, sample, .. } = &mut *polled;
+        let has_unmuted = muted.unmute_active(sample.groups.iter().flatten());
+        drop(polled);
+        if let Some(line) = line {
+            self.system.remember(&line);
+        }
+        if has_unmuted {
+            self.save_muted_groups();
+        }
+        if has_failed { Outcome::Failed } else { Outcome::Read(took) }
+    }
+
+    fn check_brokers(&self) -> bool {
+        let responses = self.system.pulse();
+        self.polled().record_liveness(responses);
+        true
+    }
+
+    fn compare(&self) -> bool {
+        let (comparison, topology) = (self.system.compare().map(Arc::new), self.system.topology());
+        let mut polled = self.polled();
+        (polled.comparison, polled.topology) = (comparison, topology);
+        polled.comparison.is_ok()
+    }
+
+    fn read_layout(&self) -> bool {
+        let layout = self.system.layout();
+        let unseen = layout.as_ref().ok().filter(|layout| !self.polled().muted.is_of(&layout.cluster_id));
+        if let Some(layout) = unseen {
+            let saved = self.system.load_muted_groups(&layout.cluster_id);
+            self.polled().muted.restore(&layout.cluster_id, saved.as_deref());
+        }
+        let has_succeeded = layout.is_ok();
+        self.polled().record_layout(layout);
+        has_succeeded
+    }
+
+    fn count_dead_letters(&self) -> bool {
+        if self.system.topology().is_none() {
+            return true;
+        }
+        let queues = self.system.dead_letters();
+        let mut polled = self.polled();
+        polled.has_more_dead_letters = queues.iter().flatten().any(|queue| !queue.is_whole);
+        polled.dead_letters = queues.map(|queues| queues.iter().map(|queue| queue.waiting).sum());
+        polled.dead_letters.is_ok()
+    }
+
+    fn scrape(&self) -> bool {
+        let (topology, scrapes) = (self.system.topology(), self.system.scrape());
+        let PolledState { instances, events, series, .. } = &mut *self.polled();
+        instances.update(scrapes, events);
+        if let Some(topology) = topology {
+            instances.record(&topology, series, now());
+        }
+        true
+    }
+
+    fn mark_applies(&self) -> bool {
+        let Ok(applies) = self.system.applies() else { return false };
+        let events = &mut self.polled().events;
+        for apply in applies.into_iter().filter(|apply| apply.at_ms + DAY_MS > now()) {
+            events.add(Event {
+                at_ms: apply.at_ms,
+                kind: EventKind::Apply,
+                subject: String::new(),
+                text: apply.summary,
+            });
+        }
+        true
+    }
+}
