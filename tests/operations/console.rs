@@ -2,6 +2,7 @@
 
 mod acls;
 mod charts;
+mod layout;
 mod manifest;
 mod messages;
 mod navigation;
