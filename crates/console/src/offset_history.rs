@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::iter;
 
+use crate::varint;
+
 /// The maximum size of an encoded delta: three varints of up to ten bytes each.
 const MAX_DELTA_BYTES: usize = 30;
 
@@ -58,7 +60,7 @@ impl OffsetHistory {
                     // The buffer stops growing once it covers its time span, so doubling could waste half of it.
                     self.deltas.reserve_exact(MAX_DELTA_BYTES + self.deltas.len() / 4);
                 }
-                last.delta_to(point).into_iter().for_each(|number| write_varint(&mut self.deltas, number));
+                last.delta_to(point).into_iter().for_each(|number| varint::write(&mut self.deltas, number));
                 *last = point;
             }
         }
@@ -90,32 +92,8 @@ impl OffsetHistory {
     }
 }
 
-/// Writes a zigzag varint, so that a number near 0 takes one byte whatever its sign.
-fn write_varint(deltas: &mut VecDeque<u8>, number: i64) {
-    let mut rest = ((number << 1) ^ (number >> 63)).cast_unsigned();
-    loop {
-        let [low, ..] = rest.to_le_bytes();
-        rest >>= 7;
-        if rest == 0 {
-            return deltas.push_back(low);
-        }
-        deltas.push_back(low | 0x80);
-    }
-}
-
 fn read_delta(deltas: &mut impl Iterator<Item = u8>) -> Option<[i64; 3]> {
-    let mut number = || {
-        let (mut number, mut shift) = (0_u64, 0);
-        loop {
-            let byte = deltas.next()?;
-            number |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Some((number >> 1).cast_signed() ^ -(number & 1).cast_signed());
-            }
-            shift += 7;
-        }
-    };
-    Some([number()?, number()?, number()?])
+    Some([varint::read(deltas)?, varint::read(deltas)?, varint::read(deltas)?])
 }
 
 #[cfg(test)]

@@ -3,10 +3,14 @@
 //! Each series is stored at three resolutions. A run of equal values is stored as two points. A period without samples
 //! is a gap, and is never interpolated.
 
-use std::collections::{BTreeMap, VecDeque};
+mod tier;
+
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+
+use self::tier::Tier;
 
 /// The step and the span of each resolution, in seconds.
 const TIERS: [(u32, u32); 3] = [(5, 600), (30, 3600), (300, 86_400)];
@@ -118,19 +122,12 @@ pub(crate) type Point = (u32, f32);
 
 /// All series.
 #[derive(Debug, Default)]
-pub(crate) struct Store(BTreeMap<Key, Series>);
+pub(crate) struct Store(BTreeMap<Key, Box<Series>>);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Series {
     tiers: [Tier; 3],
     latest: Point,
-}
-
-#[derive(Debug, Default)]
-struct Tier {
-    points: VecDeque<Point>,
-    /// The number of samples in the last point.
-    samples: u16,
 }
 
 impl Store {
@@ -165,20 +162,20 @@ impl Store {
     /// The points in a range, oldest first, preceded by the last earlier point so that the line starts at the edge.
     pub(crate) fn points(&self, key: &Key, range: Range, now_ms: u64) -> Vec<Point> {
         let Some(series) = self.0.get(key) else { return Vec::new() };
-        let points = &series.tiers[range.tier()].points;
+        let mut points: Vec<Point> = series.tiers[range.tier()].points().collect();
         let start = seconds(now_ms).saturating_sub(range.seconds());
         match points.partition_point(|(at, _)| *at < start) {
             before if before == points.len() => Vec::new(),
-            before => points.range(before.saturating_sub(1)..).copied().collect(),
+            before => points.split_off(before.saturating_sub(1)),
         }
     }
 
     /// The mean or maximum of each series since `since_ms`. Series without such samples are omitted.
     pub(crate) fn summaries(&self, since_ms: u64) -> impl Iterator<Item = (&Key, f32)> {
         self.0.iter().filter_map(move |(key, series)| {
-            let points = series.tiers[0].points.iter().filter(|(_, value)| !value.is_nan());
+            let points = series.tiers[0].points().filter(|(_, value)| !value.is_nan());
             let (mut sum, mut weights, mut peak, mut previous) = (0.0, 0.0, f32::MIN, seconds(since_ms));
-            for &(at, value) in points.filter(|(at, _)| *at > seconds(since_ms)) {
+            for (at, value) in points.filter(|(at, _)| *at > seconds(since_ms)) {
                 // Weight each point by the time since the previous one, since equal values are merged.
                 let weight = f32::from(u16::try_from((at - previous).min(SPARSE_GAP)).unwrap_or(u16::MAX));
                 (sum, weights, peak, previous) = (sum + value * weight, weights + weight, peak.max(value), at);
@@ -198,45 +195,19 @@ impl Store {
         if !point.1.is_finite() {
             return;
         }
-        let series = self.0.entry(key).or_default();
+        let series = self
+            .0
+            .entry(key)
+            .or_insert_with(|| Box::new(Series { tiers: TIERS.map(|(step, _)| Tier::new(step)), latest: (0, 0.0) }));
         let Some(pause) = point.0.checked_sub(series.latest.0) else { return };
         for (tier, (step, span)) in series.tiers.iter_mut().zip(TIERS) {
-            if pause > gap.max(2 * step) && !tier.points.is_empty() {
+            if pause > gap.max(2 * step) && !tier.is_empty() {
                 tier.push((series.latest.0 + 1, f32::NAN));
             }
-            tier.add(point, step, metric);
-            while tier.points.get(1).is_some_and(|(at, _)| at + span < point.0) {
-                tier.points.pop_front();
-            }
+            tier.add(point, metric);
+            tier.remove_before(point.0.saturating_sub(span));
         }
         series.latest = point;
-    }
-}
-
-impl Tier {
-    fn add(&mut self, (at, value): Point, step: u32, metric: Metric) {
-        match self.points.back_mut() {
-            Some(last) if last.0 / step == at / step && !last.1.is_nan() => {
-                self.samples = self.samples.saturating_add(1);
-                let mean = last.1 + (value - last.1) / f32::from(self.samples);
-                *last = (at, if metric.shows_peaks() { last.1.max(value) } else { mean });
-            }
-            _ => self.push((at, value)),
-        }
-    }
-
-    fn push(&mut self, point: Point) {
-        let length = self.points.len();
-        let is_equal = |back: usize| self.points[length - back].1.to_bits() == self.points[length - 1].1.to_bits();
-        if length >= 3 && is_equal(2) && is_equal(3) {
-            self.points.remove(length - 2);
-        }
-        if self.points.len() == self.points.capacity() {
-            // A tier stops growing once it covers its span, so doubling could waste half of it.
-            self.points.reserve_exact(4 + length / 8);
-        }
-        self.points.push_back(point);
-        self.samples = 1;
     }
 }
 
@@ -283,9 +254,9 @@ mod tests {
     }
 
     #[test]
-    fn a_series_takes_at_most_five_kilobytes() {
+    fn a_series_takes_at_most_three_kilobytes() {
         let (store, key) = store(Metric::RecordsIn, (0..100_000_u32).map(|n| (u64::from(n) * 2, f64::from(n))));
-        let bytes: usize = store.0[&key].tiers.iter().map(|tier| tier.points.capacity() * size_of::<Point>()).sum();
-        assert!(bytes <= 5000, "{bytes}");
+        let bytes: usize = store.0[&key].tiers.iter().map(Tier::heap_bytes).sum();
+        assert!(bytes <= 3000, "{bytes}");
     }
 }

@@ -1,5 +1,6 @@
 //! The brokers of a cluster and their replicas.
 
+mod refresh;
 mod read;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -123,10 +123,21 @@ pub(crate) async fn metadata(
     connection: &BrokerConnection,
     topics: Vec<&str>,
 ) -> Result<MetadataResponse, KrafkaError> {
+    request_metadata(connection, &MetadataRequest::for_topics(topics)).await
+}
+
+/// Requests one broker's metadata of the cluster and of every topic.
+pub(crate) async fn all_metadata(connection: &BrokerConnection) -> Result<MetadataResponse, KrafkaError> {
+    request_metadata(connection, &MetadataRequest::all_topics()).await
+}
+
+async fn request_metadata(
+    connection: &BrokerConnection,
+    request: &MetadataRequest,
+) -> Result<MetadataResponse, KrafkaError> {
     let version = connection
         .negotiate_api_version(ApiKey::Metadata, versions::METADATA_MAX, versions::METADATA_MIN)
         .unwrap_or(versions::METADATA_MIN);
-    let request = MetadataRequest::for_topics(topics);
     let mut response =
         connection.send_request(ApiKey::Metadata, version, |buffer| request.encode_versioned(version, buffer)).await?;
     MetadataResponse::decode_versioned(version, &mut response)

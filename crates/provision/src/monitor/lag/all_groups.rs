@@ -11,7 +11,6 @@ use krafka::__private::protocol::ApiKey;
 use krafka::BrokerId;
 use krafka::admin::{DescribeConsumerGroupsOptions, ListConsumerGroupsOptions, OffsetSpec};
 use krafka::error::{ErrorCode, KrafkaError};
-use tokio::time::timeout;
 use topology::ir::Start;
 
 use super::offset_fetch::{self, VERSION};
@@ -132,12 +131,6 @@ impl Cluster {
             Some((topic.name.clone(), ends.sum::<Option<i64>>()?))
         });
         sums.collect()
-    }
-
-    /// Refreshes the metadata of every topic, and returns whether that succeeded.
-    pub(crate) async fn refresh(&self) -> bool {
-        let refreshed = krafka::__private::kafka_metadata(&self.kafka).refresh();
-        matches!(timeout(self.timeouts.call, refreshed).await, Ok(Ok(())))
     }
 
     /// Lists every group with its coordinator. Also returns the error of a broker that did not list its groups, if any.

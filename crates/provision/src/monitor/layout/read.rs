@@ -3,12 +3,17 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use krafka::__private::protocol::{
+    ApiKey, ListOffsetsRequest, ListOffsetsRequestPartition, ListOffsetsRequestTopic, ListOffsetsResponse,
+    VersionedDecode, VersionedEncode, versions,
+};
 use krafka::admin::{
-    DescribeFeaturesOptions, DescribeLogDirsOptions, DescribeMetadataQuorumOptions, LogDirDescription, OffsetSpec,
+    DescribeFeaturesOptions, DescribeLogDirsOptions, DescribeMetadataQuorumOptions, LogDirDescription,
 };
 use krafka::error::{KrafkaError, ProtocolErrorKind};
 use krafka::{BrokerInfo, TopicInfo};
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 use super::{Broker, Controllers, Folder, Layout, Partition, Reassignment};
 use crate::client::cluster::Cluster;
@@ -34,6 +39,10 @@ const RELEASES: [(i16, &str); 15] = [
     (30, "4.3"),
     (31, "4.4"),
 ];
+
+/// The timestamps with which ListOffsets asks for the log start offset and for the high watermark.
+const EARLIEST: i64 = -2;
+const LATEST: i64 = -1;
 
 type Topics = BTreeMap<String, Vec<Partition>>;
 
@@ -98,19 +107,56 @@ impl Cluster {
     }
 
     /// Adds the log start offset and the end offset of each partition whose leader responds.
-    async fn add_offsets(&self, topics: &mut Topics) {
-        let mut all = BTreeMap::new();
-        for (topic, partitions) in &*topics {
-            all.extend(partitions.iter().map(|partition| ((topic.clone(), partition.number), 0)));
+    async fn add_offsets(self: &Arc<Self>, topics: &mut Topics) {
+        let mut led: BTreeMap<i32, Vec<ListOffsetsRequestTopic>> = BTreeMap::new();
+        for (name, partition) in topics.iter().flat_map(|(name, all)| all.iter().map(move |one| (name, one))) {
+            let Some(leader) = partition.leader else { continue };
+            let asked = ListOffsetsRequestPartition {
+                partition_index: partition.number,
+                current_leader_epoch: -1,
+                timestamp: EARLIEST,
+            };
+            let topics = led.entry(leader).or_default();
+            match topics.last_mut().filter(|topic| topic.name == *name) {
+                Some(topic) => topic.partitions.push(asked),
+                None => topics.push(ListOffsetsRequestTopic { name: name.clone(), partitions: vec![asked] }),
+            }
         }
-        let (firsts, ends) =
-            tokio::join!(self.offsets(&all, OffsetSpec::Earliest), self.offsets(&all, OffsetSpec::Latest));
-        let (firsts, ends) = (firsts.unwrap_or_default(), ends.unwrap_or_default());
-        for (topic, partitions) in topics {
-            let mut id = (topic.clone(), 0);
-            for partition in partitions {
-                id.1 = partition.number;
-                (partition.first, partition.end) = (firsts.get(&id).copied(), ends.get(&id).copied());
+        let mut tasks = JoinSet::new();
+        for (leader, topics) in led {
+            let cluster = Arc::clone(self);
+            tasks.spawn(async move { timeout(cluster.timeouts.call, cluster.watermarks(leader, topics)).await.ok()? });
+        }
+        while let Some(responses) = tasks.join_next().await {
+            let Ok(Some([firsts, ends])) = responses else { continue };
+            set_offsets(topics, firsts, |partition| &mut partition.first);
+            set_offsets(topics, ends, |partition| &mut partition.end);
+        }
+    }
+
+    /// Asks a leader for the earliest offsets and then for the latest. The library's own call takes a kilobyte for each
+    /// partition, and retries an offline one until its deadline.
+    async fn watermarks(&self, leader: i32, topics: Vec<ListOffsetsRequestTopic>) -> Option<[ListOffsetsResponse; 2]> {
+        let connection = krafka::__private::kafka_metadata(&self.kafka).get_broker_connection(leader).await.ok()?;
+        let api = ApiKey::ListOffsets;
+        let version = connection.negotiate_api_version(api, versions::LIST_OFFSETS_MAX, versions::LIST_OFFSETS_MIN)?;
+        let mut request = ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms: None };
+        let mut firsts =
+            connection.send_request(api, version, |buffer| request.encode_versioned(version, buffer)).await.ok()?;
+        request.topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(|asked| asked.timestamp = LATEST);
+        let mut ends =
+            connection.send_request(api, version, |buffer| request.encode_versioned(version, buffer)).await.ok()?;
+        let decode = |bytes| ListOffsetsResponse::decode_versioned(version, bytes).ok();
+        Some([decode(&mut firsts)?, decode(&mut ends)?])
+    }
+}
+
+fn set_offsets(topics: &mut Topics, response: ListOffsetsResponse, field: fn(&mut Partition) -> &mut Option<i64>) {
+    for topic in response.topics {
+        let Some(partitions) = topics.get_mut(&topic.name) else { continue };
+        for found in topic.partitions.iter().filter(|found| found.error_code.is_ok() && found.offset >= 0) {
+            if let Ok(index) = partitions.binary_search_by_key(&found.partition_index, |partition| partition.number) {
+                *field(&mut partitions[index]) = Some(found.offset);
             }
         }
     }

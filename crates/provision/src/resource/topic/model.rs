@@ -1,7 +1,7 @@
 //! The declared state, the observed state and the changes of topics, and the groups that consume them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use serde::{Deserialize, Serialize};
 use topology::Topology;
@@ -64,7 +64,7 @@ pub struct ObservedTopic {
 }
 
 /// The default topic configs, by name. Cheap to clone, because thousands of topics share them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "BTreeMap<String, String>", into = "BTreeMap<String, String>")]
 pub struct Defaults(Arc<BTreeMap<String, String>>);
 
@@ -227,6 +227,14 @@ impl Defaults {
     /// The value of a config, if the cluster reports it.
     pub fn get(&self, key: &str) -> Option<&String> {
         self.0.get(key)
+    }
+}
+
+impl Default for Defaults {
+    /// Shares one empty map among the topics whose configs were not read.
+    fn default() -> Self {
+        static EMPTY: LazyLock<Defaults> = LazyLock::new(|| Defaults(Arc::default()));
+        EMPTY.clone()
     }
 }
 
