@@ -7,6 +7,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Some metadata cannot be read from the cluster or the registry; the console shows details" }
+      - alert: ConsoleDataStale
+        expr: topology_poll_stale == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "The console has no current data from its {{ $labels.source }} poll, so other alerts may be wrong or missing" }
       - alert: ConsoleDown
         expr: absent(kminion_exporter_up)
         for: 5m
