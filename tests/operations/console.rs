@@ -1,12 +1,14 @@
 //! Tests the pages and the JSON API of `console`, and its access control.
 
 mod acls;
+mod brokers;
 mod charts;
 mod layout;
 mod manifest;
 mod messages;
 mod navigation;
 mod proxy;
+mod muting;
 mod services;
 mod graph;
 mod schemas;

@@ -5,7 +5,7 @@ use launch::state::State;
 use launch::status::{ProcessStatus, Status};
 use operate::internal::local::{Endpoints, running};
 use operate::internal::{connect, group_status};
-use provision::{GroupStatus, Subscription};
+use provision::{ClusterLiveness, GroupStatus, Subscription};
 use serde_json::{Value, json};
 
 use crate::args::{Format, StatusArgs};
@@ -33,11 +33,18 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         }
         return Ok(ExitStatus::Clean);
     };
-    let (status, groups) = interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
+    let (status, groups, brokers) = interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
     let statuses = group_status::of(&status).unwrap_or_default();
     match args.format {
-        Format::Human => scope.terminal.result(&text(&status, &groups, &statuses)),
-        Format::Json => scope.terminal.result(&format!("{:#}\n", document(&status, &groups, &statuses)?)),
+        Format::Human => scope.terminal.result(&(text(&status, &groups, &statuses) + &failed_brokers(&brokers))),
+        Format::Json => {
+            let mut document = document(&status, &groups, &statuses)?;
+            match &brokers {
+                Ok(liveness) => document["brokers"] = json!(liveness.brokers),
+                Err(reason) => document["brokers_problem"] = json!(reason),
+            }
+            scope.terminal.result(&format!("{document:#}\n"));
+        }
     }
     Ok(ExitStatus::Clean)
 }
@@ -45,11 +52,15 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
 /// The lag of the consumer groups, or why it is unavailable.
 type Groups = Result<Vec<GroupStatus>, String>;
 
-/// Observes the processes and the groups. The processes are shown even if the manifest has errors, although groups may
+/// Every broker that is live or has replicas, or why they are unknown.
+type Brokers = Result<ClusterLiveness, String>;
+
+/// Observes the processes, the groups and the brokers. The processes are shown even if the manifest has errors, although groups may
 /// then be missing.
-async fn observe(project: &Project, state: State) -> (Status, Groups) {
+async fn observe(project: &Project, state: State) -> (Status, Groups, Brokers) {
     let Some(topology) = &project.topology else {
-        return (Status::observe(state).await, Err("the manifest cannot be read".to_owned()));
+        let reason = "the manifest cannot be read";
+        return (Status::observe(state).await, Err(reason.to_owned()), Err(reason.to_owned()));
     };
     let subscriptions = Subscription::all(&topology.with_environment(Some(&state.environment)));
     let environment = topology.environment(Some(&state.environment));
@@ -59,9 +70,26 @@ async fn observe(project: &Project, state: State) -> (Status, Groups) {
             .map_err(|failure| failure.sentence()),
         _ => Err("the cluster is not running yet".to_owned()),
     };
-    let lag =
-        async { provision::subscription_lag(&connection?, &subscriptions).await.map_err(|error| error.to_string()) };
-    tokio::join!(Status::observe(state), lag)
+    let lag = async {
+        provision::subscription_lag(connection.as_ref()?, &subscriptions).await.map_err(|error| error.to_string())
+    };
+    let brokers =
+        async { provision::liveness::expected_brokers(connection.as_ref()?).await.map_err(|error| error.to_string()) };
+    tokio::join!(Status::observe(state), lag, brokers)
+}
+
+/// A line for each broker that is down. If the cluster cannot be reached, the line about lag has said so.
+fn failed_brokers(brokers: &Brokers) -> String {
+    let Ok(ClusterLiveness { brokers }) = brokers else { return String::new() };
+    let up = brokers.iter().filter(|broker| broker.problem.is_none()).count();
+    let failed = brokers
+        .iter()
+        .filter_map(|broker| Some(format!("broker {} is down: {}\n", broker.id, broker.problem.as_ref()?)));
+    if up == brokers.len() {
+        String::new()
+    } else {
+        format!("\nbrokers {up} / {}\n{}", brokers.len(), failed.collect::<String>())
+    }
 }
 
 fn text(status: &Status, groups: &Groups, statuses: &GroupStatuses) -> String {

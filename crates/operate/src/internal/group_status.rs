@@ -38,9 +38,11 @@ impl GroupVerdict {
 #[derive(Deserialize)]
 struct Document {
     groups: Vec<GroupVerdict>,
+    #[serde(default)]
+    freshness: serde_json::Value,
 }
 
-/// `None` if no console is running or it does not respond.
+/// `None` if no console is running, it does not respond, or its data is stale.
 pub fn of(status: &Status) -> Option<GroupStatuses> {
     let address = status.endpoints.get(PROCESS)?;
     let agent: Agent = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).proxy(None).build().into();
@@ -49,5 +51,8 @@ pub fn of(status: &Status) -> Option<GroupStatuses> {
         request = request.header("Authorization", format!("Bearer {token}"));
     }
     let document: Document = request.call().ok()?.body_mut().read_json().ok()?;
+    if document.freshness["groups"]["stale"] == true {
+        return None;
+    }
     Some(document.groups.into_iter().map(|status| (status.group.clone(), status)).collect())
 }

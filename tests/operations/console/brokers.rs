@@ -1,0 +1,153 @@
+//! Tests the console while brokers fail, return or respond slowly, and the settings of brokers and topics.
+
+use std::time::Duration;
+
+use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::client::DefaultClientContext;
+use serde_json::Value;
+use tempfile::TempDir;
+use topology_tests::binary::assert_contains;
+use topology_tests::cluster::Cluster;
+use topology_tests::{poll, ports};
+
+use super::Console;
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+fn admin(cluster: &Cluster) -> AdminClient<DefaultClientContext> {
+    cluster.client_config().create().expect("a valid client config")
+}
+
+fn create(cluster: &Cluster, topic: &NewTopic<'_>) {
+    let (admin, runtime) = (admin(cluster), tokio::runtime::Runtime::new().expect("a runtime can be created"));
+    let created = runtime.block_on(admin.create_topics([topic], &AdminOptions::new())).expect("the cluster responds");
+    assert!(created.iter().all(Result::is_ok), "{created:?}");
+}
+
+/// Three brokers, each with a replica of the 30 partitions of `orders`.
+fn cluster() -> Cluster {
+    let cluster = Cluster::start();
+    create(&cluster, &NewTopic::new("orders", 30, TopicReplication::Fixed(3)).set("retention.ms", "259200000"));
+    cluster
+}
+
+fn without_manifest(cluster: &Cluster, flags: &[&str]) -> (Console, TempDir) {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    (Console::start_in(folder.path(), &[&["--bootstrap-servers", &cluster.servers], flags].concat(), &[]), folder)
+}
+
+/// Waits until librdkafka sees broker 2 outside every ISR, and returns the number of partitions.
+fn under_replicated(cluster: &Cluster) -> usize {
+    let admin = admin(cluster);
+    poll::until("broker 2 has left every ISR", 30, || {
+        let metadata = admin.inner().fetch_metadata(None, TIMEOUT).map_err(|error| error.to_string())?;
+        let partitions: Vec<_> =
+            metadata.topics().iter().flat_map(rdkafka::metadata::MetadataTopic::partitions).collect();
+        if partitions.iter().any(|partition| partition.isr().contains(&2)) {
+            Err(String::new())
+        } else {
+            Ok(partitions.len())
+        }
+    })
+}
+
+#[test]
+fn a_broker_that_failed_before_the_start_is_counted_until_it_returns() {
+    let cluster = cluster();
+    cluster.fault(&["stop", "2"]);
+    let count = under_replicated(&cluster);
+    let (console, _folder) = without_manifest(&cluster, &[]);
+    let tiles = ["<dd>2 / 3", &format!("<dd>{count}<"), "Broker 2 is down."];
+    assert_contains(&console.wait_for_text("/", tiles[1]), &tiles);
+    let page = console.get("/brokers", None).1;
+    assert_contains(&page, &tiles);
+    assert_eq!(
+        page.matches(&format!("\">{count}</td>")).count(),
+        4,
+        "three even shares, and one count out of ISR: {page}"
+    );
+    let metrics = console.get("/metrics", None).1;
+    let partitions = format!("\ntopology_partitions_under_replicated {count}\n");
+    assert_contains(&metrics, &["topology_broker_up{broker_id=\"2\"} 0\n", &partitions]);
+    assert_contains(&console.get("/brokers/2", None).1, &[">Down<", "only the broker itself reports"]);
+
+    cluster.fault(&["start", "2"]);
+    assert_contains(&console.wait_for_text("/", ">No problems<"), &["<dd>3 / 3", "broker 2 returned"]);
+}
+
+#[test]
+fn a_failure_ends_the_back_off_and_leaves_no_old_figure() {
+    let mut cluster = cluster();
+    cluster.fault(&["delay", "200ms"]);
+    let (console, _folder) = without_manifest(&cluster, &[]);
+    console.wait_for_text("/", ">No problems<");
+    cluster.fault(&["clear"]);
+    cluster.fault(&["stop", "2"]);
+    let count = under_replicated(&cluster);
+    // After the slow start, the back-off would last 45 seconds.
+    let system = poll::until("the overview has the new count", 20, || {
+        let system = console.document("/api/system");
+        if system["under_replicated_partitions"] == count { Ok(system) } else { Err(system["freshness"].to_string()) }
+    });
+    assert!(system["freshness"]["layout"]["age_ms"].as_u64() < Some(20_000), "{system:#}");
+    assert_eq!((&system["brokers"], &system["attention"][0]["severity"]), (&2.into(), &"critical".into()));
+    console.wait_for_text("/", "broker 2 failed");
+
+    cluster.process.kill();
+    let metrics = poll::until("the failed poll has removed its figures", 30, || {
+        let metrics = console.get("/metrics", None).1;
+        if metrics.contains("\ntopology_partitions_under_replicated ") { Err(metrics) } else { Ok(metrics) }
+    });
+    assert_contains(
+        &metrics,
+        &["topology_poll_age_seconds{source=\"layout\"} ", "topology_poll_stale{source=\"layout\"} 1\n"],
+    );
+    let system = console.document("/api/system");
+    assert!(system["under_replicated_partitions"].is_null() && system["freshness"]["layout"]["failed"] == true);
+    assert_contains(&console.get("/", None).1, &["The state of replicas is unknown.", "<dd>0 / 3"]);
+}
+
+#[test]
+fn all_settings_are_listed_with_their_sources_and_without_secrets() {
+    let cluster = cluster();
+    let registry = format!("http://127.0.0.1:{}", ports::free::<1>()[0]);
+    let (console, _folder) = without_manifest(&cluster, &["--registry-url", &registry]);
+    console.wait_for_text("/", "The schema registry is unavailable.");
+    assert_contains(&console.get("/metrics", None).1, &["\ntopology_registry_up 0\n"]);
+
+    let find = |document: &Value, name: &str| {
+        let mut settings = document["settings"].as_array().into_iter().flatten();
+        settings.find(|setting| setting["name"] == name).unwrap_or_else(|| panic!("{name}: {document}")).clone()
+    };
+    let topic = console.document("/api/topics/orders/config");
+    assert_eq!([&find(&topic, "retention.ms")["source"], &find(&topic, "flush.ms")["source"]], ["topic", "default"]);
+    assert_contains(&console.get("/topics/orders/config", None).1, &["min.cleanable.dirty.ratio", "Kafka default"]);
+    let broker = console.document("/api/brokers/3/config");
+    assert_eq!(find(&broker, "node.id")["value"], "3");
+    let secret = find(&broker, "ssl.key.password");
+    assert!(secret["is_sensitive"] == true && secret["value"].is_null(), "{secret}");
+    assert_contains(&console.get("/brokers/3?search=ssl.key.password", None).1, &["Hidden (sensitive)"]);
+
+    for path in ["/brokers/9", "/brokers/x", "/topics/nope/overview", "/topics/nope/partitions", "/topics/nope/config"]
+    {
+        let (status, page) = console.get(path, None);
+        assert!(
+            status == 404 && page.contains("The cluster has no ") && !page.contains("Throughput"),
+            "{path}: {page}"
+        );
+    }
+    create(&cluster, &NewTopic::new("nope", 2, TopicReplication::Fixed(1)));
+    console.wait_for_text("/topics/nope/overview", "<dt>Partitions</dt><dd>2<");
+}
+
+#[test]
+fn the_expected_brokers_include_one_that_only_has_replicas() {
+    let cluster = cluster();
+    cluster.fault(&["stop", "2"]);
+    under_replicated(&cluster);
+    let connection = provision::Connection::local(cluster.servers.split(',').map(str::to_owned).collect(), None);
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime can be created");
+    let liveness = runtime.block_on(provision::liveness::expected_brokers(&connection)).expect("the cluster responds");
+    let states: Vec<_> = liveness.brokers.iter().map(|broker| (broker.id, broker.problem.is_none())).collect();
+    assert_eq!(states, [(1, true), (2, false), (3, true)]);
+}

@@ -1,0 +1,62 @@
+//! Tests muting an abandoned group in a read-only console without a manifest.
+
+use std::time::Duration;
+
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::{Offset, TopicPartitionList};
+use serde_json::json;
+use topology_tests::binary::assert_contains;
+use topology_tests::poll;
+
+use super::Console;
+use crate::project::TestProject;
+
+const GROUP: &str = "old <b>report</b>";
+
+#[test]
+fn a_muted_group_is_no_problem_until_it_has_a_member() {
+    let project = TestProject::start();
+    project.run(&["topic", "produce", "visits", "--sample", "9"]).expect_code(0);
+    let mut config = project.client();
+    let consumer: BaseConsumer =
+        config.set("group.id", GROUP).set("enable.auto.commit", "false").create().expect("a valid client config");
+    let mut offsets = TopicPartitionList::new();
+    offsets.add_partition_offset("visits", 0, Offset::Offset(4)).expect("a valid offset");
+    consumer.commit(&offsets, CommitMode::Sync).expect("the commit succeeds");
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let state = [("XDG_STATE_HOME", home.path().to_str().expect("the path is UTF-8"))];
+    let start = || Console::start_in(home.path(), &["--bootstrap-servers", &project.servers], &state);
+    let console = start();
+    let page = console.wait_for_text("/", ">1 warning<");
+    assert_contains(&page, &["old &lt;b&gt;report&lt;/b&gt; has stopped on visits.", "The group has no members."]);
+
+    let token = super::messages::input(&page, "token");
+    for (origin, token) in [("http://example.com", token), ("null", token), (console.address.as_str(), "guessed")] {
+        assert_eq!(console.post("/actions/mute", origin, &[("group", GROUP), ("token", token)]).0, 403);
+    }
+    let post = |path, field| console.post(path, &console.address, &[field, ("token", token)]);
+    assert_eq!(post("/actions/mute", ("group", "nobody")).0, 409);
+    let status = || {
+        let metrics = console.get("/metrics", None).1;
+        let is_status = |line: &&str| line.starts_with("topology_consumer_group_verdict") || line.contains("_lag{");
+        metrics.lines().filter(is_status).collect::<Vec<_>>().join("\n")
+    };
+    let before = status();
+    assert_contains(&post("/actions/mute", ("group", GROUP)).1, &[">No problems<", ">1 muted group<"]);
+    assert!(before.contains("stopped") && status() == before, "{before}");
+    assert_contains(&console.get("/groups", None).1, &[">Muted<"]);
+    assert_contains(&post("/actions/unmute", ("group", GROUP)).1, &[">1 warning<"]);
+    assert_contains(&post("/actions/mute", ("all", "yes")).1, &[">No problems<"]);
+
+    drop(console);
+    let console = start();
+    assert_contains(&console.wait_for_text("/", ">1 muted group<"), &[">No problems<"]);
+    consumer.subscribe(&["visits"]).expect("a client can subscribe");
+    poll::until("the group is unmuted", 30, || {
+        drop(consumer.poll(Duration::from_millis(100)));
+        let muted = &console.document("/api/system")["muted_groups"];
+        if *muted == json!([]) { Ok(()) } else { Err(muted.to_string()) }
+    });
+    drop(consumer);
+    console.wait_for_text("/", "has stopped on visits.");
+}
