@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
-use topology_tests::binary;
+use topology_tests::binary::{self, assert_contains};
 
 use crate::project::{TestProject, feed};
 
@@ -81,12 +81,10 @@ fn a_tail_respects_its_start_limit_and_filter() {
     assert_eq!(offsets(&["--from", "1h"]).len(), 40);
     assert!(offsets(&["--from", "2099-01-01"]).is_empty());
     assert_eq!(offsets(&["--filter", "offset > 10 && offset <= 12 && value.amount >= 0"]), [11, 12]);
-    let none = project.run(&["topic", "tail", "orders", "--until-end", "--filter", "value.amuont > 1"]).expect_code(0);
-    assert!(
-        none.stderr.contains("no record matches the filter (40 records read); no record has `value.amuont`"),
-        "{}",
-        none.transcript()
-    );
+    let filtered = |filter| project.run(&["topic", "tail", "orders", "--until-end", "--filter", filter]);
+    let (none, misspelled) = (filtered("headers.x == 'a'").expect_code(0), filtered("value.amuont > 1").expect_code(2));
+    assert_contains(&none.stderr, &["no record matches the filter (40 records read); no record has `headers.x`"]);
+    assert_contains(&misspelled.stderr, &["the schema has no field `value.amuont`; did you mean `amount`?"]);
     insta::assert_snapshot!(
         "tail_usage",
         [

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use records::Point;
 use records::filter::Filter;
+use records::internal::Deserializer;
 
 use super::{Endpoints, ExecutionArgs, Format, ThrottleArgs};
 
@@ -87,9 +88,19 @@ pub(crate) struct TailArgs {
     /// Only this partition. Can be repeated.
     #[arg(long, value_name = "NUMBER")]
     pub(crate) partition: Vec<i32>,
-    /// Only records that match a condition, such as `value.amount > 10 && key == "a"`.
+    /// Only records that match a condition, such as `value.amount > 10 && key == "a"`, or that contain a text.
     #[arg(long, value_name = "CONDITION")]
     pub(crate) filter: Option<Filter>,
+    /// How to deserialize keys: `auto`, `registry`, `json`, `text`, `integer`, `uuid` or `binary`. `auto` uses the
+    /// manifest, or else detects the format.
+    #[arg(long, value_name = "NAME", default_value = "auto")]
+    pub(crate) key_deserializer: Deserializer,
+    /// How to deserialize values, as for --key-deserializer.
+    #[arg(long, value_name = "NAME", default_value = "auto")]
+    pub(crate) value_deserializer: Deserializer,
+    /// How to deserialize the values of headers, as for --key-deserializer.
+    #[arg(long, value_name = "NAME", default_value = "auto")]
+    pub(crate) header_deserializer: Deserializer,
     /// Exit after this many records.
     #[arg(long, value_name = "N")]
     pub(crate) limit: Option<u64>,

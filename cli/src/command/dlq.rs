@@ -2,6 +2,7 @@
 
 use operate::context::{ClusterContext, VALUE_TYPE};
 use operate::dlq::{DeadLetter, DeadLetterQueue, DlqFilter, DlqReplayOptions};
+use operate::internal::content::Content;
 use records::Place;
 use serde_json::json;
 
@@ -10,7 +11,7 @@ use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::plural::counted;
-use crate::render::record::harmless;
+use crate::render::record::{Formats, harmless, inline};
 use crate::reports;
 use crate::session::Session;
 use crate::table::Table;
@@ -134,9 +135,12 @@ fn details(letter: &DeadLetter) -> String {
     if let Some(name) = content[VALUE_TYPE].as_str() {
         text += &format!("  type     {}\n", harmless(name));
     }
-    for side in ["key", "value"] {
+    for (side, part) in [("key", Content::key(&content)), ("value", Content::value(&content))] {
         let shown = match content["unreadable"].get(side) {
             Some(why) => format!("unreadable: {} ({})", why["reason"].as_str().unwrap_or_default(), why["bytes"]),
+            None if part.format() == Some("binary") || part.decoded().is_some() => {
+                inline(part, Formats::Labelled).unwrap_or_default()
+            }
             None => format!("{:#}", content[side]).replace('\n', "\n           "),
         };
         text += &format!("  {side:<8} {shown}\n");

@@ -1,35 +1,41 @@
 //! Renders a record as one line: position, timestamp, key, value and headers.
 
-use operate::context::Decoded;
+use operate::context::VALUE_TYPE;
+use operate::internal::content::{Content, hex};
 pub(crate) use operate::text::harmless;
-use records::Record;
-use records::decode::Part;
-use records::headers::Header;
-use records::timestamp;
+use records::Place;
 use serde_json::Value;
 
-/// How many bytes of an undecodable key or value are shown.
-const SHOWN_BYTES: usize = 16;
+/// Whether keys and values are preceded by their format.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Formats {
+    /// The manifest declares them, so they are the same in all records.
+    Implied,
+    Labelled,
+}
 
-/// The line, with a final line feed.
-pub(crate) fn line(record: &Record, decoded: &Decoded, color: bool) -> String {
+/// The line for the JSON of a record, with a final line feed.
+pub(crate) fn line(place: &Place, record: &Value, formats: Formats, color: bool) -> String {
     let (dim, red, plain) = if color { ("\x1b[2m", "\x1b[31m", "\x1b[0m") } else { ("", "", "") };
-    let time = record.timestamp.map_or_else(|| "-".to_owned(), timestamp::text);
-    let part = |part: &Part, absent: &str| match part {
-        Part::Null => format!("{dim}{absent}{plain}"),
-        Part::Value { value, .. } => text(value),
-        Part::Unreadable { reason, bytes } if bytes.is_empty() => {
-            format!("{red}unreadable: {}{plain}", harmless(&reason.to_string()))
-        }
-        Part::Unreadable { reason, bytes } => {
-            format!("{red}unreadable: {}{plain} {}", harmless(&reason.to_string()), hexadecimal(bytes))
+    let part = |content: Content<'_>, absent: &str| match (content.failure(), inline(content, formats)) {
+        (None, Some(text)) => text,
+        (None, None) => format!("{dim}{absent}{plain}"),
+        (Some(failure), text) => {
+            let reason = harmless(failure["reason"].as_str().unwrap_or_default());
+            let shown = match text {
+                Some(text) if content.text().is_some() => format!(" {text}"),
+                Some(_) => format!(" ({} bytes: {})", content.size(), &hex(&content.bytes(usize::MAX))[2..]),
+                None => String::new(),
+            };
+            format!("{red}unreadable: {reason}{plain}{shown}")
         }
     };
-    let (key, value) = (part(&decoded.key, "-"), part(&decoded.value, "(tombstone)"));
-    let value_type = decoded.value_type.as_deref().map(|name| harmless(name) + " ").unwrap_or_default();
-    let mut line = format!("{dim}{}  {time}{plain}  {key}  {value_type}{value}", record.place);
-    for header in &record.headers {
-        line += &format!("  {dim}{}={}{plain}", harmless(&header.name()), header_text(header));
+    let (key, value) = (part(Content::key(record), "-"), part(Content::value(record), "(tombstone)"));
+    let value_type = record[VALUE_TYPE].as_str().map(|name| harmless(name) + " ").unwrap_or_default();
+    let time = record["timestamp"].as_str().unwrap_or("-");
+    let mut line = format!("{dim}{place}  {time}{plain}  {key}  {value_type}{value}");
+    for (name, content) in Content::headers(record) {
+        line += &format!("  {dim}{name}={}{plain}", header(content));
     }
     line + "\n"
 }
@@ -42,13 +48,17 @@ pub(crate) fn text(value: &Value) -> String {
     }
 }
 
-fn header_text(header: &Header) -> String {
-    let Some(bytes) = &header.value else { return "null".to_owned() };
-    std::str::from_utf8(bytes).map_or_else(|_| hexadecimal(bytes), |value| text(&value.into()))
+fn header(content: Content<'_>) -> String {
+    let flag = if content.failure().is_some() { "(unreadable) " } else { "" };
+    inline(content, Formats::Labelled).map_or_else(|| "null".to_owned(), |text| format!("{flag}{text}"))
 }
 
-fn hexadecimal(bytes: &[u8]) -> String {
-    let shown: String = bytes.iter().take(SHOWN_BYTES).map(|byte| format!("{byte:02x}")).collect();
-    let more = if bytes.len() > SHOWN_BYTES { "..." } else { "" };
-    format!("({} bytes: {shown}{more})", bytes.len())
+/// The content with its label; `None` for null. Text needs no label, and binary data is recognizable by its `0x`.
+pub(crate) fn inline(content: Content<'_>, formats: Formats) -> Option<String> {
+    let text = content.line(usize::MAX)?;
+    Some(match content.format()? {
+        "text" | "uuid_text" | "binary" => text,
+        _ if formats == Formats::Implied => text,
+        format => format!("({format}) {text}"),
+    })
 }

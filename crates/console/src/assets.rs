@@ -16,6 +16,7 @@ const STYLE: &str = concat!(
     include_str!("assets/components.css"),
     include_str!("assets/manifest.css"),
     include_str!("assets/messages.css"),
+    include_str!("assets/record.css"),
     include_str!("assets/services.css"),
     include_str!("assets/overview.css"),
     include_str!("assets/graph.css"),

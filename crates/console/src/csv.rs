@@ -1,27 +1,52 @@
 //! Writes records as CSV ([RFC 4180](https://www.rfc-editor.org/rfc/rfc4180)) that is safe to open in a spreadsheet.
+//!
+//! A spreadsheet trims text and rounds numbers, so the bytes of each key and value are also written in hexadecimal.
 
+use monitoring::content::{Content, hex};
 use serde_json::Value;
 
 use crate::ui::json;
 
-const COLUMNS: [&str; 9] =
-    ["topic", "partition", "offset", "timestamp", "key", "value", "headers", "value_type", "unreadable"];
+/// The columns that are fields of a record's JSON.
+const FIELDS: [&str; 14] = [
+    "topic",
+    "partition",
+    "offset",
+    "timestamp",
+    "key",
+    "value",
+    "headers",
+    "value_type",
+    "unreadable",
+    "key_format",
+    "value_format",
+    "key_decoded",
+    "value_decoded",
+    "header_list",
+];
 
 /// A spreadsheet evaluates a cell that starts with one of these characters.
 const FORMULA_PREFIXES: [char; 7] = ['=', '+', '-', '@', '\t', '\r', '\n'];
 
 /// A header line, and one line for each record.
 pub(crate) fn records<'a>(records: impl IntoIterator<Item = &'a Value>) -> String {
-    let lines = records.into_iter().map(|record| COLUMNS.map(|column| cell(&record[column])).join(","));
-    [COLUMNS.join(",")].into_iter().chain(lines).map(|line| line + "\r\n").collect()
+    let header = FIELDS.join(",") + ",key_hex,value_hex";
+    [header].into_iter().chain(records.into_iter().map(line)).map(|line| line + "\r\n").collect()
 }
 
-/// Null is an empty cell. Everything else is quoted, so that an empty string differs from null.
+fn line(record: &Value) -> String {
+    let bytes = |content: Content<'_>| cell(&content.format().map(|_| hex(&content.bytes(usize::MAX))).into());
+    let bytes = [Content::key(record), Content::value(record)].map(bytes);
+    FIELDS.iter().map(|field| cell(&record[field])).chain(bytes).collect::<Vec<_>>().join(",")
+}
+
+/// Null is an empty cell. Everything else is quoted, so that an empty string differs from null. Text that looks like
+/// a guarded formula is guarded too, so that the guard can be removed again.
 fn cell(value: &Value) -> String {
     if value.is_null() {
         return String::new();
     }
     let text = json::text(value);
-    let guard = if text.trim_start_matches(' ').starts_with(FORMULA_PREFIXES) { "'" } else { "" };
+    let guard = if text.trim_start_matches([' ', '\'']).starts_with(FORMULA_PREFIXES) { "'" } else { "" };
     format!("\"{guard}{}\"", text.replace('"', "\"\""))
 }

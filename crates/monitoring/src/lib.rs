@@ -4,6 +4,8 @@
 //! not link a web server. A `String` error is a message for the user.
 
 mod apply;
+#[doc(hidden)]
+pub mod content;
 pub mod messages;
 mod services;
 mod schema_fields;

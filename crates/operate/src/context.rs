@@ -24,7 +24,6 @@ use topology::ir;
 use crate::failure::Failure;
 use crate::interrupt;
 
-pub(crate) use self::decoded::FORBIDDEN_NULL;
 pub use self::decoded::{Decoded, VALUE_TYPE};
 pub use self::encoders::Encoders;
 pub(crate) use self::encoders::simple_name;
@@ -106,20 +105,6 @@ impl ClusterContext {
             .filter(|service| service.is_aggregate())
             .find(|service| service.writes().any(|id| topology[id.value].name.as_str() == topic));
         found.map(|service| service.name.as_str())
-    }
-
-    /// The types of the key and the value of a record. For a dead letter, these are the types of its original topic.
-    pub(crate) fn payloads(&self, record: &Record) -> (Payload, Payload) {
-        self.origin(record).map_or((Payload::Unknown, Payload::Unknown), |topic| {
-            (payload(topic.key.value), payload(topic.value.value))
-        })
-    }
-
-    /// The declared topic that a record was written to. For a dead letter, this is the topic of the original record.
-    fn origin(&self, record: &Record) -> Option<&ir::Topic> {
-        let origin = record.headers.iter().find(|header| header.name == b"topology-topic");
-        let origin = origin.and_then(|header| std::str::from_utf8(header.value.as_deref()?).ok());
-        origin.and_then(|topic| self.declared(topic)).or_else(|| self.declared(&record.place.topic))
     }
 
     /// A client that fetches schemas by id.

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 use topology::ir::Service;
 
-use crate::context::{ClusterContext, Decoded, Owner, VALUE_TYPE};
+use crate::context::{ClusterContext, Decoded, Owner};
 use crate::failure::Failure;
 use crate::interrupt;
 
@@ -175,11 +175,18 @@ impl<'c> DeadLetterQueue<'c> {
         record: &Record,
         headers: DeadLetterHeaders,
     ) -> Result<DeadLetter, Failure> {
-        let mut original = record.clone();
-        original.headers.retain(|header| !header.name.starts_with(b"topology-"));
-        let document = Decoded::of(self.context, decoder, record)?.document(&original);
-        let fields = ["key", "value", "headers", "key_schema", "value_schema", VALUE_TYPE, "unreadable"];
-        let content = fields.into_iter().filter_map(|field| Some((field.to_owned(), document.get(field)?.clone())));
+        // The header that names the original topic selects the types, so it is removed only after decoding.
+        let (_, mut document) = Decoded::with_document(self.context, decoder, record)?;
+        let is_original = |name: &str| !name.starts_with("topology-");
+        if let Some(headers) = document["headers"].as_object_mut() {
+            headers.retain(|name, _| is_original(name));
+        }
+        if let Some(headers) = document.get_mut("header_list").and_then(Value::as_array_mut) {
+            headers.retain(|header| header["name"].as_str().is_some_and(is_original));
+        }
+        let fields = document.as_object_mut().map(std::mem::take).unwrap_or_default().into_iter();
+        let content =
+            fields.filter(|(name, _)| !["topic", "partition", "offset", "timestamp"].contains(&name.as_str()));
         Ok(DeadLetter { content: content.collect(), ..self.summary(record, headers) })
     }
 

@@ -6,7 +6,7 @@
 //! * [`plan`]: the steps of planning; [`passwords`], [`invocation`]: the other inputs of a run; [`affected`]: the
 //!   services and principals that a plan affects.
 //! * [`local`]: the processes of `topology up`; [`group_status`]: the status of its consumer groups.
-//! * [`console`]: the backend of the console.
+//! * [`console`]: the backend of the console; [`content`]: the notation of keys, values and headers.
 //! * [`registry_export`]: the files of `topology registry export`.
 //! * [`import`]: the input of `topology import`; [`throughput`]: the measurement of `topology cost`.
 
@@ -21,6 +21,8 @@ pub mod console;
 pub mod registry_export;
 pub mod import;
 pub mod throughput;
+
+pub use monitoring::content;
 
 pub mod git {
     pub use crate::git::{Revision, check_revision, deleted_files, file, has_file, is_unborn, working_tree};

@@ -8,4 +8,6 @@ mod input;
 
 pub use self::input::{Input, InputKind};
 pub use self::produce::{Acknowledgement, Draft, ProduceOptions, TopicProducer};
+#[doc(hidden)]
+pub use self::scan::{ScanEvent, ScanProgress};
 pub use self::scan::{ScanSummary, TopicScan};

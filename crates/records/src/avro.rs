@@ -1,9 +1,11 @@
 //! Converts Avro to and from JSON with the lenient dialect of [`codec::dynamic`], and formats its errors.
 //!
 //! * `arena`: converts a parsed schema for the codec.
+//! * `encoded`: navigates encoded values, for filters.
 //! * `sample`: generates random values.
 
 mod arena;
+mod encoded;
 mod sample;
 #[cfg(test)]
 mod tests;
@@ -16,6 +18,7 @@ use serde_json::Value;
 use crate::timestamp;
 use crate::validation::{ValidationError, describe_value};
 
+pub(crate) use encoded::{Encoded, is_optional};
 pub(crate) use sample::sample;
 
 pub(crate) fn codec(document: &Document) -> JsonCodec {

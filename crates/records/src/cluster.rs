@@ -126,6 +126,9 @@ impl Cluster {
             .set("auto.offset.reset", "earliest")
             .set("fetch.wait.max.ms", "100")
             .set("fetch.error.backoff.ms", "50")
+            // By default, a full queue stops fetching for a second, although a scan empties it in milliseconds.
+            .set("fetch.queue.backoff.ms", "5")
+            .set("queued.min.messages", "30000")
             .set("queued.max.messages.kbytes", "16384");
         config
     }

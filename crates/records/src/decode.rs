@@ -1,15 +1,30 @@
 //! Deserializes keys and values with the schemas whose ids they carry.
+//!
+//! Deserialization has two steps. `reading` finds the format of the bytes and validates them, which is all that a
+//! filter needs. `content` then converts them to JSON, for the records that are displayed.
+
+mod reading;
+mod content;
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use codec::dynamic::JsonCodec;
 use schema::Document;
 use serde_json::Value;
 
+pub(crate) use self::content::Content;
+pub(crate) use self::reading::{Reading, Slot};
+use crate::deserializer::{Deserializer, Deserializers};
 use crate::frame::Frame;
-use crate::plain::{self, Payload};
+use crate::plain::Payload;
+use crate::read::Record;
 use crate::validation::ValidationError;
 use crate::{avro, protobuf};
+
+/// The error for a null key or value that the manifest does not allow.
+#[doc(hidden)]
+pub const FORBIDDEN_NULL: &str = "it is null, but the topic does not allow null";
 
 /// Looks up schemas by id.
 pub trait Schemas {
@@ -22,6 +37,12 @@ pub trait Schemas {
     ///
     /// If the lookup fails, so that it is unknown whether the schema exists.
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Self::Error>;
+
+    /// The ids of the schemas of a subject, as far as they are known. They distinguish a record of eight bytes from a
+    /// 64-bit integer. Default: none.
+    fn ids_of(&mut self, _subject: &str) -> Vec<u32> {
+        Vec::new()
+    }
 }
 
 /// A deserialized key or value.
@@ -55,18 +76,59 @@ impl Part {
     }
 }
 
+/// What the manifest declares about the records of a topic.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct RecordTypes<'a> {
+    /// The topic. For a dead letter, this is the topic of the original record.
+    pub topic: &'a str,
+    /// The type of the key.
+    pub key: Payload,
+    /// The type of the value.
+    pub value: Payload,
+    /// Whether a null key is an error.
+    pub requires_key: bool,
+    /// Whether a null value is an error.
+    pub requires_value: bool,
+}
+
 /// Deserializes keys and values, and caches their schemas.
 #[derive(Debug)]
 pub struct Decoder<S> {
     schemas: S,
-    documents: BTreeMap<u32, Result<Document, String>>,
-    avro: BTreeMap<u32, JsonCodec>,
+    deserializers: Deserializers,
+    loaded: BTreeMap<u32, Result<Schema, String>>,
+    /// The schema ids of the key subject and of the value subject of each topic.
+    subjects: BTreeMap<String, [Vec<u32>; 2]>,
+    /// How many lookups for bytes that only resembled the wire format have found no schema.
+    misses: usize,
+}
+
+/// A schema, prepared for decoding.
+#[derive(Debug)]
+pub(crate) enum Schema {
+    Avro { name: Option<String>, codec: JsonCodec },
+    Protobuf(schema::protobuf::Document),
+    Json { name: Option<String>, definition: Value },
 }
 
 impl<S: Schemas> Decoder<S> {
     /// Creates a decoder with an empty schema cache.
     pub fn new(schemas: S) -> Self {
-        Self { schemas, documents: BTreeMap::new(), avro: BTreeMap::new() }
+        let (loaded, subjects) = (BTreeMap::new(), BTreeMap::new());
+        Self { schemas, deserializers: Deserializers::default(), loaded, subjects, misses: 0 }
+    }
+
+    /// Overrides the declared or detected types of records.
+    #[doc(hidden)]
+    pub fn with_deserializers(self, deserializers: Deserializers) -> Self {
+        Self { deserializers, ..self }
+    }
+
+    /// The deserializers that override the types of records.
+    #[doc(hidden)]
+    pub fn deserializers(&self) -> Deserializers {
+        self.deserializers
     }
 
     /// Deserializes a key or a value.
@@ -76,44 +138,49 @@ impl<S: Schemas> Decoder<S> {
     /// If a schema lookup fails. Bytes that do not match their schema are returned as an unreadable [`Part`].
     pub fn read(&mut self, payload: Payload, bytes: Option<&[u8]>) -> Result<Part, S::Error> {
         let Some(bytes) = bytes else { return Ok(Part::Null) };
-        let frame = Frame::of(bytes).filter(|_| matches!(payload, Payload::Schema | Payload::Unknown));
-        let read = match frame {
-            Some(frame) => self.read_framed(frame)?,
-            None => plain::read(payload, bytes),
-        };
-        Ok(match read {
-            Ok(value) => Part::Value { value, schema: frame.map(|frame| frame.schema) },
-            Err(_) if payload == Payload::Unknown => {
-                // The bytes only resembled the wire format.
-                plain::read(payload, bytes).map_or(Part::Null, |value| Part::Value { value, schema: None })
-            }
-            Err(reason) => Part::Unreadable { reason, bytes: bytes.to_vec() },
-        })
+        let reading = self.reading(Deserializer::Auto, payload, Slot::Value(None), bytes)?;
+        Ok(self.content(&reading, Some(bytes)).part())
+    }
+
+    /// Deserializes the key of a record.
+    #[doc(hidden)]
+    pub fn read_key(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Part, S::Error> {
+        let reading = self.key_reading(record, types)?;
+        Ok(self.content(&reading, record.key.as_deref()).part())
     }
 
     /// The unqualified type name of a key or value that was already [read](Self::read).
     pub fn type_name(&self, bytes: &[u8]) -> Option<String> {
         let frame = Frame::of(bytes)?;
-        let name = match self.documents.get(&frame.schema)?.as_ref().ok()? {
-            Document::Protobuf(document) => protobuf::message_name(document, frame.payload),
-            document => document.record_name(),
+        let name = match self.loaded.get(&frame.schema)?.as_ref().ok()? {
+            Schema::Protobuf(document) => Some(protobuf::message_of(document, frame.payload)?.full_name().to_owned()),
+            Schema::Avro { name, .. } | Schema::Json { name, .. } => name.clone(),
         }?;
         name.rsplit('.').next().map(str::to_owned)
     }
 
-    fn read_framed(&mut self, frame: Frame<'_>) -> Result<Result<Value, ValidationError>, S::Error> {
-        if !self.documents.contains_key(&frame.schema) {
-            let found = self.schemas.schema(frame.schema)?;
-            self.documents.insert(frame.schema, found);
-        }
-        Ok(match &self.documents[&frame.schema] {
-            Ok(Document::Avro(document)) => {
-                avro::read(self.avro.entry(frame.schema).or_insert_with(|| avro::codec(document)), frame.payload)
-            }
-            Ok(Document::Protobuf(document)) => protobuf::read(document, frame.payload),
-            Ok(Document::Json(_)) => crate::precision::parse(frame.payload)
-                .map_err(|error| ValidationError::new(format!("not valid JSON: {error}"))),
-            Err(reason) => Err(ValidationError::new(reason.as_str())),
+    pub(crate) fn content<'a>(&'a self, reading: &'a Reading, bytes: Option<&'a [u8]>) -> Content<'a> {
+        let schema = reading.schema.and_then(|id| self.loaded.get(&id)?.as_ref().ok());
+        Content { reading, bytes, schema }
+    }
+
+    fn load(&mut self, id: u32) -> Result<&Result<Schema, String>, S::Error> {
+        Ok(match self.loaded.entry(id) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(self.schemas.schema(id)?.map(Schema::of)),
         })
+    }
+}
+
+impl Schema {
+    fn of(document: Document) -> Self {
+        let name = document.record_name();
+        match document {
+            Document::Avro(document) => Self::Avro { name, codec: avro::codec(&document) },
+            Document::Protobuf(document) => Self::Protobuf(document),
+            Document::Json(document) => {
+                Self::Json { name, definition: serde_json::from_str(&document.source().text).unwrap_or_default() }
+            }
+        }
     }
 }

@@ -8,13 +8,23 @@
 //! | `headers` | strings by name; a list for a repeated name; `{"base64": ".."}` for a value that is not UTF-8 |
 //! | `key_schema`, `value_schema` | schema ids, if any |
 //! | `unreadable` | if deserialization failed: under `key` or `value`, the `reason` and the `bytes` in base64 |
+//!
+//! Those fields can be equal for different bytes. The JSON that the tools print has further fields, which cannot:
+//!
+//! | field | content |
+//! |---|---|
+//! | `key_format`, `value_format` | such as `avro`, `json`, `text`, `int32`, `uuid` or `binary`; absent for null |
+//! | `key_decoded`, `value_decoded` | an integer or a UUID as a string |
+//! | `key_base64`, `value_base64` | the bytes, unless the format is text or they are in `unreadable` |
+//! | `header_list` | the headers in order, each with its `name`, and with `value` and the fields above |
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Map, Value, json};
 
-use crate::decode::Part;
+use crate::decode::{Content, Decoder, Part, RecordTypes, Schemas};
 use crate::headers::Header;
+use crate::plain::{self, Payload};
 use crate::read::Record;
 use crate::timestamp;
 use crate::validation::{ValidationError, describe_value};
@@ -34,10 +44,7 @@ pub fn document(record: &Record, key: &Part, value: &Part) -> Value {
     for (name, part) in [("key", key), ("value", value)] {
         match part {
             Part::Value { schema: Some(id), .. } => document[format!("{name}_schema")] = (*id).into(),
-            Part::Unreadable { reason, bytes } => {
-                let details = json!({ "reason": reason.to_string(), "bytes": BASE64.encode(bytes) });
-                unreadable.insert(name.to_owned(), details);
-            }
+            Part::Unreadable { reason, bytes } => drop(unreadable.insert(name.to_owned(), failure(reason, bytes))),
             Part::Null | Part::Value { .. } => {}
         }
     }
@@ -45,6 +52,111 @@ pub fn document(record: &Record, key: &Part, value: &Part) -> Value {
         document["unreadable"] = unreadable.into();
     }
     document
+}
+
+/// A deserialized record.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Described {
+    /// The key.
+    pub key: Part,
+    /// The value.
+    pub value: Part,
+    /// The record as JSON, with the formats and the bytes of its parts.
+    pub document: Value,
+}
+
+/// Deserializes a whole record.
+#[doc(hidden)]
+pub fn describe<S: Schemas>(
+    record: &Record,
+    types: RecordTypes<'_>,
+    decoder: &mut Decoder<S>,
+) -> Result<Described, S::Error> {
+    let (key, value) = (decoder.key_reading(record, types)?, decoder.value_reading(record, types)?);
+    let header_readings = decoder.header_readings(record)?;
+    let contents = [decoder.content(&key, record.key.as_deref()), decoder.content(&value, record.value.as_deref())];
+    let [key, value] = contents.map(Content::part);
+    let mut document = document(record, &key, &value);
+    if let Some(unreadable) = unreadable(contents[0], contents[1]) {
+        document["unreadable"] = unreadable;
+    }
+    add_format(&mut document, "key", contents[0]);
+    add_format(&mut document, "value", contents[1]);
+    let list = record.headers.iter().zip(&header_readings);
+    let list = list.map(|(header, reading)| header_entry(header, decoder.content(reading, header.value.as_deref())));
+    if !record.headers.is_empty() {
+        document["header_list"] = list.collect();
+    }
+    Ok(Described { key, value, document })
+}
+
+/// The field `unreadable`, if there is an error.
+pub(crate) fn unreadable(key: Content<'_>, value: Content<'_>) -> Option<Value> {
+    let failures = [("key", key), ("value", value)].into_iter().filter_map(|(name, content)| {
+        Some((name, failure(content.reading.error.as_ref()?, content.bytes.unwrap_or_default())))
+    });
+    (key.reading.error.is_some() || value.reading.error.is_some()).then(|| failures.collect())
+}
+
+fn failure(reason: &ValidationError, bytes: &[u8]) -> Value {
+    json!({ "reason": reason.to_string(), "bytes": BASE64.encode(bytes) })
+}
+
+fn add_format(object: &mut Value, name: &str, content: Content<'_>) {
+    let Some(bytes) = content.bytes else { return };
+    object[format!("{name}_format")] = content.reading.format.name().into();
+    if let Some(decoded) = content.decoded() {
+        object[format!("{name}_decoded")] = decoded.into();
+    }
+    if !content.reading.format.is_text() && content.reading.error.is_none() {
+        object[format!("{name}_base64")] = BASE64.encode(bytes).into();
+    }
+}
+
+fn header_entry(header: &Header, content: Content<'_>) -> Value {
+    let mut entry = json!({ "name": header.name(), "value": content.part().value() });
+    if str::from_utf8(&header.name).is_err() {
+        entry["name_base64"] = BASE64.encode(&header.name).into();
+    }
+    if let Some(id) = content.reading.schema {
+        entry["value_schema"] = id.into();
+    }
+    if let Some(reason) = &content.reading.error {
+        entry["unreadable"] = json!({ "value": failure(reason, content.bytes.unwrap_or_default()) });
+    }
+    add_format(&mut entry, "value", content);
+    entry
+}
+
+/// The bytes of the `key` or `value` of a record's JSON, for a topic without a type. `None` if the field itself is
+/// to be written: because it is text or has a schema, or because it was edited and no longer shows those bytes.
+#[doc(hidden)]
+pub fn original_bytes(record: &Value, name: &str) -> Option<Vec<u8>> {
+    let (shown, lost) = (&record[name], &record["unreadable"][name]["bytes"]);
+    let bytes = BASE64.decode(record.get(format!("{name}_base64")).unwrap_or(lost).as_str()?).ok()?;
+    let is_unedited = match shown {
+        Value::Null => lost.is_string() && record.get(format!("{name}_format")).is_some(),
+        Value::String(_) => [Payload::Unknown, Payload::Bytes]
+            .into_iter()
+            .any(|payload| plain::read(payload, &bytes).is_ok_and(|value| value == *shown)),
+        _ => false,
+    };
+    is_unedited.then_some(bytes)
+}
+
+/// The headers of a record's JSON in their order and with their exact names, unless `headers` was edited.
+#[doc(hidden)]
+pub fn original_headers(record: &Value) -> Option<Vec<Header>> {
+    let bytes = |base64: &Value, text: &Value| match base64.as_str() {
+        Some(base64) => BASE64.decode(base64).ok(),
+        None => text.as_str().map(Vec::from),
+    };
+    let list = record["header_list"].as_array()?.iter().map(|entry| {
+        let base64 = entry.get("value_base64").unwrap_or(&entry["unreadable"]["value"]["bytes"]);
+        Some(Header { name: bytes(&entry["name_base64"], &entry["name"])?, value: bytes(base64, &entry["value"]) })
+    });
+    list.collect::<Option<Vec<_>>>().filter(|list| headers(list) == record["headers"])
 }
 
 fn headers(headers: &[Header]) -> Value {

@@ -5,6 +5,7 @@
 //! * [`validation`]: validation errors.
 //! * [`frame`], [`plain`]: the wire format and primitive types. `avro`, `protobuf` and `json_schema` handle schemas
 //!   that are known only at run time. [`precision`]: JSON numbers that would be rounded.
+//! * `deserializer`, `detect`: the formats of bytes. `json_text`, `datum`: values that are read in place.
 //! * [`mod@decode`], [`encode`]: bytes to JSON and back; [`sample`]: sample values; [`partial`]: partial values in
 //!   tests.
 //! * [`filter`]: record filters.
@@ -28,6 +29,10 @@ mod avro;
 mod protobuf;
 mod json_schema;
 pub mod precision;
+mod deserializer;
+mod json_text;
+mod detect;
+mod datum;
 pub mod decode;
 pub mod encode;
 pub mod sample;
@@ -57,3 +62,12 @@ pub use write::{NewRecord, Writer};
 
 #[doc(hidden)]
 pub use aliases::{letters, mailbox, misfit, moment, positions};
+
+/// What only the other crates of this workspace use. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::decode::{FORBIDDEN_NULL, RecordTypes};
+    pub use crate::deserializer::{Deserializer, Deserializers, UnknownDeserializer};
+    pub use crate::document::{Described, describe, original_bytes, original_headers};
+    pub use crate::filter::{Match, RecordFilter, Tally, literal_bytes};
+}

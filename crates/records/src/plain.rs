@@ -32,23 +32,24 @@ pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, ValidationEr
         |name: &str, size: usize| ValidationError::new(format!("{name} takes {size} bytes, found {}", bytes.len()));
     Ok(match payload {
         Payload::Bytes => BASE64.encode(bytes).into(),
-        Payload::String => {
-            let text = std::str::from_utf8(bytes);
-            text.map_err(|error| {
-                ValidationError::new(format!("the string is not valid UTF-8 at byte {}", error.valid_up_to()))
-            })?
-            .into()
-        }
+        Payload::String => text(bytes)?.into(),
         Payload::Int => i32::from_be_bytes(bytes.try_into().map_err(|_| sized("an int", 4))?).into(),
         Payload::Long => i64::from_be_bytes(bytes.try_into().map_err(|_| sized("a long", 8))?).into(),
-        Payload::Schema => {
-            return Err(ValidationError::new("the data does not begin with the magic byte 0 and a schema id"));
-        }
+        Payload::Schema => return Err(not_framed()),
         Payload::Nothing | Payload::Unknown => match std::str::from_utf8(bytes) {
             Ok(text) => text.into(),
             Err(_) => BASE64.encode(bytes).into(),
         },
     })
+}
+
+pub(crate) fn text(bytes: &[u8]) -> Result<&str, ValidationError> {
+    str::from_utf8(bytes)
+        .map_err(|error| ValidationError::new(format!("the string is not valid UTF-8 at byte {}", error.valid_up_to())))
+}
+
+pub(crate) fn not_framed() -> ValidationError {
+    ValidationError::new("the data does not begin with the magic byte 0 and a schema id")
 }
 
 /// Serializes a key or value that has no schema.

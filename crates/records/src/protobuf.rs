@@ -30,9 +30,10 @@ pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, Validat
         .map_err(|error| ValidationError::new(error.to_string()))
 }
 
-pub(crate) fn message_name(document: &Document, payload: &[u8]) -> Option<String> {
+/// The message type that a payload names in its message indexes.
+pub(crate) fn message_of(document: &Document, payload: &[u8]) -> Option<MessageDescriptor> {
     let indexes = indexes(&mut codec::Cursor::new(payload)).ok()?;
-    Some(message(document, &indexes)?.full_name().to_owned())
+    message(document, &indexes)
 }
 
 /// Encodes a JSON value as the message indexes, followed by the message.

@@ -64,6 +64,8 @@ pub struct Reader {
     /// The partitions that have not been read to the end of their range.
     open: BTreeSet<PartitionId>,
     watcher: Option<PartitionWatcher>,
+    /// The partition of the last record. It is kept so that looking up its range does not allocate.
+    current: PartitionId,
 }
 
 impl std::fmt::Debug for Reader {
@@ -93,7 +95,7 @@ impl Reader {
             client.assign(&partitions).map_err(failed)?;
             clients.insert(topic.to_owned(), client);
         }
-        Ok(Self { clients, errors, ranges, open, watcher: None })
+        Ok(Self { clients, errors, ranges, open, watcher: None, current: PartitionId::default() })
     }
 
     /// Also reads partitions that are added to `topic` later, from their start. Reading then continues indefinitely.
@@ -152,10 +154,11 @@ impl Reader {
 
     /// Returns whether a record is within its partition's range, and closes the partition at the end of the range.
     fn advance(&mut self, record: &Record) -> bool {
-        let partition = (record.place.topic.clone(), record.place.partition);
-        let to = self.ranges.get(&partition).and_then(|range| range.to);
+        self.current.0.clone_from(&record.place.topic);
+        self.current.1 = record.place.partition;
+        let to = self.ranges.get(&self.current).and_then(|range| range.to);
         if to.is_some_and(|to| record.place.offset + 1 >= to) {
-            self.close(&partition);
+            self.close(&self.current.clone());
         }
         to.is_none_or(|to| record.place.offset < to)
     }

@@ -81,7 +81,8 @@ fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
     let page = console.wait_for_text("/topics/orders?partition=1&offset=0", "orders-value, version 1");
     assert!(page.contains("<details open>") && page.contains("&amp;topic=orders"), "{page}");
     for (query, message) in [
-        ("filter=value.amont%3E1", "No scanned record has <code>value.amont</code>"),
+        ("filter=value.amont%3E1", "the schema has no field `value.amont`"),
+        ("filter=headers.x%3E1", "No scanned record has <code>headers.x</code>"),
         ("partition=9", "`orders` has no partition 9"),
         ("partition=x", "`x` is not a partition number"),
         ("limit=0", "the limit must be"),

@@ -2,15 +2,16 @@
 
 use std::ops::ControlFlow;
 
-use operate::topic::{ScanSummary, TopicScan};
+use operate::topic::{ScanEvent, ScanProgress, TopicScan};
 use records::Point;
+use records::internal::Deserializers;
 
 use crate::args::{Format, TailArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::plural::counted;
-use crate::render::record;
+use crate::render::record::{self, Formats, harmless};
 use crate::session::Session;
 use crate::terminal;
 
@@ -18,28 +19,53 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let context = Session::open(scope, &args.endpoints)?.context;
     let from = args.from.unwrap_or(if args.until_end { Point::Earliest } else { Point::Latest });
     let topic = context.topic_named(&args.topic);
-    let mut scan = TopicScan::new(&context, &topic, &args.partition, from)?;
+    let chosen =
+        Deserializers { key: args.key_deserializer, value: args.value_deserializer, headers: args.header_deserializer };
+    let is_declared = context.declared(&topic).is_some() && chosen == Deserializers::default();
+    let formats = if is_declared { Formats::Implied } else { Formats::Labelled };
+    let mut scan = TopicScan::new(&context, &topic, &args.partition, from)?.with_deserializers(chosen);
     if !args.until_end {
         scan = scan.follow();
         let count = counted(scan.partition_count(), "partition");
         scope.terminal.step("Following", &format!("{topic} ({count}); press Ctrl-C to stop"));
     }
-    let summary = scan.run(args.filter.as_ref(), args.limit, |found, decoded, document| {
-        scope.terminal.result(&match args.format {
-            Format::Json => format!("{document}\n"),
-            Format::Human => record::line(found, decoded, scope.terminal.color_stdout),
-        });
+    let (terminal, mut progress) = (scope.terminal, ScanProgress::default());
+    let result = scan.run_with_progress(args.filter.as_ref(), args.limit, &mut progress, &mut |event| {
+        match (event, args.format) {
+            (ScanEvent::Record(_, _, document), Format::Json) => terminal.result(&format!("{document}\n")),
+            (ScanEvent::Record(found, _, document), Format::Human) => {
+                terminal.result(&record::line(&found.place, document, formats, terminal.color_stdout));
+            }
+            (ScanEvent::Inapplicable(why), _) => terminal.report(&format!("warning: so far, {}\n", harmless(why))),
+        }
         if terminal::is_stdout_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
-    match summary {
-        Ok(ScanSummary { read, matched: 0, missing_fields }) if args.filter.is_some() => {
-            let fields: String = missing_fields.iter().map(|field| format!("; no record has `{field}`")).collect();
-            let records = counted(read, "record");
-            scope.terminal.info(&format!("no record matches the filter ({records} read){fields}"));
-        }
-        // Ctrl-C is the normal way to stop.
-        Err(failure) if !failure.is_interrupt() => return Err(failure),
-        _ => {}
+    // Ctrl-C is the normal way to stop.
+    result.or_else(|failure| if failure.is_interrupt() { Ok(()) } else { Err(failure) })?;
+    if args.filter.is_some() {
+        report_filter(&progress, scope)?;
     }
     Ok(ExitStatus::Clean)
+}
+
+/// Says why the output might lack a record, and fails if the filter could not be applied to any.
+fn report_filter(progress: &ScanProgress, scope: &Scope) -> Result<(), Failure> {
+    let ScanProgress { read, matched, undecodable, tally } = progress;
+    if let Some(error) = tally.error() {
+        let help = "correct the filter, or choose another deserializer, such as `--value-deserializer json`";
+        return Err(Failure::usage(harmless(&error)).help(help));
+    }
+    if let Some(warning) = tally.warning() {
+        scope.terminal.info(&format!("warning: {}", harmless(&warning)));
+    }
+    if *undecodable > 0 {
+        scope
+            .terminal
+            .info(&format!("warning: {} cannot be decoded, and may match too", counted(*undecodable, "record")));
+    }
+    if *matched == 0 {
+        let fields: String = tally.missing_fields().iter().map(|field| format!("; no record has `{field}`")).collect();
+        scope.terminal.info(&format!("no record matches the filter ({} read){fields}", counted(*read, "record")));
+    }
+    Ok(())
 }

@@ -1,20 +1,17 @@
 //! Decodes the key and the value of a record with the types that the manifest declares.
 
-use records::Record;
 use records::decode::{Decoder, Part, Schemas};
 use records::document::document;
-use records::validation::ValidationError;
+use records::internal::{Described, RecordTypes, describe};
+use records::{Payload, Record};
 use serde_json::Value;
-use topology::ir::{Payload, Side};
+use topology::ir::{self, Side};
 
-use super::ClusterContext;
+use super::{ClusterContext, payload};
 use crate::failure::Failure;
 
 /// The field of a record's JSON that names the type of its value.
 pub const VALUE_TYPE: &str = "value_type";
-
-/// The decoding error for a null key or value that the manifest does not allow.
-pub(crate) const FORBIDDEN_NULL: &str = "it is null, but the topic does not allow null";
 
 /// The key and the value of a record.
 #[derive(Debug)]
@@ -34,25 +31,26 @@ impl Decoded {
         decoder: &mut Decoder<impl Schemas<Error = Failure>>,
         record: &Record,
     ) -> Result<Self, Failure> {
-        let (key, value) = context.payloads(record);
-        let mut key = decoder.read(key, record.key.as_deref())?;
-        let mut value = decoder.read(value, record.value.as_deref())?;
-        if let Some(topic) = context.declared(&record.place.topic) {
-            let forbidden = || Part::Unreadable { reason: ValidationError::new(FORBIDDEN_NULL), bytes: Vec::new() };
-            if record.key.is_none() && topic.key.value != Payload::Nothing {
-                key = forbidden();
-            }
-            if record.value.is_none() && topic.value.value != Payload::Nothing && !topic.tombstones {
-                value = forbidden();
-            }
-        }
+        Self::with_document(context, decoder, record).map(|(decoded, _)| decoded)
+    }
+
+    /// Like [`Self::of`], with the record in the format of `topology topic tail --format json`.
+    pub(crate) fn with_document(
+        context: &ClusterContext,
+        decoder: &mut Decoder<impl Schemas<Error = Failure>>,
+        record: &Record,
+    ) -> Result<(Self, Value), Failure> {
+        let Described { key, value, mut document } = describe(record, context.types(record), decoder)?;
         let topic = context.topology().zip(context.origin(record));
         let has_several = topic.is_some_and(|(topology, topic)| topology.named(topic, Side::Value).len() > 1);
         let value_type = record.value.as_deref().filter(|_| has_several).and_then(|bytes| decoder.type_name(bytes));
-        Ok(Self { key, value, value_type })
+        if let Some(name) = &value_type {
+            document[VALUE_TYPE] = name.as_str().into();
+        }
+        Ok((Self { key, value, value_type }, document))
     }
 
-    /// The record as JSON.
+    /// The record as JSON, without the formats and the bytes of its parts.
     pub fn document(&self, record: &Record) -> Value {
         let mut document = document(record, &self.key, &self.value);
         if let Some(name) = &self.value_type {
@@ -60,4 +58,28 @@ impl Decoded {
         }
         document
     }
+}
+
+impl ClusterContext {
+    /// What the manifest declares about a record. A dead letter has the types of its original topic.
+    pub(crate) fn types<'r>(&self, record: &'r Record) -> RecordTypes<'r> {
+        let (origin, own) = (self.origin(record), self.declared(&record.place.topic));
+        RecordTypes {
+            topic: original_topic(record).unwrap_or(&record.place.topic),
+            key: origin.map_or(Payload::Unknown, |topic| payload(topic.key.value)),
+            value: origin.map_or(Payload::Unknown, |topic| payload(topic.value.value)),
+            requires_key: own.is_some_and(|topic| topic.key.value != ir::Payload::Nothing),
+            requires_value: own.is_some_and(|topic| topic.value.value != ir::Payload::Nothing && !topic.tombstones),
+        }
+    }
+
+    /// The declared topic that a record was written to. For a dead letter, this is the topic of the original record.
+    fn origin(&self, record: &Record) -> Option<&ir::Topic> {
+        original_topic(record).and_then(|topic| self.declared(topic)).or_else(|| self.declared(&record.place.topic))
+    }
+}
+
+fn original_topic(record: &Record) -> Option<&str> {
+    let header = record.headers.iter().find(|header| header.name == b"topology-topic")?;
+    str::from_utf8(header.value.as_deref()?).ok()
 }

@@ -116,6 +116,11 @@ impl Encoders {
         matches!(self.payload(), Some(Payload::String | Payload::Unknown | Payload::Bytes))
     }
 
+    /// Whether any bytes are a valid key or value.
+    pub(crate) fn accepts_bytes(&self) -> bool {
+        matches!(self.payload(), Some(Payload::Unknown | Payload::Bytes))
+    }
+
     /// Rejects JSON text that contains a number that would be rounded. Applies only if one of the encoders uses a JSON
     /// Schema.
     pub(crate) fn require_exact_numbers(&self, text: &str) -> Result<(), ValidationError> {

@@ -1,7 +1,7 @@
 //! Fetches schemas from a registry by the ids that records carry.
 
 use provision::Connection;
-use provision::registry::{Client, Refusal, SchemaVersion};
+use provision::registry::{Client, Listing, Refusal, SchemaVersion};
 use records::decode::Schemas;
 use schema::{Document, Severity, Source, Strictness};
 
@@ -32,6 +32,12 @@ impl Schemas for RegistrySchemas {
             return Ok(Err(format!("the registry has no schema {id}")));
         };
         document(client, &found).map_err(refused)
+    }
+
+    fn ids_of(&mut self, subject: &str) -> Vec<u32> {
+        let listing = Listing { prefix: Some(subject), deleted: true, ..Listing::default() };
+        let versions = self.client.as_ref().and_then(|client| client.schemas(listing).ok()).unwrap_or_default();
+        versions.into_iter().filter(|version| version.subject == subject).map(|version| version.id).collect()
     }
 }
 

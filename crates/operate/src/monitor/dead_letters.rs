@@ -7,7 +7,7 @@ use monitoring::DlqSummary;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::decoding::{self, RecordDecoder};
+use super::decoding::RecordDecoder;
 use crate::context::ClusterContext;
 use crate::dlq::{DeadLetterQueue, DlqFilter};
 use crate::failure::Failure;
@@ -22,14 +22,10 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The number of dead letters of each service, and the latest ones.
 pub fn dead_letters(context: &ClusterContext) -> Result<Vec<DlqSummary>, Failure> {
     let mut decoder = RecordDecoder::new(context)?;
-    DeadLetterQueue::existing(context)?.iter().map(|queue| summary(context, &mut decoder, queue)).collect()
+    DeadLetterQueue::existing(context)?.iter().map(|queue| summary(&mut decoder, queue)).collect()
 }
 
-fn summary(
-    context: &ClusterContext,
-    decoder: &mut RecordDecoder<'_>,
-    queue: &DeadLetterQueue<'_>,
-) -> Result<DlqSummary, Failure> {
+fn summary(decoder: &mut RecordDecoder<'_>, queue: &DeadLetterQueue<'_>) -> Result<DlqSummary, Failure> {
     let (mut last, mut count, mut waiting) = (VecDeque::new(), 0, 0);
     let reading = queue.read(DlqFilter::default(), |record, letter| {
         count += 1;
@@ -42,7 +38,7 @@ fn summary(
     let is_whole = read.ok().transpose()?.is_some();
     let last = last.into_iter().map(|(record, letter)| {
         let mut document = json!(queue.decode(&mut decoder.decoder, &record, letter)?);
-        decoding::add_attempts(context, &record, &mut document);
+        decoder.add_attempts(&record, &mut document);
         Ok(document)
     });
     let last = last.collect::<Result<_, Failure>>()?;

@@ -4,15 +4,18 @@
 
 use std::sync::{Arc, OnceLock};
 
+use monitoring::content::{MAX_UNHASHED_BYTES, hex};
 use monitoring::messages::DETAILS;
 use provision::status::LAG_TIMEOUTS;
 use records::decode::{Decoder, Part, Schemas};
 use records::dlq_headers::DeadLetterHeaders;
 use records::frame::Frame;
+use records::internal::{Deserializer, Deserializers, RecordTypes};
 use records::{Payload, Record};
 use schema::Document;
 use serde::Serialize;
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 use topology::ir::Side;
 
 use super::schema_versions::SchemaVersions;
@@ -48,6 +51,16 @@ impl<'a> RecordDecoder<'a> {
         })
     }
 
+    /// Overrides the declared or detected types.
+    #[expect(dead_code, reason = "the scan does not have deserializers yet")]
+    pub(super) fn with(self, deserializers: Deserializers) -> Self {
+        Self { decoder: self.decoder.with_deserializers(deserializers), ..self }
+    }
+
+    pub(super) fn types<'r>(&self, record: &'r Record) -> RecordTypes<'r> {
+        self.context.types(record)
+    }
+
     /// Why the registry did not return a schema.
     pub(super) fn registry_problem(&self) -> Option<String> {
         self.registry_problem.get().cloned()
@@ -55,23 +68,24 @@ impl<'a> RecordDecoder<'a> {
 
     /// Whether the manifest declares a type for the key of a record.
     pub(super) fn knows_key_type(&self, record: &Record) -> bool {
-        !matches!(self.context.payloads(record).0, Payload::Unknown | Payload::Nothing)
+        !matches!(self.types(record).key, Payload::Unknown | Payload::Nothing)
     }
 
     pub(super) fn key(&mut self, record: &Record) -> Result<Part, Failure> {
-        self.decoder.read(self.context.payloads(record).0, record.key.as_deref())
+        self.decoder.read_key(record, self.context.types(record))
     }
 
     /// The record in the format of `topology topic tail --format json`.
     pub(super) fn document(&mut self, record: &Record) -> Result<Value, Failure> {
-        Ok(Decoded::of(self.context, &mut self.decoder, record)?.document(record))
+        Ok(Decoded::with_document(self.context, &mut self.decoder, record)?.1)
     }
 
     /// Like [`Self::document`], with [`DETAILS`] and the attempts to decode any unreadable key or value.
     pub(super) fn detailed(&mut self, record: &Record) -> Result<Value, Failure> {
         let mut document = self.document(record)?;
-        add_attempts(self.context, record, &mut document);
+        self.add_attempts(record, &mut document);
         let mut details = json!({ "bytes": size(record) });
+        add_checksums(record, &mut details);
         let value = record.value.as_deref().filter(|_| document.get("value_schema").is_some());
         if let Some(name) = value.and_then(|bytes| self.decoder.type_name(bytes)) {
             details["type"] = name.into();
@@ -89,6 +103,23 @@ impl<'a> RecordDecoder<'a> {
         }
         document[DETAILS] = details;
         Ok(document)
+    }
+
+    /// Adds the field `tried`, which lists the decoding attempts, to each unreadable key or value in `document`.
+    pub(super) fn add_attempts(&self, record: &Record, document: &mut Value) {
+        let (types, chosen) = (self.types(record), self.decoder.deserializers());
+        let sides = [("key", chosen.key, types.key, &record.key), ("value", chosen.value, types.value, &record.value)];
+        for (side, deserializer, payload, bytes) in sides {
+            let is_shown = !document[side].is_null();
+            let (Some(unreadable), Some(bytes)) = (document.pointer_mut(&format!("/unreadable/{side}")), bytes) else {
+                continue;
+            };
+            let reason = unreadable["reason"].as_str().unwrap_or_default().to_owned();
+            let first =
+                Attempt { type_name: name(deserializer, payload, bytes), outcome: AttemptOutcome::Failed(reason) };
+            let text = (first.type_name != "text" && !is_shown).then(|| as_text(bytes));
+            unreadable["tried"] = json!([first].into_iter().chain(text).collect::<Vec<_>>());
+        }
     }
 
     /// An alternative search term for a key without a schema: the key as UTF-8 text if the document shows it
@@ -113,6 +144,34 @@ impl Schemas for LenientSchemas {
         }
         let found = self.registry.schema(id);
         Ok(found.unwrap_or_else(|failure| Err(self.problem.get_or_init(|| failure.sentence()).clone())))
+    }
+
+    fn ids_of(&mut self, subject: &str) -> Vec<u32> {
+        if self.problem.get().is_some() { Vec::new() } else { self.registry.ids_of(subject) }
+    }
+}
+
+/// Parses the names of the deserializers for keys, values and headers. An empty name selects detection.
+#[expect(dead_code, reason = "the scan does not have deserializers yet")]
+pub(super) fn deserializers(names: [&str; 3]) -> Result<Deserializers, String> {
+    let [key, value, headers] = names.map(|name| match name {
+        "" => Ok(Deserializer::Auto),
+        name => name.parse().map_err(|error| format!("`{name}` is not a deserializer: {error}")),
+    });
+    Ok(Deserializers { key: key?, value: value?, headers: headers? })
+}
+
+/// Adds the SHA-256 of the parts that are too large for a page to show all of their bytes.
+fn add_checksums(record: &Record, details: &mut Value) {
+    let mut headers = Vec::new();
+    for bytes in record.headers.iter().flat_map(|header| [Some(&header.name), header.value.as_ref()]) {
+        headers.extend(bytes.map_or(u32::MAX, |bytes| u32::try_from(bytes.len()).unwrap_or_default()).to_be_bytes());
+        headers.extend(bytes.into_iter().flatten());
+    }
+    for (name, bytes) in [("key", record.key.as_ref()), ("value", record.value.as_ref()), ("headers", Some(&headers))] {
+        if let Some(bytes) = bytes.filter(|bytes| bytes.len() > MAX_UNHASHED_BYTES) {
+            details["sha256"][name] = hex(&Sha256::digest(bytes))[2..].into();
+        }
     }
 }
 
@@ -142,29 +201,21 @@ enum AttemptOutcome {
     Failed(String),
 }
 
-/// Adds the field `tried`, which lists the decoding attempts, to each unreadable key or value in `document`.
-pub(super) fn add_attempts(context: &ClusterContext, record: &Record, document: &mut Value) {
-    let (key, value) = context.payloads(record);
-    for (side, payload, bytes) in [("key", key, &record.key), ("value", value, &record.value)] {
-        let (Some(unreadable), Some(bytes)) = (document.pointer_mut(&format!("/unreadable/{side}")), bytes) else {
-            continue;
-        };
-        let reason = unreadable["reason"].as_str().unwrap_or_default().to_owned();
-        let declared = Attempt { type_name: name(payload, bytes), outcome: AttemptOutcome::Failed(reason) };
-        let text = (payload != Payload::String).then(|| as_text(bytes));
-        unreadable["tried"] = json!([declared].into_iter().chain(text).collect::<Vec<_>>());
-    }
-}
-
-fn name(payload: Payload, bytes: &[u8]) -> String {
-    match (payload, Frame::of(bytes)) {
-        (Payload::Schema | Payload::Unknown, Some(frame)) => format!("schema {}", frame.schema),
-        (Payload::Schema | Payload::Unknown, None) => "a record with a schema".to_owned(),
-        (Payload::String, _) => "text".to_owned(),
-        (Payload::Int, _) => "an int".to_owned(),
-        (Payload::Long, _) => "a long".to_owned(),
-        (Payload::Nothing | Payload::Bytes, _) => "bytes".to_owned(),
-    }
+fn name(deserializer: Deserializer, payload: Payload, bytes: &[u8]) -> String {
+    let name = match (deserializer, payload) {
+        (Deserializer::Json, _) => "JSON",
+        (Deserializer::Uuid, _) => "a UUID",
+        (Deserializer::Integer, _) => "an integer",
+        (Deserializer::Text, _) | (Deserializer::Auto, Payload::String) => "text",
+        (Deserializer::Auto, Payload::Int) => "an int",
+        (Deserializer::Auto, Payload::Long) => "a long",
+        _ => match Frame::of(bytes) {
+            Some(frame) => return format!("schema {}", frame.schema),
+            None if (deserializer, payload) == (Deserializer::Auto, Payload::Unknown) => "JSON",
+            None => "a record with a schema",
+        },
+    };
+    name.to_owned()
 }
 
 fn as_text(bytes: &[u8]) -> Attempt {

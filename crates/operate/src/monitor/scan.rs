@@ -80,7 +80,7 @@ struct Scan<'a> {
 impl Scan<'_> {
     async fn run(&mut self, request: &ScanRequest, from: Option<Point>) -> Result<(), Failure> {
         for name in &request.topics {
-            let mut topic = TopicProgress::new(name, request, self.direction, self.matcher.fields());
+            let mut topic = TopicProgress::new(name, request, self.direction, self.matcher.tally());
             topic.look_up(self.context, request, from);
             self.topics.push(topic);
             if self.report_if_due()?.is_break() {

@@ -4,6 +4,7 @@
 
 use records::document::read_headers;
 use records::headers::Header;
+use records::internal::{FORBIDDEN_NULL, original_bytes, original_headers};
 use records::sample::Rng;
 use records::validation::ValidationError;
 use records::{NewRecord, Place, Writer, timestamp};
@@ -11,7 +12,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use topology::ir::{Payload, Side};
 
-use crate::context::{ClusterContext, Encoders, FORBIDDEN_NULL, VALUE_TYPE};
+use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
 use crate::failure::Failure;
 use crate::interrupt;
 
@@ -48,6 +49,9 @@ pub struct Draft {
     headers: Vec<Header>,
     #[serde(skip)]
     timestamp: Option<i64>,
+    /// The exact bytes of the key and of the value, if they are copied to a topic without a type.
+    #[serde(skip)]
+    bytes: [Option<Vec<u8>>; 2],
 }
 
 /// The location of a record that the brokers have acknowledged.
@@ -94,21 +98,24 @@ impl<'a> TopicProducer<'a> {
                 "expected an object with `key` and `value`; omit `--records` for values alone",
             ));
         }
+        let sides = [("key", &self.keys), ("value", &self.values)];
+        let bytes = sides.map(|(side, encoders)| original_bytes(&record, side).filter(|_| encoders.accepts_bytes()));
         // An unreadable key or value has lost its content. A forbidden null has not, and this topic may allow null.
-        let is_lost = |part: &Value| part["reason"] != FORBIDDEN_NULL;
-        if record
-            .get("unreadable")
-            .is_some_and(|parts| parts.as_object().is_none_or(|parts| parts.values().any(is_lost)))
-        {
+        let is_lost = |((side, _), bytes): (&(&str, _), &Option<_>)| {
+            let failure = record["unreadable"].get(side).filter(|failure| failure["reason"] != FORBIDDEN_NULL);
+            failure.is_some() && record[side].is_null() && bytes.is_none()
+        };
+        if record.get("unreadable").is_some_and(|parts| !parts.is_object()) || sides.iter().zip(&bytes).any(is_lost) {
             return Err(ValidationError::at("unreadable", "an unreadable record cannot be produced again"));
         }
         let timestamp = timestamp_of(&record).or_else(|error| self.options.timestamp.map(Some).ok_or(error))?;
-        let headers =
-            read_headers(&record["headers"]).map_err(|error| ValidationError::new(format!("headers: {error}")))?;
+        let headers = original_headers(&record)
+            .map_or_else(|| read_headers(&record["headers"]), Ok)
+            .map_err(|error| ValidationError::new(format!("headers: {error}")))?;
         // Name the value's type. Otherwise it would be encoded as the first type that has the same fields.
         let named = record[VALUE_TYPE].as_str().map(|name| json!({ name: record["value"] }));
         let value = named.filter(|named| self.values.named(named).is_some()).unwrap_or_else(|| record["value"].clone());
-        Ok(Draft { key: record["key"].clone(), value, headers, timestamp })
+        Ok(Draft { key: record["key"].clone(), value, headers, timestamp, bytes })
     }
 
     /// Generates sample records. If keys are strings and the value has an id field, that id becomes the key.
@@ -132,12 +139,14 @@ impl<'a> TopicProducer<'a> {
     pub fn encode(&self, draft: &Draft) -> Result<NewRecord, ValidationError> {
         let ProduceOptions { topic, partition, timestamp, headers, .. } = self.options;
         let header = |(name, value): (String, String)| Header { name: name.into(), value: Some(value.into()) };
+        let [key, value] = draft.bytes.clone();
+        let key = key.map_or_else(|| self.keys.write(&draft.key), |bytes| Ok(Some(bytes)));
         Ok(NewRecord {
             topic: topic.to_owned(),
             partition,
             timestamp: timestamp.or(draft.timestamp),
-            key: self.keys.write(&draft.key).map_err(|error| ValidationError::new(format!("the key: {error}")))?,
-            value: self.values.write(&draft.value)?,
+            key: key.map_err(|error| ValidationError::new(format!("the key: {error}")))?,
+            value: value.map_or_else(|| self.values.write(&draft.value), |bytes| Ok(Some(bytes)))?,
             headers: draft.headers.iter().cloned().chain(headers.iter().cloned().map(header)).collect(),
         })
     }

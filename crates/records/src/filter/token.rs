@@ -1,8 +1,9 @@
 //! Splits a filter into tokens.
 
-use serde_json::Value;
-
-use super::SyntaxError;
+use super::moment::Moment;
+use super::number::is_number;
+use super::{Literal, SyntaxError};
+use crate::{detect, json_text};
 
 /// A token and its byte offset.
 #[derive(Clone, Debug, PartialEq)]
@@ -15,7 +16,7 @@ pub(super) struct Token {
 pub(super) enum Kind {
     /// A name; also `true`, `false`, `null`, `contains` and `starts_with`.
     Word(String),
-    Literal(Value),
+    Literal(Literal),
     /// An operator, a parenthesis, a bracket or a dot.
     Symbol(&'static str),
 }
@@ -46,13 +47,19 @@ fn token(text: &str, at: usize, first: char) -> Result<(Kind, usize), SyntaxErro
         return quoted(rest, first)
             .ok_or_else(|| error(format!("unterminated string: the closing `{first}` is missing")));
     }
+    if let Some(text) = unquoted(rest) {
+        return Ok((Kind::Literal(Literal::Text(text.to_owned())), text.len()));
+    }
     let is_negative = first == '-' && rest[1..].starts_with(|next: char| next.is_ascii_digit());
     if first.is_ascii_digit() || is_negative {
-        let is_part = |character: char| character.is_ascii_alphanumeric() || character == '.';
-        let length = 1 + rest[1..].find(|character| !is_part(character)).unwrap_or(rest.len() - 1);
-        let number = serde_json::from_str(&rest[..length]);
-        let number = number.map_err(|_| error(format!("`{}` is not a number", &rest[..length])))?;
-        return Ok((Kind::Literal(number), length));
+        let is_part = |character: char| character.is_ascii_alphanumeric() || ".+-".contains(character);
+        let word = &rest[..rest.find(|character| !is_part(character)).unwrap_or(rest.len())];
+        let literal = match word.strip_prefix("0x") {
+            Some(digits) => from_hex(digits).map(Literal::Bytes).ok_or("two hexadecimal digits for each byte"),
+            None => is_number(word).then(|| Literal::Number(word.to_owned())).ok_or("a number"),
+        };
+        let literal = literal.map_err(|expected| error(format!("`{word}` is not {expected}")))?;
+        return Ok((Kind::Literal(literal), word.len()));
     }
     if first.is_alphabetic() || first == '_' {
         let length =
@@ -64,16 +71,28 @@ fn token(text: &str, at: usize, first: char) -> Result<(Kind, usize), SyntaxErro
     Ok((Kind::Symbol(symbol), symbol.len()))
 }
 
-/// Reads a quoted string. A backslash escapes the next character.
+/// Reads a quoted string with the escape sequences of JSON.
 fn quoted(rest: &str, quote: char) -> Option<(Kind, usize)> {
-    let mut text = String::new();
-    let mut characters = rest.char_indices().skip(1);
-    while let Some((index, character)) = characters.next() {
-        match character {
-            '\\' => text.push(characters.next()?.1),
-            character if character == quote => return Some((Kind::Literal(text.into()), index + 1)),
-            character => text.push(character),
-        }
-    }
-    None
+    let mut is_escaped = false;
+    let length = rest[1..].find(|character| {
+        let is_end = character == quote && !is_escaped;
+        is_escaped = character == '\\' && !is_escaped;
+        is_end
+    })?;
+    Some((Kind::Literal(Literal::Text(json_text::unescape(&rest[1..=length]).into_owned())), length + 2))
+}
+
+/// Reads a UUID or a time, which need no quotes, so that they can be pasted as they are displayed.
+fn unquoted(rest: &str) -> Option<&str> {
+    let is_part = |character: char| character.is_ascii_alphanumeric() || " :.+-".contains(character);
+    let start = &rest[..rest.find(|character| !is_part(character)).unwrap_or(rest.len())];
+    // A time has up to three words: the date, the time of day and the offset.
+    let ends = start.match_indices(' ').map(|(end, _)| end).chain([start.len()]).take(3);
+    ends.map(|end| &start[..end]).filter(|text| detect::is_uuid_text(text) || Moment::parse(text).is_some()).last()
+}
+
+/// Parses pairs of hexadecimal digits.
+fn from_hex(digits: &str) -> Option<Vec<u8>> {
+    let digit = |byte: u8| u8::try_from(char::from(byte).to_digit(16)?).ok();
+    digits.as_bytes().chunks(2).map(|pair| Some(digit(pair[0])? << 4 | digit(*pair.get(1)?)?)).collect()
 }

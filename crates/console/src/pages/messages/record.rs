@@ -1,13 +1,22 @@
 //! One record as a line that expands to its key, value and headers.
+//!
+//! * `part`: one key, value or header.
+
+mod part;
 
 use maud::{Markup, html};
+use monitoring::content::{Content, MAX_UNHASHED_BYTES, bounded_json, hex};
 use monitoring::messages::DETAILS;
 use serde_json::Value;
 
+use self::part::PREVIEW_BYTES;
 use crate::ui::{self, Tone, badge, encode, json, units};
 
-/// The length of a key, value or error on the collapsed line: characters for a string, bytes for other JSON.
-const PREVIEW_BYTES: usize = 300;
+/// The number of bytes in a hex dump of a record that has a page of its own.
+const EXPANDED_DUMP_BYTES: usize = 16_384;
+
+/// The maximum number of headers that are shown.
+const MAX_HEADERS: usize = 100;
 
 /// The largest record or value that is embedded in the page for the copy buttons.
 const MAX_COPY_BYTES: usize = 20_000;
@@ -39,10 +48,10 @@ pub(crate) fn row(record: &Value, control: &Markup, location: &Markup, fold: Fol
                 summary {
                     (time(&record["timestamp"]))
                     span .record-location { (location) }
-                    span .record-key { (preview(record, "key")) }
-                    span .record-value { (labels(record)) (preview(record, "value")) }
+                    span .record-key { (part::line(Content::key(record))) }
+                    span .record-value { (preview(record)) }
                 }
-                div .record-body { (failure(record)) (content(record)) (buttons(record)) }
+                div .record-body { (failure(record)) (columns(record, fold)) (buttons(record)) }
             }
             (follow_link(record))
         }
@@ -71,15 +80,27 @@ pub(crate) fn permalink(topic: &str, partition: &Value, offset: &Value) -> Strin
 
 /// The value, the key, the headers and the schemas of a record.
 pub(crate) fn content(record: &Value) -> Markup {
+    columns(record, Fold::Collapsed)
+}
+
+fn columns(record: &Value, fold: Fold) -> Markup {
     let details = &record[DETAILS];
-    let has_headers = record["headers"].as_object().is_some_and(|headers| !headers.is_empty());
+    let limit = if fold == Fold::Expanded { EXPANDED_DUMP_BYTES } else { MAX_UNHASHED_BYTES };
+    let section = |title: &str, content: Content<'_>, checksum: &Value| {
+        html! { p .record-label { (title) (part::facts(content)) } (part::body(content)) (part::bytes(content, checksum, limit)) }
+    };
     html! {
         div .record-columns {
-            div { p .record-label { "Value" } (part(record, "value")) }
             div {
-                p .record-label { "Key" } (part(record, "key"))
+                @if is_omitted(record) {
+                    p .record-label { "Value" }
+                    p .muted { "The value is too large for this page. Open or download the record to see it." }
+                } @else { (section("Value", Content::value(record), &details["sha256"]["value"])) }
+            }
+            div {
+                (section("Key", Content::key(record), &details["sha256"]["key"]))
                 p .record-label { "Headers" }
-                @if has_headers { (json::tree(&record["headers"])) } @else { p .muted { "None" } }
+                (headers(record))
                 dl .record-facts {
                     @if let Some(name) = details["type"].as_str() { dt { "Event type" } dd { (name) } }
                     @for (title, field) in [("Value schema", "value_schema"), ("Key schema", "key_schema")] {
@@ -91,6 +112,24 @@ pub(crate) fn content(record: &Value) -> Markup {
                 }
             }
         }
+    }
+}
+
+/// The headers in their order. Each expands to its content and its bytes.
+fn headers(record: &Value) -> Markup {
+    let count = Content::headers(record).len();
+    html! {
+        @for (name, content) in Content::headers(record).take(MAX_HEADERS) {
+            details .record-header {
+                summary { span .record-header-name { (json::clipped(&name)) } ": " (part::line(content)) }
+                p .record-label { (part::facts(content)) }
+                (part::body(content))
+                @if content.size() > 0 { (part::dump(content, MAX_UNHASHED_BYTES)) }
+            }
+        }
+        @if count == 0 { p .muted { "None" } }
+        @if count > MAX_HEADERS { p .muted { "… and " (units::count(count - MAX_HEADERS)) " more" } }
+        (part::sha256(&record[DETAILS]["sha256"]["headers"]))
     }
 }
 
@@ -119,52 +158,19 @@ fn labels(record: &Value) -> Markup {
     }
 }
 
-fn preview(record: &Value, side: &str) -> Markup {
-    match &record[side] {
-        Value::Null if record["unreadable"].get(side).is_some() => badge(Tone::Bad, "cannot be decoded"),
-        Value::Null if side == "key" => html! { span .muted { "null" } },
-        Value::Null if is_omitted(record) => html! { span .muted { "too large for this page" } },
-        Value::Null if record["value_schema"].is_null() => badge(Tone::Neutral, "tombstone"),
-        Value::String(text) => html! { (text.chars().take(PREVIEW_BYTES).collect::<String>()) },
-        value => html! { (bounded_json(value, PREVIEW_BYTES).unwrap_or_else(|start| start + "…")) },
+/// The value on one line, after its labels.
+pub(crate) fn preview(record: &Value) -> Markup {
+    let value = Content::value(record);
+    html! {
+        (labels(record))
+        @if is_omitted(record) { span .muted { "too large for this page" } }
+        @else if value.format().is_none() && value.failure().is_none() { (badge(Tone::Neutral, "tombstone")) }
+        @else { (part::line(value)) }
     }
-}
-
-/// Serializes a value as compact JSON. If that exceeds `limit` bytes, returns the truncated text as `Err`.
-fn bounded_json(value: &Value, limit: usize) -> Result<String, String> {
-    let mut buffer = vec![0; limit];
-    let mut rest = buffer.as_mut_slice();
-    let is_complete = serde_json::to_writer(&mut rest, value).is_ok();
-    let length = limit - rest.len();
-    let text = String::from_utf8_lossy(&buffer[..length]).into_owned();
-    if is_complete { Ok(text) } else { Err(text) }
 }
 
 fn is_omitted(record: &Value) -> bool {
     record[DETAILS]["is_value_omitted"] == true
-}
-
-/// Renders the key or the value. If it cannot be decoded, renders the reason and its bytes instead.
-fn part(record: &Value, side: &str) -> Markup {
-    let unreadable = &record["unreadable"][side];
-    html! {
-        @if let Some(reason) = unreadable["reason"].as_str() {
-            @for attempt in unreadable["tried"].as_array().into_iter().flatten() {
-                p {
-                    "As " (json::text(&attempt["as"])) ": "
-                    @match attempt["value"].as_str() { Some(text) => code { (text) }, None => (json::text(&attempt["why"])) }
-                }
-            }
-            @if unreadable["tried"].is_null() { p { (reason) } }
-            @if let Some(bytes) = unreadable["bytes"].as_str().filter(|bytes| !bytes.is_empty()) {
-                p { "In base64: " code { (json::clipped(bytes)) } }
-            }
-        } @else if side == "value" && is_omitted(record) {
-            p .muted { "The value is too large for this page. Open or download the record to see it." }
-        } @else {
-            (json::tree(&record[side]))
-        }
-    }
 }
 
 /// The error of a dead letter, with a link to its original record.
@@ -187,10 +193,10 @@ fn buttons(record: &Value) -> Markup {
     let is_small = record[DETAILS]["bytes"].as_u64().is_none_or(|bytes| bytes <= MAX_COPY_BYTES as u64);
     // The server writes the JSON, because JavaScript would round 64-bit integers.
     let copy = |value: &Value| is_small.then(|| bounded_json(value, MAX_COPY_BYTES).ok()).flatten();
-    let value = copy(&record["value"]).map(|text| record["value"].as_str().map_or(text, str::to_owned));
+    let value = is_small.then(|| input_text(Content::value(record))).flatten();
     html! {
         p .record-buttons {
-            @for (label, text) in [("Copy value", value.filter(|_| !record["value"].is_null())), ("Copy record", copy(record))] {
+            @for (label, text) in [("Copy value", value), ("Copy record", copy(record))] {
                 @if let Some(text) = text { button .small .with-script type="button" data-clipboard=(text) { (label) } }
             }
             a .button .small href={ (link.replacen('?', "/download?", 1)) "&format=json" } { "Download" }
@@ -199,17 +205,23 @@ fn buttons(record: &Value) -> Markup {
     }
 }
 
+/// A key or a value as it is typed into a form; `None` if it is null or too large.
+fn input_text(content: Content<'_>) -> Option<String> {
+    let format = content.format().filter(|_| content.size() <= MAX_COPY_BYTES)?;
+    match (content.decoded(), content.json()) {
+        (Some(decoded), _) => Some(decoded.to_owned()),
+        _ if format == "binary" => Some(hex(&content.bytes(MAX_COPY_BYTES))),
+        (_, Value::String(text)) => Some(text.clone()),
+        (_, value) => bounded_json(value, MAX_COPY_BYTES).ok(),
+    }
+}
+
 fn follow_link(record: &Value) -> Markup {
-    let is_followable = match &record["key"] {
-        Value::Null => false,
-        Value::String(key) => !key.is_empty() && key.len() <= MAX_COPY_BYTES,
-        key => bounded_json(key, MAX_COPY_BYTES).is_ok(),
-    };
+    let key = input_text(Content::key(record)).filter(|key| !key.is_empty());
     // The lineage of a retried or dead-lettered record is that of its original topic.
     let topic = record["headers"]["topology-topic"].as_str().or(record["topic"].as_str()).unwrap_or_default();
     html! {
-        @if is_followable {
-            @let key = json::text(&record["key"]);
+        @if let Some(key) = key {
             a .record-follow href={ "/follow?key=" (encode(&key)) "&topic=" (encode(topic)) }
                 aria-label={ "Follow key " (key.chars().take(PREVIEW_BYTES).collect::<String>()) } { "Follow" }
         }

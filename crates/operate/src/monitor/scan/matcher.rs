@@ -3,23 +3,24 @@
 use monitoring::messages::is_key;
 use records::Record;
 use records::decode::Part;
-use records::filter::{self, Filter};
-use records::frame::Frame;
+use records::filter::Filter;
+pub(in crate::monitor) use records::internal::Match;
+use records::internal::{RecordFilter, Tally, literal_bytes};
 
 use crate::failure::Failure;
 use crate::monitor::decoding::RecordDecoder;
 
-pub(super) struct Matcher {
-    key: Option<String>,
-    filter: Option<Filter>,
+pub(in crate::monitor) struct Matcher {
+    key: Option<Key>,
+    filter: Option<RecordFilter>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Match {
-    Yes,
-    No,
-    /// The record does not match, but might if it could be decoded.
-    Undecodable,
+/// A key as the user typed it.
+struct Key {
+    text: String,
+    /// The bytes that it stands for if it is a quoted string, a UUID or `0x…`.
+    literal: Option<Vec<u8>>,
+    integer: Option<i64>,
 }
 
 /// Parses a filter; `None` if it is empty.
@@ -31,69 +32,67 @@ pub(in crate::monitor) fn parse_filter(text: &str) -> Result<Option<Filter>, Str
 }
 
 impl Matcher {
-    pub(super) fn new(key: &str, filter: Option<Filter>) -> Self {
-        Self { key: (!key.is_empty()).then(|| key.to_owned()), filter }
+    pub(in crate::monitor) fn new(key: &str, filter: Option<Filter>) -> Self {
+        let parsed = || Key { text: key.to_owned(), literal: literal_bytes(key), integer: key.parse().ok() };
+        Self { key: (!key.is_empty()).then(parsed), filter: filter.map(RecordFilter::new) }
     }
 
-    pub(super) fn matches_all(&self) -> bool {
+    pub(in crate::monitor) fn matches_all(&self) -> bool {
         self.key.is_none() && self.filter.is_none()
     }
 
-    /// The fields that the filter refers to.
-    pub(super) fn fields(&self) -> Vec<filter::Part> {
-        self.filter.as_ref().map(Filter::parts).unwrap_or_default()
+    /// Sets the zone of the filter's times: it converts milliseconds on a local clock to epoch milliseconds.
+    #[expect(dead_code, reason = "the scan does not have a time zone yet")]
+    pub(in crate::monitor) fn in_zone(self, zone: impl Fn(i64) -> i64 + 'static) -> Self {
+        Self { filter: self.filter.map(|filter| filter.in_zone(zone)), ..self }
     }
 
-    /// Tests a record. Fields that occur in the record are removed from `missing_fields`.
-    pub(super) fn test(
+    /// An empty tally for the records of one topic.
+    pub(in crate::monitor) fn tally(&self) -> Tally {
+        self.filter.as_ref().map(RecordFilter::tally).unwrap_or_default()
+    }
+
+    pub(in crate::monitor) fn test(
         &self,
         record: &Record,
         decoder: &mut RecordDecoder<'_>,
-        missing_fields: &mut Vec<filter::Part>,
+        tally: &mut Tally,
     ) -> Result<Match, Failure> {
-        let by_key = self.key.as_ref().map_or(Ok(Match::Yes), |key| test_key(key, record, decoder))?;
-        let Some(filter) = self.filter.as_ref().filter(|_| by_key == Match::Yes) else { return Ok(by_key) };
-        let document = decoder.document(record)?;
-        missing_fields.retain(|field| !field.is_in(&document));
-        // A value of unknown type falls back to plain bytes if its schema is unavailable.
-        let lacks_schema = record.value.as_deref().and_then(Frame::of).is_some()
-            && document.get("value_schema").is_none()
-            && decoder.registry_problem().is_some();
-        // A forbidden null is reported as unreadable, but it hides no content that the filter might match.
-        let is_hidden =
-            |side: &str, bytes: &Option<Vec<u8>>| bytes.is_some() && document["unreadable"].get(side).is_some();
-        Ok(if filter.admits(&document) {
-            Match::Yes
-        } else if lacks_schema || is_hidden("key", &record.key) || is_hidden("value", &record.value) {
-            Match::Undecodable
-        } else {
-            Match::No
+        let by_key = self.key.as_ref().map_or(Ok(Match::Yes), |key| key.test(record, decoder))?;
+        match &self.filter {
+            Some(filter) if by_key == Match::Yes => {
+                filter.test((record, decoder.types(record)), &mut decoder.decoder, tally)
+            }
+            _ => Ok(by_key),
+        }
+    }
+}
+
+impl Key {
+    fn test(&self, record: &Record, decoder: &mut RecordDecoder<'_>) -> Result<Match, Failure> {
+        let Some(bytes) = record.key.as_deref() else { return Ok(Match::No) };
+        if bytes == self.text.as_bytes() || self.literal.as_deref() == Some(bytes) {
+            return Ok(Match::Yes);
+        }
+        Ok(match decoder.key(record)? {
+            Part::Value { value, .. } if is_key(&value, &self.text) => Match::Yes,
+            Part::Value { value, .. } if value.as_str().is_some_and(|text| self.is_literal(text)) => Match::Yes,
+            Part::Value { schema: None, .. } if self.is_integer(bytes) && !decoder.knows_key_type(record) => Match::Yes,
+            Part::Unreadable { .. } => Match::Undecodable,
+            Part::Value { .. } | Part::Null => Match::No,
         })
     }
-}
 
-fn test_key(input: &str, record: &Record, decoder: &mut RecordDecoder<'_>) -> Result<Match, Failure> {
-    let Some(bytes) = record.key.as_deref() else { return Ok(Match::No) };
-    if bytes == input.as_bytes() {
-        return Ok(Match::Yes);
+    fn is_literal(&self, text: &str) -> bool {
+        self.literal.as_deref() == Some(text.as_bytes())
     }
-    let is_untyped = !decoder.knows_key_type(record);
-    Ok(match decoder.key(record)? {
-        Part::Value { value, .. } if is_key(&value, input) => Match::Yes,
-        Part::Unreadable { .. } => Match::Undecodable,
-        Part::Value { schema: None, .. } if is_untyped && is_integer(bytes, input) => Match::Yes,
-        // A key of unknown type falls back to plain bytes if its schema is unavailable.
-        Part::Value { schema: None, .. }
-            if is_untyped && Frame::of(bytes).is_some() && decoder.registry_problem().is_some() =>
-        {
-            Match::Undecodable
-        }
-        Part::Value { .. } | Part::Null => Match::No,
-    })
-}
 
-/// Whether `bytes` are the number in `input`, as Kafka's `IntegerSerializer` or `LongSerializer` encodes it.
-fn is_integer(bytes: &[u8], input: &str) -> bool {
-    input.parse::<i32>().is_ok_and(|number| bytes == number.to_be_bytes())
-        || input.parse::<i64>().is_ok_and(|number| bytes == number.to_be_bytes())
+    /// Whether `bytes` are this number, as Kafka's serializers of shorts, integers and longs encode it.
+    fn is_integer(&self, bytes: &[u8]) -> bool {
+        self.integer.is_some_and(|number| {
+            bytes == number.to_be_bytes()
+                || i32::try_from(number).is_ok_and(|number| bytes == number.to_be_bytes())
+                || u8::try_from(number).is_ok_and(|number| bytes == [0, number])
+        })
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use monitoring::messages::{ScanRequest, TopicReport};
-use records::filter::Part;
+use records::internal::Tally;
 use records::partitions::PartitionId;
 use records::{Point, Record, read};
 
@@ -22,7 +22,7 @@ pub(super) struct TopicProgress {
     direction: Direction,
     partitions: BTreeMap<i32, PartitionProgress>,
     page: Page,
-    missing_fields: Vec<Part>,
+    tally: Tally,
     /// The part of the report that is updated as the scan proceeds. `report` computes the rest.
     summary: TopicReport,
 }
@@ -39,12 +39,12 @@ struct PartitionProgress {
 }
 
 impl TopicProgress {
-    pub(super) fn new(name: &str, request: &ScanRequest, direction: Direction, fields: Vec<Part>) -> Self {
+    pub(super) fn new(name: &str, request: &ScanRequest, direction: Direction, tally: Tally) -> Self {
         Self {
             direction,
             partitions: BTreeMap::new(),
             page: Page::new(direction, request.limit, MAX_BYTES / request.topics.len()),
-            missing_fields: fields,
+            tally,
             summary: TopicReport { topic: name.to_owned(), ..TopicReport::default() },
         }
     }
@@ -127,7 +127,7 @@ impl TopicProgress {
         partition.reached = partition.reached.max(Some(self.direction.time_rank(&record)));
         self.summary.records_scanned += 1;
         if !self.page.is_beyond(&record) {
-            match matcher.test(&record, decoder, &mut self.missing_fields)? {
+            match matcher.test(&record, decoder, &mut self.tally)? {
                 Match::Yes => self.page.insert(record),
                 Match::Undecodable => self.summary.undecodable += 1,
                 Match::No => {}
@@ -152,7 +152,8 @@ impl TopicProgress {
         let is_finished = self.is_finished() && self.summary.error.is_none();
         Ok(TopicReport {
             offsets_scanned: self.summary.offsets - unread.sum::<u64>(),
-            missing_fields: self.missing_fields.iter().map(ToString::to_string).collect(),
+            missing_fields: self.tally.missing_fields().iter().map(ToString::to_string).collect(),
+            error: self.summary.error.clone().or_else(|| self.tally.error().filter(|_| is_finished)),
             is_finished,
             next: is_finished.then(|| self.cursor()).filter(|cursor| !cursor.is_empty()),
             records: self.page.records(decoder)?,

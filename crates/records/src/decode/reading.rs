@@ -1,0 +1,187 @@
+//! Finds the format of a key, a value or a header, and validates its bytes.
+//!
+//! A chosen deserializer comes first, then the manifest, then detection. Detection must tell the wire format from
+//! other bytes that start with zero, because it reports a record in the wire format that does not match its schema.
+
+use serde_json::Value;
+
+use super::{Decoder, FORBIDDEN_NULL, RecordTypes, Schema, Schemas};
+use crate::avro::{self, Encoded};
+use crate::deserializer::{Deserializer, Format};
+use crate::frame::Frame;
+use crate::plain::{self, Payload};
+use crate::read::Record;
+use crate::validation::ValidationError;
+use crate::{detect, json_text, precision, protobuf};
+
+/// Registries count their ids up from 1 or 100,001, so larger ones mostly come from other binary data.
+const MAX_LIKELY_ID: u32 = 1 << 24;
+
+/// After this many misses, bytes that only resemble the wire format cause no more requests to the registry.
+const MAX_MISSES: usize = 64;
+
+/// The nesting depth at which `serde_json` refuses to build a value.
+const MAX_JSON_DEPTH: usize = 128;
+
+/// The format of some bytes, and whether they are valid in it.
+#[derive(Debug)]
+pub(crate) struct Reading {
+    pub(crate) format: Format,
+    /// Whether the format has no schema and was neither declared nor chosen.
+    pub(crate) is_detected: bool,
+    pub(crate) schema: Option<u32>,
+    /// A Protobuf message, which can be validated only by decoding it.
+    pub(crate) message: Option<Value>,
+    /// Why the bytes cannot be deserialized. The format is then binary, or text for malformed JSON.
+    pub(crate) error: Option<ValidationError>,
+}
+
+/// The position of bytes in a record, with its topic if that is known.
+#[derive(Clone, Copy)]
+pub(crate) enum Slot<'a> {
+    Key(&'a str),
+    Value(Option<&'a str>),
+    Header,
+}
+
+impl Reading {
+    /// The reading of null, and of a part that a filter does not need.
+    pub(crate) const NONE: Self = Self::of(Format::Binary);
+
+    const fn of(format: Format) -> Self {
+        Self { format, is_detected: false, schema: None, message: None, error: None }
+    }
+
+    fn failed(error: ValidationError) -> Self {
+        Self { error: Some(error), ..Self::NONE }
+    }
+
+    fn detected(bytes: &[u8]) -> Self {
+        let (format, error) = detect::format(bytes);
+        Self { is_detected: true, error, ..Self::of(format) }
+    }
+
+    fn null(is_required: bool) -> Self {
+        if is_required { Self::failed(ValidationError::new(FORBIDDEN_NULL)) } else { Self::NONE }
+    }
+}
+
+impl<S: Schemas> Decoder<S> {
+    pub(crate) fn key_reading(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Reading, S::Error> {
+        let Some(bytes) = &record.key else { return Ok(Reading::null(types.requires_key)) };
+        self.reading(self.deserializers.key, types.key, Slot::Key(types.topic), bytes)
+    }
+
+    pub(crate) fn value_reading(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Reading, S::Error> {
+        let Some(bytes) = &record.value else { return Ok(Reading::null(types.requires_value)) };
+        self.reading(self.deserializers.value, types.value, Slot::Value(Some(types.topic)), bytes)
+    }
+
+    pub(crate) fn header_readings(&mut self, record: &Record) -> Result<Vec<Reading>, S::Error> {
+        let readings = record.headers.iter().map(|header| match &header.value {
+            Some(bytes) => self.reading(self.deserializers.headers, Payload::Unknown, Slot::Header, bytes),
+            None => Ok(Reading::NONE),
+        });
+        readings.collect()
+    }
+
+    pub(super) fn reading(
+        &mut self,
+        deserializer: Deserializer,
+        payload: Payload,
+        slot: Slot<'_>,
+        bytes: &[u8],
+    ) -> Result<Reading, S::Error> {
+        let wrong_size = |what: &str| ValidationError::new(format!("{what} bytes, found {}", bytes.len()));
+        let format = match (deserializer, payload) {
+            (Deserializer::Auto, Payload::Unknown) => return self.detect(slot, bytes),
+            (Deserializer::Auto, Payload::Nothing) => return Ok(Reading { error: None, ..Reading::detected(bytes) }),
+            (Deserializer::Auto, Payload::Schema) | (Deserializer::Registry, _) => match Frame::of(bytes) {
+                Some(frame) => return self.framed(frame),
+                None => Err(plain::not_framed()),
+            },
+            (Deserializer::Auto, Payload::String) => plain::text(bytes).map(|text| detect::text_format(text).0),
+            (Deserializer::Auto, Payload::Int | Payload::Long) => {
+                plain::read(payload, bytes).map(|_| Format::Integer(bytes.len()))
+            }
+            (Deserializer::Auto, Payload::Bytes) | (Deserializer::Binary, _) => Ok(Format::Binary),
+            (Deserializer::Json, _) => plain::text(bytes).and_then(json_text::validate).map(|()| Format::Json),
+            (Deserializer::Text, _) => plain::text(bytes).map(|_| Format::Text),
+            (Deserializer::Integer, _) if detect::integer(bytes).is_some() => Ok(Format::Integer(bytes.len())),
+            (Deserializer::Integer, _) => Err(wrong_size("an integer takes 1, 2, 4 or 8")),
+            (Deserializer::Uuid, _) if bytes.len() == 16 => Ok(Format::Uuid),
+            (Deserializer::Uuid, _) if str::from_utf8(bytes).is_ok_and(detect::is_uuid_text) => Ok(Format::UuidText),
+            (Deserializer::Uuid, _) => Err(wrong_size("a UUID is text such as `123e4567-…`, or takes 16")),
+        };
+        Ok(format.map_or_else(Reading::failed, Reading::of))
+    }
+
+    fn detect(&mut self, slot: Slot<'_>, bytes: &[u8]) -> Result<Reading, S::Error> {
+        let Some(frame) = Frame::of(bytes).filter(|frame| frame.schema > 0) else {
+            return Ok(Reading::detected(bytes));
+        };
+        let is_long = bytes.len() == size_of::<i64>();
+        let is_likely = !is_long && frame.schema < MAX_LIKELY_ID && !detect::is_uuid(bytes);
+        if (is_likely && !matches!(slot, Slot::Header)) || self.is_in_subject(slot, frame.schema) {
+            return self.framed(frame);
+        }
+        // Integer keys and headers are common, and some of them would match the schema of another topic by chance.
+        let is_integer = is_long && !matches!(slot, Slot::Value(_));
+        if is_integer || (self.misses >= MAX_MISSES && !self.loaded.contains_key(&frame.schema)) {
+            return Ok(Reading::detected(bytes));
+        }
+        let is_new = !self.loaded.contains_key(&frame.schema);
+        let exists = match self.load(frame.schema) {
+            Ok(schema) => schema.is_ok(),
+            Err(error) if !matches!(slot, Slot::Header) => return Err(error),
+            // Keys and values without a schema stay readable while the registry is down.
+            Err(_) => {
+                self.misses = MAX_MISSES;
+                false
+            }
+        };
+        self.misses += usize::from(is_new && !exists);
+        let reading = if exists { Some(self.framed(frame)?) } else { None };
+        Ok(reading.filter(|reading| reading.error.is_none() || !is_long).unwrap_or_else(|| Reading::detected(bytes)))
+    }
+
+    /// Whether a schema is registered under the default subject of the topic's keys or values.
+    fn is_in_subject(&mut self, slot: Slot<'_>, id: u32) -> bool {
+        let (topic, side) = match slot {
+            Slot::Key(topic) => (topic, 0),
+            Slot::Value(Some(topic)) => (topic, 1),
+            Slot::Value(None) | Slot::Header => return false,
+        };
+        if !self.subjects.contains_key(topic) {
+            let ids = ["key", "value"].map(|side| self.schemas.ids_of(&format!("{topic}-{side}")));
+            self.subjects.insert(topic.to_owned(), ids);
+        }
+        self.subjects[topic][side].contains(&id)
+    }
+
+    fn framed(&mut self, Frame { schema: id, payload }: Frame<'_>) -> Result<Reading, S::Error> {
+        let read = match self.load(id)? {
+            Ok(Schema::Avro { codec, .. }) if Encoded::new(codec, payload).is_valid() => Ok((Format::Avro, None)),
+            Ok(Schema::Avro { codec, .. }) => avro::read(codec, payload).map(|_| (Format::Avro, None)),
+            Ok(Schema::Protobuf(document)) => {
+                protobuf::read(document, payload).map(|message| (Format::Protobuf, Some(message)))
+            }
+            Ok(Schema::Json { .. }) => validate_json(payload).map(|()| (Format::JsonSchema, None)),
+            Err(reason) => Err(ValidationError::new(reason.as_str())),
+        };
+        Ok(read.map_or_else(Reading::failed, |(format, message)| Reading {
+            schema: Some(id),
+            message,
+            ..Reading::of(format)
+        }))
+    }
+}
+
+/// Checks that JSON can be converted to a value. Only deep nesting and lone surrogates take a conversion to find out.
+fn validate_json(payload: &[u8]) -> Result<(), ValidationError> {
+    let is_shallow = || payload.iter().filter(|byte| matches!(byte, b'[' | b'{')).count() < MAX_JSON_DEPTH;
+    match str::from_utf8(payload) {
+        Ok(text) if is_shallow() && !text.contains("\\u") => json_text::validate(text),
+        _ => precision::parse(payload).map(drop).map_err(|error| json_text::malformed(&error)),
+    }
+}
