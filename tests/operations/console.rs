@@ -4,6 +4,7 @@ mod acls;
 mod brokers;
 mod charts;
 mod layout;
+mod formats;
 mod manifest;
 mod messages;
 mod navigation;
