@@ -17,8 +17,8 @@ use topology_tests::{binary, poll};
 
 use crate::admin::{self, Servers, administer};
 use crate::counts::{BY_CUSTOMER, CUSTOMERS};
-use crate::gaps;
 use crate::process::{ROLE, Service};
+use crate::{gaps, recreated};
 
 const GROUP: &str = "counters";
 const CHANGELOG: &str = "counters-orders-changelog";
@@ -56,12 +56,22 @@ impl<'c> Counter<'c> {
     /// Writes one more order for each customer, starts the processor, and asserts that each order is counted once.
     #[track_caller]
     fn count_round(&mut self, role: &str) -> Service {
+        self.write_round();
+        let service = self.start(role);
+        self.assert_counted(&service);
+        service
+    }
+
+    fn write_round(&mut self) {
         self.rounds += 1;
         for partition in 0..PARTITIONS {
             let orders: Vec<String> = (partition.into()..CUSTOMERS).step_by(2).map(|order| order.to_string()).collect();
             admin::write(self.cluster, "orders", partition, &orders);
         }
-        let service = self.start(role);
+    }
+
+    #[track_caller]
+    fn assert_counted(&self, service: &Service) {
         let counts = poll::until("the orders are counted", 60, || {
             if !is_committed(self.cluster, "orders") || !is_committed(self.cluster, BY_CUSTOMER.name()) {
                 return Err(service.output());
@@ -76,7 +86,6 @@ impl<'c> Counter<'c> {
         let expected: Vec<i64> = (1..=self.rounds).collect();
         assert_eq!(i64::try_from(counts.len()), Ok(CUSTOMERS), "{}", service.output());
         assert!(counts.values().all(|counts| *counts == expected), "{counts:?}\n{}", service.output());
-        service
     }
 
     fn replay(&self) {
@@ -177,6 +186,35 @@ pub(crate) fn inputs_recreated_during_downtime_are_read_from_the_beginning() {
     }
     let log = counter.count_round("late counter").stop();
     assert!(log.contains("was deleted and recreated since the last checkpoint"), "{log}");
+}
+
+pub(crate) fn an_offset_of_a_deleted_input_skips_no_record() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    recreated::recreate_before_a_late_commit(&cluster, GROUP, PARTITIONS);
+    // The second round takes the topic past the old offsets.
+    counter.write_round();
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("belongs to a deleted topic"), "{log}");
+    // The metadata of an aggregate or an earlier release has no topic id, so only the checkpoint shows the recreation.
+    let mut offsets = counter.offsets();
+    offsets.retain(|(topic, ..)| *topic == BY_CUSTOMER.name());
+    admin::delete(&cluster, BY_CUSTOMER.name());
+    admin::create(&cluster, BY_CUSTOMER.name(), PARTITIONS, &[]);
+    commit(&cluster, &offsets, "host -");
+    (0..4).for_each(|_| counter.write_round());
+    counter.count_round("counter").stop();
+}
+
+pub(crate) fn an_input_that_is_recreated_under_the_processor_is_counted_once() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    let running = counter.count_round("counter");
+    admin::delete(&cluster, "orders");
+    admin::create(&cluster, "orders", PARTITIONS, &[]);
+    (0..3).for_each(|_| counter.write_round());
+    counter.assert_counted(&running);
+    running.stop();
 }
 
 pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &dyn Servers) {

@@ -67,6 +67,10 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "traced board" => crate::traces::services::board(),
         "bank" => outbox::run(),
         "reader" => Consumer::new(info("reader"), "readers").topic(ORDERS, handle).run(),
+        "concurrent reader" => {
+            let concurrency = const { NonZeroUsize::new(4).unwrap() };
+            Consumer::new(info("reader"), "readers").concurrency(concurrency).topic(ORDERS, handle).run()
+        }
         "late" => Consumer::new(info("late"), "late").start(Start::Latest).topic(ORDERS, handle).run(),
         "fragile" => fragile(info("fragile"), Duration::from_millis(20)).run(),
         "stubborn" => fragile(info("stubborn"), Duration::from_hours(1)).run(),

@@ -43,6 +43,7 @@ mod purge;
 mod queueing;
 mod record_sizes;
 mod recovery;
+mod recreated;
 mod refusals;
 #[cfg(feature = "tls")]
 mod refusing_server;
@@ -112,6 +113,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         deleted_offsets_are_recovered(&admin::cluster()),
         rewound_offsets_apply_no_record_twice,
         inputs_recreated_during_downtime_are_read_from_the_beginning,
+        an_offset_of_a_deleted_input_skips_no_record,
+        an_input_that_is_recreated_under_the_processor_is_counted_once,
         advanced_offsets_skip_records,
         a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster()),
         a_deleted_or_recreated_changelog_stops_the_service_until_a_replay,
@@ -191,6 +194,12 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         records_deleted_under_a_running_service_are_reported,
         deleted_transaction_markers_are_not_a_gap(&admin::cluster()),
         a_recreated_topic_is_processed_once(&admin::cluster()),
+    }
+    recreated as "recreated::" {
+        a_late_commit_skips_no_record_of_the_new_topic,
+        a_topic_that_outgrows_the_old_one_is_copied_once_and_in_order(&admin::cluster()),
+        at_least_once_ends_with_the_whole_new_topic_in_order,
+        concurrent_handlers_start_over_in_an_empty_topic,
     }
     group_protocol as "group_protocol::" {
         counts_are_exact_through_rebalances_on_the_newest_kafka,

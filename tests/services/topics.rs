@@ -10,7 +10,7 @@ use crate::clusters;
 use crate::exactly_once::assert_exactly_once;
 use crate::fixtures::{Gate, WRITE};
 use crate::process::Service;
-use crate::record_sizes;
+use crate::{record_sizes, recreated};
 
 /// The time within which a service must notice a new partition. It allows for a busy machine.
 const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -18,10 +18,11 @@ const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Runs the tests of changing topics on Apache Kafka, one after another.
 pub(crate) fn topics_change_under_services_on_apache_kafka() {
     let cluster = clusters::apache();
-    let tests: [fn(&dyn Servers); 6] = [
+    let tests: [fn(&dyn Servers); 7] = [
         new_partitions_are_consumed_and_count_in_the_lag,
         a_recreated_topic_is_read_in_full_and_committed,
         a_recreated_topic_is_copied_once,
+        recreated::a_topic_that_outgrows_the_old_one_is_copied_once_and_in_order,
         a_consumer_skips_records_deleted_before_it_reads_them,
         an_exactly_once_consumer_skips_deleted_records,
         record_sizes::a_lowered_limit_fails_only_the_records_above_it,
@@ -129,10 +130,6 @@ pub(crate) fn a_recreated_topic_is_copied_once(cluster: &dyn Servers) {
             if word == "new" {
                 admin::delete(cluster, "orders");
                 admin::create(cluster, "orders", 1, &[]);
-                if new > old {
-                    // Otherwise the copier could read past its old offset before it notices the new topic.
-                    copier.wait_for("the topic was deleted and recreated", 1);
-                }
             }
             let values: Vec<String> = (0..count).map(|number| format!("{word}-{round}-{number}")).collect();
             admin::write(cluster, "orders", 0, &values);

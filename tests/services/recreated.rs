@@ -1,0 +1,115 @@
+//! No offset of a deleted topic skips or reorders the records of a new topic with the same name.
+
+use std::time::Duration;
+
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::topic_partition_list::TopicPartitionList;
+use topology_tests::poll;
+
+use crate::admin::{self, Servers};
+use crate::process::Service;
+
+const ABORTED: &str = "a transaction was aborted because an input topic was recreated";
+const STARTED_OVER: &str = "the topic was deleted and recreated";
+
+/// Writes `count` orders with the values `PREFIX-NUMBER`.
+fn write(cluster: &dyn Servers, prefix: &str, count: usize) -> Vec<String> {
+    let values: Vec<String> = (0..count).map(|number| format!("{prefix}-{number}")).collect();
+    admin::write(cluster, "orders", 0, &values);
+    values
+}
+
+fn recreate(cluster: &dyn Servers, partitions: i32) {
+    admin::delete(cluster, "orders");
+    admin::create(cluster, "orders", partitions, &[]);
+}
+
+/// Recreates `orders` and commits the group's old offsets again, as the late commit of a killed process does.
+pub(crate) fn recreate_before_a_late_commit(cluster: &dyn Servers, group: &str, partitions: i32) {
+    let consumer: BaseConsumer = admin::client(cluster, &[("group.id", group)]);
+    let mut request = TopicPartitionList::new();
+    request.add_partition_range("orders", 0, partitions - 1);
+    let old = consumer.committed_offsets(request, Duration::from_secs(30)).expect("the cluster responds");
+    recreate(cluster, partitions);
+    consumer.commit(&old, CommitMode::Sync).expect("the group has no members");
+}
+
+fn wait_for_copies(cluster: &dyn Servers, copier: &Service, expected: &[String]) {
+    let copies = poll::until("the orders are copied", 60, || {
+        let copies = admin::committed_values(cluster, "copies");
+        if copies.last() == expected.last() { Ok(copies) } else { Err(copier.output()) }
+    });
+    assert_eq!(copies, expected, "{}", copier.output());
+}
+
+pub(crate) fn a_late_commit_skips_no_record_of_the_new_topic() {
+    let cluster = admin::cluster();
+    for role in ["copier", "copier once"] {
+        admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
+        let mut expected = Vec::new();
+        for (prefix, count) in [("old", 10), ("new", 30)] {
+            if prefix == "new" {
+                recreate_before_a_late_commit(&cluster, "copiers", 1);
+            }
+            expected.extend(write(&cluster, prefix, count));
+            let copier = Service::start(role, &cluster, &[]);
+            wait_for_copies(&cluster, &copier, &expected);
+            admin::wait_caught_up(&cluster, "copiers", "orders");
+            let log = copier.stop();
+            assert_eq!(log.contains("belongs to a deleted topic"), prefix == "new", "{log}");
+        }
+        admin::delete(&cluster, "orders");
+        admin::delete(&cluster, "copies");
+    }
+}
+
+/// Whether the client reads past its old offset before the new id is polled depends on timing, so this repeats until it
+/// has happened.
+pub(crate) fn a_topic_that_outgrows_the_old_one_is_copied_once_and_in_order(cluster: &dyn Servers) {
+    admin::create_all(cluster, &["orders", "copies"], 1, &[]);
+    let (copier, mut expected) = (Service::start("copier once", cluster, &[]), Vec::new());
+    for round in 1.. {
+        expected.extend(write(cluster, &format!("round-{round}"), 10 * round));
+        wait_for_copies(cluster, &copier, &expected);
+        if copier.output().contains(ABORTED) {
+            break;
+        }
+        assert!(round < 30, "no transaction has read the new topic at the old offset: {}", copier.output());
+        recreate(cluster, 1);
+    }
+    admin::wait_caught_up(cluster, "copiers", "orders");
+    copier.stop();
+    assert_eq!(admin::committed_values(cluster, "copies"), expected);
+}
+
+pub(crate) fn at_least_once_ends_with_the_whole_new_topic_in_order() {
+    let cluster = admin::cluster();
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
+    let copier = Service::start("copier", &cluster, &[]);
+    wait_for_copies(&cluster, &copier, &write(&cluster, "old", 10));
+    for round in 1..=3 {
+        recreate(&cluster, 1);
+        let new = write(&cluster, &format!("round-{round}"), 10 + 10 * round);
+        poll::until("the new topic is copied in order", 60, || {
+            if admin::committed_values(&cluster, "copies").ends_with(&new) { Ok(()) } else { Err(copier.output()) }
+        });
+        copier.wait_for(STARTED_OVER, round);
+    }
+    copier.stop();
+}
+
+pub(crate) fn concurrent_handlers_start_over_in_an_empty_topic() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    write(&cluster, "old", 10);
+    let consumer = Service::start("concurrent reader", &cluster, &[]);
+    admin::wait_caught_up(&cluster, "readers", "orders");
+    recreate(&cluster, 1);
+    poll::until("the beginning of the new topic is committed", 60, || {
+        let committed = admin::committed_offset(&cluster, "readers", "orders", 0);
+        if committed == Some(0) { Ok(()) } else { Err(format!("{committed:?}; {}", consumer.output())) }
+    });
+    write(&cluster, "new", 30);
+    admin::wait_caught_up(&cluster, "readers", "orders");
+    assert_eq!(consumer.stop().matches("handled new-").count(), 30);
+}
