@@ -157,7 +157,8 @@ fn status_counts_the_lag_of_partitions_without_a_committed_offset() {
     let properties = desk.stdout(&["env", "reader"]);
     let output = Command::new(python()).args(["-c", script, &properties]).output().expect("Python starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert_eq!(desk.json(&["status"])["groups"][0]["lag"], 59);
+    let group = &desk.json(&["status"])["groups"][0];
+    assert!(group["lag"] == 59 && group["lag_accuracy"] == "exact" && group["verdict"] == "stopped", "{group:#}");
 }
 
 #[test]

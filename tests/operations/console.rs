@@ -3,6 +3,7 @@
 mod acls;
 mod brokers;
 mod charts;
+mod lag;
 mod layout;
 mod formats;
 mod manifest;

@@ -69,11 +69,21 @@ fn group(GroupOffsets { service, group, members, partitions, .. }: &GroupOffsets
     for row in partitions {
         let (topic, partition, start) = (&row.topic, row.partition, row.log_start_offset);
         let committed = row.committed_offset.map_or_else(|| "-".to_owned(), |offset| offset.to_string());
-        let (end, lag) = (row.end.to_string(), row.lag.to_string());
+        let (end, lag) = (row.end.to_string(), format!("{}{}", row.lag_accuracy.prefix(), row.lag));
         table.row(vec![topic.clone(), partition.to_string(), start.to_string(), committed, end, lag]);
         if let Some(committed) = row.committed_offset.filter(|committed| *committed < start) {
             let lost = format!("offsets {committed} to {} of {topic}:{partition}", start - 1);
             warnings += &format!("warning: {lost} were deleted before they were read\n");
+        }
+        if let Some(committed) = row.committed_offset.filter(|committed| *committed > row.end) {
+            warnings +=
+                &format!("warning: the committed offset {committed} of {topic}:{partition} is beyond its end offset\n");
+        }
+        if row.pending_offsets > 0 {
+            let offset = row.end.saturating_sub_unsigned(row.pending_offsets);
+            warnings += &format!(
+                "note: an open transaction holds back {topic}:{partition} from offset {offset} on, which the lag omits\n"
+            );
         }
     }
     format!("{} · group {group} · {members}\n{table}{warnings}", service.as_ref().unwrap_or(group))

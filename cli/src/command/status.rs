@@ -1,11 +1,12 @@
 //! `status`: the state of each process, and the lag and status of each consumer group.
 
-use group_status::GroupStatuses;
+use group_status::AssessedGroup;
 use launch::state::State;
 use launch::status::{ProcessStatus, Status};
 use operate::internal::local::{Endpoints, running};
 use operate::internal::{connect, group_status};
-use provision::{ClusterLiveness, GroupStatus, Subscription};
+use provision::ClusterLiveness;
+use provision::lag::{GroupDocument, Quantity};
 use serde_json::{Value, json};
 
 use crate::args::{Format, StatusArgs};
@@ -33,12 +34,13 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         }
         return Ok(ExitStatus::Clean);
     };
-    let (status, groups, brokers) = interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
-    let statuses = group_status::of(&status).unwrap_or_default();
+    let (status, mut groups, brokers) =
+        interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
+    group_status::add_history(&status, groups.as_deref_mut().unwrap_or_default());
     match args.format {
-        Format::Human => scope.terminal.result(&(text(&status, &groups, &statuses) + &failed_brokers(&brokers))),
+        Format::Human => scope.terminal.result(&(text(&status, &groups) + &failed_brokers(&brokers))),
         Format::Json => {
-            let mut document = document(&status, &groups, &statuses)?;
+            let mut document = document(&status, &groups)?;
             match &brokers {
                 Ok(liveness) => document["brokers"] = json!(liveness.brokers),
                 Err(reason) => document["brokers_problem"] = json!(reason),
@@ -50,7 +52,7 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
 }
 
 /// The lag of the consumer groups, or why it is unavailable.
-type Groups = Result<Vec<GroupStatus>, String>;
+type Groups = Result<Vec<AssessedGroup>, String>;
 
 /// Every broker that is live or has replicas, or why they are unknown.
 type Brokers = Result<ClusterLiveness, String>;
@@ -62,7 +64,7 @@ async fn observe(project: &Project, state: State) -> (Status, Groups, Brokers) {
         let reason = "the manifest cannot be read";
         return (Status::observe(state).await, Err(reason.to_owned()), Err(reason.to_owned()));
     };
-    let subscriptions = Subscription::all(&topology.with_environment(Some(&state.environment)));
+    let selected = topology.with_environment(Some(&state.environment));
     let environment = topology.environment(Some(&state.environment));
     let connection = match (Endpoints::from_record(&state.endpoints), environment) {
         (Some(endpoints), Some(environment)) => connect::external(project, environment, &endpoints)
@@ -70,9 +72,7 @@ async fn observe(project: &Project, state: State) -> (Status, Groups, Brokers) {
             .map_err(|failure| failure.sentence()),
         _ => Err("the cluster is not running yet".to_owned()),
     };
-    let lag = async {
-        provision::subscription_lag(connection.as_ref()?, &subscriptions).await.map_err(|error| error.to_string())
-    };
+    let lag = async { group_status::observe(connection.as_ref()?, &selected).await.map_err(|error| error.to_string()) };
     let brokers =
         async { provision::liveness::expected_brokers(connection.as_ref()?).await.map_err(|error| error.to_string()) };
     tokio::join!(Status::observe(state), lag, brokers)
@@ -92,7 +92,7 @@ fn failed_brokers(brokers: &Brokers) -> String {
     }
 }
 
-fn text(status: &Status, groups: &Groups, statuses: &GroupStatuses) -> String {
+fn text(status: &Status, groups: &Groups) -> String {
     let mut text = format!(
         "environment {} · up {} · supervisor {}\n",
         status.environment,
@@ -109,7 +109,7 @@ fn text(status: &Status, groups: &Groups, statuses: &GroupStatuses) -> String {
     }
     text += &format!("\n{processes}\n");
     match groups {
-        Ok(groups) => text += &lag_table(groups, statuses).to_string(),
+        Ok(groups) => text += &lag_text(groups),
         Err(reason) => text += &format!("lag is unavailable: {reason}\n"),
     }
     text
@@ -132,45 +132,52 @@ fn row(process: &ProcessStatus) -> Vec<String> {
     ]
 }
 
-fn lag_table(groups: &[GroupStatus], statuses: &GroupStatuses) -> Table {
-    let last = if statuses.is_empty() { "" } else { "STATUS" };
-    let mut table = Table::new(&["GROUP", "STATE", "MEMBERS", "TOPIC", "COMMITTED", "LAG", last]);
-    for group in groups {
-        let head = |topic: String, committed: String, lag: Option<u64>| {
-            let lag = or_dash(lag.map(|lag| lag.to_string()));
-            let verdict = || statuses.get(&group.group).map(|entry| entry.label().to_owned());
-            let remark = group.problem.clone().or_else(verdict).unwrap_or_default();
-            vec![group.group.clone(), group.state.clone(), group.members.to_string(), topic, committed, lag, remark]
-        };
-        let mut topics: Vec<&str> = group.partitions.iter().map(|partition| partition.topic.as_str()).collect();
-        topics.dedup();
-        if topics.is_empty() {
-            table.row(head("-".to_owned(), "-".to_owned(), group.lag));
+/// One row for each topic of each group, followed by the explanations of their statuses.
+fn lag_text(groups: &[AssessedGroup]) -> String {
+    let mut table = Table::new(&["GROUP", "STATE", "MEMBERS", "TOPIC", "COMMITTED", "LAG", "TIME LAG", "STATUS"]);
+    let mut notes = String::new();
+    for (group, backlog) in groups {
+        let partitions: Vec<_> = backlog.of(group).collect();
+        let mut topics: Vec<_> = partitions.chunk_by(|one, other| one.0.topic == other.0.topic).collect();
+        topics.extend(topics.is_empty().then_some(&[][..]));
+        for partitions in topics {
+            let topic = partitions.first().map(|(partition, _)| partition.topic.clone());
+            let committed =
+                partitions.iter().filter_map(|(partition, _)| partition.committed).reduce(i64::saturating_add);
+            let lag = topic.as_ref().and_then(|topic| backlog.lag_on(group, topic));
+            let time_lag = partitions.iter().filter_map(|(_, backlog)| backlog.time_lag).reduce(Quantity::larger);
+            let verdict = partitions.iter().filter_map(|(_, backlog)| backlog.verdict).max().unwrap_or_default();
+            table.row(vec![
+                group.group.clone(),
+                group.state.clone(),
+                group.members.to_string(),
+                or_dash(topic),
+                or_dash(committed.map(|offset| offset.to_string())),
+                or_dash(lag.map(|lag| lag.to_string())),
+                or_dash(
+                    time_lag
+                        .and_then(Quantity::known)
+                        .map(|time| time.accuracy.prefix().to_owned() + &duration(time.value)),
+                ),
+                group.problem.clone().unwrap_or_else(|| verdict.label().to_owned()),
+            ]);
         }
-        for topic in topics {
-            let of_topic = || group.partitions.iter().filter(|partition| partition.topic == topic);
-            let committed: i64 = of_topic().filter_map(|partition| partition.committed).sum();
-            let lag = of_topic().filter_map(|partition| partition.lag).reduce(|sum, lag| sum + lag);
-            table.row(head(topic.to_owned(), committed.to_string(), lag));
-        }
+        notes.extend(backlog.explanation(group).map(|why| format!("{}, {why}\n", group.group)));
     }
-    table
+    if notes.is_empty() { table.to_string() } else { format!("{table}\n{notes}") }
 }
 
-fn document(status: &Status, groups: &Groups, statuses: &GroupStatuses) -> Result<Value, Failure> {
+fn document(status: &Status, groups: &Groups) -> Result<Value, Failure> {
     let unwritable = |error| Failure::environment("the status could not be written as JSON").because(&error);
     let mut document = serde_json::to_value(status).map_err(unwritable)?;
     document["format_version"] = json!(1);
     document["running"] = json!(true);
     match groups {
-        Ok(groups) => document["groups"] = serde_json::to_value(groups).map_err(unwritable)?,
-        Err(reason) => document["groups_problem"] = json!(reason),
-    }
-    for group in document.get_mut("groups").and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some(entry) = group["group"].as_str().and_then(|name| statuses.get(name)) {
-            group["verdict"] = json!(entry.verdict);
-            group["behind_ms"] = json!(entry.behind_ms);
+        Ok(groups) => {
+            document["groups"] =
+                groups.iter().map(|(group, backlog)| json!(GroupDocument::new(group, backlog))).collect();
         }
+        Err(reason) => document["groups_problem"] = json!(reason),
     }
     Ok(document)
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use launch::status::ProcessStatus;
 use monitoring::{ProcessDetails, SearchResult};
+use provision::lag::{GroupBacklog, GroupDocument};
 use provision::observed::{BrokerLiveness, Controllers, ObservedTopic};
 use provision::{GroupStatus, Plan};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::attention::{Reason, reasons};
-use crate::history::Verdict;
 use crate::metric_totals;
 use crate::offset_history::{OffsetHistory, Point};
 use crate::poller::PolledState;
@@ -33,14 +33,6 @@ pub(crate) struct SystemDocument<'a> {
     topics: Option<&'a BTreeMap<String, ObservedTopic>>,
     plan: Option<&'a Plan>,
     cluster_problem: Option<&'a String>,
-}
-
-#[derive(Debug, Serialize)]
-pub(crate) struct GroupDocument<'a> {
-    #[serde(flatten)]
-    status: &'a GroupStatus,
-    verdict: Verdict,
-    behind_ms: u64,
 }
 
 /// A versioned document with one payload field. The payload is serialized directly, because for a large cluster a
@@ -83,20 +75,15 @@ pub(crate) fn system<'a>(environment: &'a str, polled: &'a PolledState) -> Syste
 /// Every group with its verdict, or the error from listing the groups.
 pub(crate) fn groups(polled: &PolledState) -> Result<Vec<GroupDocument<'_>>, String> {
     let groups = polled.sample.groups.as_ref().map_err(String::clone)?;
-    Ok(groups.iter().map(|status| group(polled, status)).collect())
-}
-
-fn group<'a>(polled: &PolledState, status: &'a GroupStatus) -> GroupDocument<'a> {
-    let behind_ms = polled.history(&status.group).age().map_or(0, |age| age.milliseconds);
-    GroupDocument { status, verdict: polled.verdict(&status.group), behind_ms }
+    Ok(groups.iter().zip(&polled.report.groups).map(|(status, backlog)| GroupDocument::new(status, backlog)).collect())
 }
 
 /// One group, with the history of its offsets summed over all partitions.
-pub(crate) fn group_with_history(polled: &PolledState, status: &GroupStatus) -> Value {
+pub(crate) fn group_with_history(polled: &PolledState, status: &GroupStatus, backlog: &GroupBacklog) -> Value {
     let point =
-        |point: Point| json!({ "at_ms": point.at, "committed": point.committed, "end": point.end, "lag": point.lag() });
+        |point: Point| json!({ "at_ms": point.at, "committed": point.committed, "end": point.end, "lag": point.lag });
     let points = |offsets: &OffsetHistory| offsets.points().map(point).collect::<Value>();
-    let (history, mut document) = (polled.history(&status.group), json!(group(polled, status)));
+    let (history, mut document) = (polled.history(&status.group), json!(GroupDocument::new(status, backlog)));
     document["history"] = json!({ "recent": points(history.recent()), "day": points(history.day()) });
     document
 }

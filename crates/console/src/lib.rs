@@ -4,7 +4,7 @@
 //! |---|---|
 //! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy |
 //! | polling | `poller`, in the background; `freshness` dates and schedules its polls; `subject_names` caches the subjects; `tail` and `scans` read records |
-//! | history | `offset_history`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `varint` packs their points; `history_line` is the saved form |
+//! | history | `group_lag` and `record_counts` look up the latest figures; `offset_history` and `history` retain a group's lag; `series`, `events` and `throughput` feed the charts; `varint` packs their points; `history_line` is the saved form |
 //! | analysis | `attention` lists problems, except those of `muted` groups; `live` and `diagram_cache` draw the data flow; `scrape` and `metric_totals` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` |
 //! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
 //! | HTTP | `routes` and `server`; `mount` adds the path prefix and the time range to links; `confirmations` runs a confirmed write once |
@@ -23,8 +23,9 @@ mod tail;
 mod scans;
 mod varint;
 mod offset_history;
-mod backlog;
 mod history;
+mod group_lag;
+mod record_counts;
 mod series;
 mod events;
 mod throughput;

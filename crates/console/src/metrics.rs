@@ -3,6 +3,8 @@
 //! Metrics that kminion also exports have kminion's names. `prometheus-client` encodes them as `OpenMetrics` text, which
 //! scrapers of the older Prometheus format read too.
 
+mod groups;
+
 use std::fmt::{self, Display};
 use std::sync::Arc;
 
@@ -12,11 +14,11 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeGaugeValue, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
+use provision::lag::LagReport;
 use provision::observed::{Broker, BrokerLiveness, Folder, Partition};
-use provision::{ClusterLiveness, GroupStatus, Layout};
+use provision::{ClusterLiveness, Layout};
 
 use crate::freshness::{Measurement, Source};
-use crate::history::Verdict;
 use crate::poller::{PolledState, Replication, SharedLayout};
 use crate::system::Comparison;
 
@@ -38,20 +40,22 @@ pub(crate) struct Metrics {
     comparison: Option<Arc<Comparison>>,
     liveness: ClusterLiveness,
     measurements: [Measurement; 4],
-    /// The verdict and the time lag in seconds of each group in `sample`.
-    verdicts: Vec<(Verdict, u64)>,
+    report: Arc<LagReport>,
 }
 
 impl Metrics {
     pub(crate) fn of(polled: &PolledState) -> Self {
-        let verdict = |GroupStatus { group, .. }: &GroupStatus| {
-            (polled.verdict(group), polled.history(group).age().map_or(0, |age| age.milliseconds / 1000))
-        };
-        let verdicts = polled.sample.groups.iter().flatten().map(verdict).collect();
         let (sample, comparison) = (Arc::clone(&polled.sample), polled.comparison.clone().ok());
         let sources = [Source::Liveness, Source::Comparison, Source::Layout, Source::Groups];
         let (layout, measurements) = (Arc::clone(&polled.layout), sources.map(|source| polled.freshness.of(source)));
-        Self { layout, measurements, sample, comparison, liveness: polled.liveness.clone(), verdicts }
+        Self {
+            layout,
+            measurements,
+            sample,
+            comparison,
+            liveness: polled.liveness.clone(),
+            report: Arc::clone(&polled.report),
+        }
     }
 
     /// Encodes the metrics and passes them to `send` in chunks of a few kilobytes. Stops if `send` returns an error.
@@ -95,8 +99,7 @@ impl Collector for Metrics {
             topics(&mut families, layout, self.comparison.as_deref())?;
         }
         if let Ok(groups) = &self.sample.groups {
-            self::groups(&mut families, groups)?;
-            verdicts(&mut families, groups, &self.verdicts)?;
+            groups::encode(&mut families, groups, &self.report)?;
         }
         if let Some(comparison) = &self.comparison {
             compared(&mut families, comparison)?;
@@ -211,58 +214,6 @@ fn water_marks(families: &mut Families<'_>, layout: &Layout) -> fmt::Result {
     Ok(())
 }
 
-fn groups(families: &mut Families<'_>, groups: &[GroupStatus]) -> fmt::Result {
-    let by_group = |group: &GroupStatus| labels(&[("group_id", &group.group)]);
-    let known = groups.iter().map(|group| {
-        (labels(&[("group_id", &group.group), ("state", &group.state)]), u32::from(group.state == "Stable"))
-    });
-    families.gauge("kminion_kafka_consumer_group_info", "1 if the group is stable.", known)?;
-    let members = groups.iter().map(|group| (by_group(group), group.members));
-    families.gauge("kminion_kafka_consumer_group_members", "Number of members of the group.", members)?;
-    let lags = groups.iter().flat_map(|group| group.partitions.iter().map(move |partition| (group, partition)));
-    let lags = lags.filter_map(|(group, partition)| {
-        let labels = labels(&[
-            ("group_id", &group.group),
-            ("partition_id", &partition.partition),
-            ("topic_name", &partition.topic),
-        ]);
-        Some((labels, partition.lag?))
-    });
-    let help = "Consumer lag of the group on the partition, in offsets.";
-    families.gauge("kminion_kafka_consumer_group_topic_partition_lag", help, lags)?;
-    let topics = groups.iter().flat_map(|group| {
-        group.partitions.chunk_by(|one, other| one.topic == other.topic).map(|partitions| {
-            (labels(&[("group_id", &group.group), ("topic_name", &partitions[0].topic)]), partitions.iter())
-        })
-    });
-    let lags = topics.clone().filter_map(|(labels, partitions)| {
-        Some((labels, partitions.filter_map(|partition| partition.lag).reduce(u64::saturating_add)?))
-    });
-    families.gauge(
-        "kminion_kafka_consumer_group_topic_lag",
-        "Consumer lag of the group, summed over the partitions of the topic.",
-        lags,
-    )?;
-    let help = "Committed offsets of the group, summed over the partitions of the topic.";
-    let offsets = topics
-        .map(|(labels, partitions)| (labels, partitions.filter_map(|partition| partition.committed).sum::<i64>()));
-    families.gauge("kminion_kafka_consumer_group_topic_offset_sum", help, offsets)
-}
-
-fn verdicts(families: &mut Families<'_>, groups: &[GroupStatus], verdicts: &[(Verdict, u64)]) -> fmt::Result {
-    let samples = groups.iter().zip(verdicts).filter(|(_, (verdict, _))| *verdict != Verdict::Unknown);
-    let samples = samples
-        .map(|(status, (verdict, _))| (labels(&[("group_id", &status.group), ("verdict", &verdict.as_str())]), 1));
-    families.gauge(
-        "topology_consumer_group_verdict",
-        "Status of the consumer group, in the label `verdict`.",
-        samples,
-    )?;
-    let ages = groups.iter().zip(verdicts).map(|(status, (_, age))| (labels(&[("group_id", &status.group)]), *age));
-    let help = "How long the oldest uncommitted record has waited for the group, in seconds.";
-    families.gauge("topology_consumer_group_oldest_seconds", help, ages)
-}
-
 fn processes(families: &mut Families<'_>, sample: &Sample) -> fmt::Result {
     let by_name = |name: &str| labels(&[("process", &name)]);
     let records = || {
@@ -272,7 +223,7 @@ fn processes(families: &mut Families<'_>, sample: &Sample) -> fmt::Result {
     let is_well = |record: &ProcessRecord| record.phase == Phase::Ready || record.has_finished();
     let ready = records().map(|record| (by_name(&record.name), u32::from(is_well(record))));
     families.gauge("topology_process_ready", "Whether a process of `topology up` is ready, or has finished.", ready)?;
-    let restarts = records().map(|record| (by_name(&record.name), record.restarts));
+    let restarts = records().map(|record| (by_name(&record.name), record.restarts.into()));
     families.counter("topology_process_restarts", "Number of automatic restarts after the process exited.", restarts)
 }
 
@@ -290,7 +241,7 @@ impl Families<'_> {
         samples.into_iter().try_for_each(|(labels, value)| family.encode_family(&labels)?.encode_gauge(&value))
     }
 
-    fn counter(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (Labels, u32)>) -> fmt::Result {
+    fn counter(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (Labels, u64)>) -> fmt::Result {
         let mut family = self.0.encode_descriptor(name, help, None, MetricType::Counter)?;
         samples.into_iter().try_for_each(|(labels, value)| {
             family.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(&value, None)

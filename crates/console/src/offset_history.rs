@@ -5,39 +5,32 @@ use std::iter;
 
 use crate::varint;
 
-/// The maximum size of an encoded delta: three varints of up to ten bytes each.
-const MAX_DELTA_BYTES: usize = 30;
+/// The maximum size of an encoded delta: four varints of up to ten bytes each.
+const MAX_DELTA_BYTES: usize = 40;
 
-/// A group's offsets at one time, for one partition or summed over all partitions.
+/// A group's offsets and lag at one time, summed over its partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Point {
     /// In milliseconds since 1970.
     pub(crate) at: u64,
     pub(crate) committed: i64,
     pub(crate) end: i64,
+    /// In records, which can be fewer than the offsets between the other two.
+    pub(crate) lag: u64,
 }
 
 impl Point {
-    pub(crate) fn lag(self) -> i64 {
-        (self.end - self.committed).max(0)
+    fn delta_to(self, next: Self) -> [i64; 4] {
+        let (time, lag) = (next.at.wrapping_sub(self.at).cast_signed(), next.lag.wrapping_sub(self.lag).cast_signed());
+        [time, next.committed.wrapping_sub(self.committed), next.end.wrapping_sub(self.end), lag]
     }
 
-    /// Whether there are unconsumed records. A lag of 1 does not count: a transaction marker takes an offset that no
-    /// group commits.
-    pub(crate) fn has_unconsumed(self) -> bool {
-        self.end - self.committed > 1
-    }
-
-    fn delta_to(self, next: Self) -> [i64; 3] {
-        let time = next.at.wrapping_sub(self.at).cast_signed();
-        [time, next.committed.wrapping_sub(self.committed), next.end.wrapping_sub(self.end)]
-    }
-
-    fn apply(self, [time, committed, end]: [i64; 3]) -> Self {
+    fn apply(self, [time, committed, end, lag]: [i64; 4]) -> Self {
         Self {
             at: self.at.wrapping_add_signed(time),
             committed: self.committed.wrapping_add(committed),
             end: self.end.wrapping_add(end),
+            lag: self.lag.wrapping_add_signed(lag),
         }
     }
 }
@@ -92,8 +85,8 @@ impl OffsetHistory {
     }
 }
 
-fn read_delta(deltas: &mut impl Iterator<Item = u8>) -> Option<[i64; 3]> {
-    Some([varint::read(deltas)?, varint::read(deltas)?, varint::read(deltas)?])
+fn read_delta(deltas: &mut impl Iterator<Item = u8>) -> Option<[i64; 4]> {
+    Some([varint::read(deltas)?, varint::read(deltas)?, varint::read(deltas)?, varint::read(deltas)?])
 }
 
 #[cfg(test)]
@@ -105,7 +98,12 @@ mod tests {
         let offsets = [0, 1, -1, 63, 64, 5_000_000_000, i64::MAX, i64::MIN, 7];
         let points: Vec<Point> = (0..)
             .zip(offsets)
-            .map(|(at, offset)| Point { at: at * 2_000, committed: offset, end: -offset.max(-9) })
+            .map(|(at, offset)| Point {
+                at: at * 2_000,
+                committed: offset,
+                end: -offset.max(-9),
+                lag: offset.unsigned_abs(),
+            })
             .collect();
         let mut offsets = OffsetHistory::default();
         for point in &points {

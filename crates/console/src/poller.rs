@@ -14,6 +14,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use launch::status::ProcessStatus;
 use monitoring::Sample;
+use provision::lag::{GroupBacklog, LagReport, Progress};
 use provision::{ClusterLiveness, GroupStatus};
 use tokio::sync::oneshot;
 use topology::Topology;
@@ -23,10 +24,9 @@ pub(crate) use self::cluster::{Replication, SharedLayout};
 pub(crate) use self::schedule::Poller;
 use crate::events::{self, Events};
 use crate::freshness::Freshness;
-use crate::history::{DAY_MS, History, SPARSE_MS, Verdict, WINDOW_MS, per_second};
+use crate::history::{DAY_MS, History, SPARSE_MS};
 use crate::history_line::HistoryLine;
 use crate::muted::MutedGroups;
-use crate::offset_history::{OffsetHistory, Point};
 use crate::scrape::Instances;
 use crate::series::{Key, Metric, Store};
 use crate::system::Comparison;
@@ -40,6 +40,8 @@ const NOT_READ_YET: &str = "the first request for it is still waiting for a resp
 #[derive(Debug)]
 pub(crate) struct PolledState {
     pub(crate) sample: Arc<Sample>,
+    /// What the log shows about the groups of `sample`, and about topics.
+    pub(crate) report: Arc<LagReport>,
     pub(crate) comparison: Result<Arc<Comparison>, String>,
     /// The manifest as of the last comparison.
     pub(crate) topology: Option<Arc<Topology>>,
@@ -59,8 +61,6 @@ pub(crate) struct PolledState {
     /// Whether `dead_letters` is a lower bound, because a queue was not read to its end.
     pub(crate) has_more_dead_letters: bool,
     groups: BTreeMap<String, TrackedGroup>,
-    /// The end offsets of the topics that no group reads, in the last minute.
-    unread: BTreeMap<String, OffsetHistory>,
     /// What `history` returns for an unknown group.
     empty_history: History,
     /// When the history was last saved.
@@ -70,7 +70,7 @@ pub(crate) struct PolledState {
 #[derive(Debug, Default)]
 struct TrackedGroup {
     history: History,
-    verdict: Verdict,
+    progress: Progress,
     /// The group's index in the latest sample, if the sample has the group.
     index: Option<usize>,
 }
@@ -83,6 +83,7 @@ impl PolledState {
         let (groups, empty_history) = (BTreeMap::new(), History::default());
         Self {
             sample,
+            report: Arc::default(),
             comparison,
             topology: None,
             layout: Arc::new(Err(NOT_READ_YET.to_owned())),
@@ -97,7 +98,6 @@ impl PolledState {
             dead_letters: Err(NOT_READ_YET.to_owned()),
             has_more_dead_letters: false,
             groups,
-            unread: BTreeMap::new(),
             empty_history,
             saved_at: 0,
         }
@@ -108,21 +108,13 @@ impl PolledState {
         self.sample.groups.as_ref().ok()?.get(self.groups.get(group)?.index?)
     }
 
+    /// What the log shows about the partitions in the status of a group.
+    pub(crate) fn backlog(&self, group: &str) -> Option<&GroupBacklog> {
+        self.report.groups.get(self.groups.get(group)?.index?)
+    }
+
     pub(crate) fn history(&self, group: &str) -> &History {
         self.groups.get(group).map_or(&self.empty_history, |tracked| &tracked.history)
-    }
-
-    /// Whether a group keeps up; `Unknown` if the group is not in the latest sample.
-    pub(crate) fn verdict(&self, group: &str) -> Verdict {
-        let tracked = self.groups.get(group).filter(|tracked| tracked.index.is_some() && self.sample.groups.is_ok());
-        tracked.map_or(Verdict::Unknown, |tracked| tracked.verdict)
-    }
-
-    /// The formatted produce rate of a topic that no group reads; `None` before the second sample.
-    pub(crate) fn unread_rate(&self, topic: &str) -> Option<String> {
-        let offsets = self.unread.get(topic)?;
-        let (first, last) = offsets.first().zip(offsets.last()).filter(|(first, last)| first.at < last.at)?;
-        Some(per_second(u64::try_from(last.end - first.end).ok()?, last.at - first.at))
     }
 
     /// A process that `topology up` runs.
@@ -132,16 +124,12 @@ impl PolledState {
 
     /// Restores a saved line of history. Lines must come oldest first.
     fn restore(&mut self, text: &str) {
-        let Some(HistoryLine { at, groups, series, events, .. }) =
-            HistoryLine::read(text).filter(|line| line.at + DAY_MS > now())
-        else {
-            return;
-        };
-        for (group, (committed, end)) in groups {
-            let point = Point { at, committed, end };
-            self.series.record_sparse(Key::new(Metric::Lag, &group), at, units::float(point.lag().unsigned_abs()));
-            self.groups.entry(group.into_owned()).or_default().history.restore(point);
+        let Some(line) = HistoryLine::read(text).filter(|line| line.at + DAY_MS > now()) else { return };
+        for (group, point) in line.points() {
+            self.series.record_sparse(Key::new(Metric::Lag, group), point.at, units::float(point.lag));
+            self.groups.entry(group.to_owned()).or_default().history.restore(point);
         }
+        let HistoryLine { at, series, events, .. } = line;
         for (metric, values) in series {
             for (subject, value) in values {
                 self.series.record_sparse(Key::new(metric, &subject), at, value.into());
@@ -153,42 +141,44 @@ impl PolledState {
         self.saved_at = at;
     }
 
-    /// Records a sample, and returns a line of history if one is due.
+    /// Records a sample whose lag is taken as it is.
+    #[cfg(test)]
     pub(crate) fn record_sample(&mut self, sample: Sample) -> Option<String> {
+        let report = LagReport::assumed(sample.groups.as_deref().unwrap_or_default());
+        self.record_groups(sample, report)
+    }
+
+    /// Records a poll of the groups, and returns a line of history if one is due.
+    pub(crate) fn record_groups(&mut self, sample: Sample, mut report: LagReport) -> Option<String> {
         let at = now();
-        self.record_unread(at, &sample.written);
         events::changes(at, &self.sample, &sample).for_each(|event| self.events.add(event));
-        if let Ok(comparison) = &self.comparison {
-            self.throughput.record_offsets(&mut self.series, at, &sample, &comparison.observed);
-        }
-        self.sample = Arc::new(sample);
-        let groups = self.sample.groups.as_ref().ok()?;
+        self.throughput.record_counters(&mut self.series, &report);
         self.groups.values_mut().for_each(|tracked| tracked.index = None);
-        for (index, status) in groups.iter().enumerate() {
+        for (index, (status, backlog)) in sample.groups.iter().flatten().zip(&mut report.groups).enumerate() {
             let tracked = match self.groups.get_mut(&status.group) {
                 Some(tracked) => tracked,
                 None => self.groups.entry(status.group.clone()).or_default(),
             };
-            tracked.history.add(at, status, &self.sample.delayed);
-            tracked.verdict = tracked.history.verdict(status);
+            tracked.progress.assess(at, status, backlog, &sample.delayed);
             tracked.index = Some(index);
-            // Skip an incomplete sample: in the chart, it would look like a drop in lag.
-            let is_complete = status.problem.is_none() && status.partitions.iter().all(|found| found.end.is_some());
-            if let Some(lag) = status.lag.filter(|_| is_complete) {
-                let age = tracked.history.age().map_or(0, |age| age.milliseconds);
+            if let Some(lag) = tracked.history.add(at, status, backlog) {
                 self.series.record(Key::new(Metric::Lag, &status.group), at, units::float(lag));
-                self.series.record(Key::new(Metric::TimeLag, &status.group), at, units::float(age) / 1000.0);
+            }
+            if let Some(age) = backlog.time_lag() {
+                self.series.record(Key::new(Metric::TimeLag, &status.group), at, units::float(age.value) / 1000.0);
             }
         }
+        (self.sample, self.report) = (Arc::new(sample), Arc::new(report));
+        self.sample.groups.as_ref().ok()?;
         // Keep the history of a missing group, which reappears if only its coordinator was unavailable.
         self.groups.retain(|_, tracked| tracked.index.is_some() || tracked.history.has_recent_points(at));
         if at < self.saved_at + SPARSE_MS {
             return None;
         }
-        let points = self.groups.iter().filter_map(|(name, tracked)| Some((name, tracked.history.at(at)?)));
-        let mut line = HistoryLine::new(at, points.map(|(name, point)| (name.as_str(), (point.committed, point.end))));
+        let points = self.groups.iter().filter_map(|(name, tracked)| Some((name.as_str(), tracked.history.at(at)?)));
+        let mut line = HistoryLine::new(at, points);
         let since = self.saved_at.max(at - 2 * SPARSE_MS);
-        // Lag is not saved, because it can be recomputed from the saved offsets.
+        // Lag is saved with the offsets.
         for (key, value) in self.series.summaries(since).filter(|(key, _)| key.metric != Metric::Lag) {
             line.series.entry(key.metric).or_default().insert((*key.subject).into(), value);
         }
@@ -200,15 +190,6 @@ impl PolledState {
         self.series.expire(at);
         self.saved_at = at;
         Some(text)
-    }
-
-    fn record_unread(&mut self, at: u64, written: &BTreeMap<String, i64>) {
-        self.unread.retain(|topic, _| written.contains_key(topic));
-        for (topic, end) in written {
-            let offsets = self.unread.entry(topic.clone()).or_default();
-            offsets.add(Point { at, committed: 0, end: *end });
-            offsets.remove_before(at.saturating_sub(WINDOW_MS));
-        }
     }
 }
 
@@ -232,6 +213,7 @@ pub(crate) async fn run_detached<T: Send + 'static>(work: impl FnOnce() -> T + S
 
 #[cfg(test)]
 mod tests {
+    use provision::lag::Verdict;
     use provision::observed::PartitionLag;
 
     use super::*;

@@ -25,7 +25,7 @@ const SPARSE_GAP: u32 = 420;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Metric {
-    /// Offsets per second that are appended to a topic.
+    /// Records per second that are appended to a topic.
     RecordsIn,
     /// Bytes per second that are appended to a topic, for one replica.
     BytesIn,

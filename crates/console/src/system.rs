@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
 use monitoring::{DlqSummary, ProcessDetails, RecordQuery, Sample, SearchResult, StateRequest, TailEvent};
+use provision::lag::LagReport;
 use provision::observed::{Controllers, Defaults, EffectiveSetting, ObservedTopic};
 use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
 use serde_json::Value;
@@ -43,6 +44,13 @@ pub trait System: Send + Sync + 'static {
 
     /// Samples the processes and the consumer groups.
     fn now(&self) -> Sample;
+
+    /// Like [`System::now`], with what the log shows about the groups. Default: their lag is taken as it is.
+    fn sample(&self) -> (Sample, LagReport) {
+        let sample = self.now();
+        let report = LagReport::assumed(sample.groups.as_deref().unwrap_or_default());
+        (sample, report)
+    }
 
     /// Checks which brokers respond. This is called every second, so it should be quick.
     fn pulse(&self) -> ClusterLiveness {

@@ -1,16 +1,17 @@
-//! The produce rate of every topic, derived from its end offsets and its size.
+//! The produce rate of every topic, derived from the counters of the group poll and from the topic's size.
 //!
-//! Kafka's protocol has no byte counters, so the byte rate is the record rate times the average record size. That size
-//! is the log's growth per record in the latest interval in which retention deleted nothing.
+//! Kafka's protocol has no byte counters, so the byte rate is the growth of the end offsets times the average size of
+//! an offset. That size is the log's growth per offset in the latest interval in which retention deleted nothing.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
-use monitoring::Sample;
+use provision::Layout;
+use provision::lag::{Accuracy, Appended, LagReport, Quantity};
 use provision::observed::Partition;
-use provision::{Layout, Observed};
 
 use crate::series::{Key, Metric, Store};
-use crate::ui::units::float;
+use crate::ui::units::{self, float};
 
 /// A rate is measured over at least this many milliseconds.
 const MIN_INTERVAL_MS: u64 = 4_000;
@@ -18,26 +19,59 @@ const MIN_INTERVAL_MS: u64 = 4_000;
 /// Rates in tables are averaged over a window between this long and twice this long.
 const AVERAGE_MS: u64 = 30_000;
 
-/// If the group poll has not read a topic's end offsets for this long, they are taken from the replica layout.
-const POLL_TIMEOUT_MS: u64 = 45_000;
+/// Samples that are further apart are from the replica layout, which is read rarely.
+const SPARSE_INTERVAL_MS: u64 = 45_000;
 
 /// A rate is unknown if its last sample is older than this many milliseconds.
 const STALE_MS: u64 = 420_000;
 
+/// Records per second.
+#[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
+pub(crate) struct Rate {
+    pub(crate) per_second: f64,
+    pub(crate) accuracy: Accuracy,
+}
+
+impl Rate {
+    /// `None` for an empty interval.
+    pub(crate) fn of(records: Quantity, milliseconds: u64) -> Option<Self> {
+        let per_second = float(records.value) * 1000.0 / float(milliseconds);
+        (milliseconds > 0).then_some(Self { per_second, accuracy: records.accuracy })
+    }
+
+    /// The rate between two samples. `None` if a counter went back, because the topic was recreated.
+    fn between(from: Appended, to: Appended) -> Option<Self> {
+        let accuracy = if to.estimated == from.estimated { Accuracy::Exact } else { Accuracy::Estimate };
+        let value = to.records.checked_sub(from.records).filter(|_| to.end >= from.end)?;
+        Self::of(Quantity { value, accuracy }, to.at_ms.checked_sub(from.at_ms)?)
+    }
+
+    pub(crate) fn plus(self, other: Self) -> Self {
+        Self { per_second: self.per_second + other.per_second, accuracy: self.accuracy.and(other.accuracy) }
+    }
+}
+
+impl fmt::Display for Rate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.accuracy.prefix(), units::rate(self.per_second))
+    }
+}
+
 /// The state of every topic.
 #[derive(Debug, Default)]
-pub(crate) struct Throughput(BTreeMap<Box<str>, Topic>);
+pub(crate) struct Throughput {
+    topics: BTreeMap<Box<str>, Topic>,
+    /// Whether the system counts records. If it does not, rates are estimated from the offsets in the layout.
+    has_counters: bool,
+}
 
 #[derive(Debug, Default)]
 struct Topic {
-    /// The time of the last sample, and the sum of the end offsets.
-    sample: Option<(u64, u64)>,
-    /// When the group poll last read the end offsets of all partitions.
-    polled_at: u64,
+    sample: Option<Appended>,
     log: Option<Log>,
     /// The sample at the start of the averaging window, and the sample that will be the next start.
-    average_from: Option<[(u64, u64); 2]>,
-    bytes_per_record: Option<f64>,
+    average_from: Option<[Appended; 2]>,
+    bytes_per_offset: Option<f64>,
 }
 
 /// Sums over the partitions of a topic.
@@ -50,70 +84,82 @@ struct Log {
 }
 
 impl Throughput {
-    /// The offsets per second that were appended to a topic in about the last minute.
-    pub(crate) fn rate(&self, topic: &str, now_ms: u64) -> Option<f64> {
-        let topic = self.0.get(topic)?;
-        rate(topic.average_from?[0], topic.sample.filter(|(at, _)| at + STALE_MS > now_ms)?)
+    /// The records per second that were appended to a topic in about the last minute.
+    pub(crate) fn rate(&self, topic: &str, now_ms: u64) -> Option<Rate> {
+        let topic = self.topics.get(topic)?;
+        Rate::between(topic.average_from?[0], topic.sample.filter(|sample| sample.at_ms + STALE_MS > now_ms)?)
     }
 
-    /// Records the end offsets from the group poll. A topic is skipped unless the poll covered all its partitions.
-    pub(crate) fn record_offsets(&mut self, store: &mut Store, at: u64, sample: &Sample, observed: &Observed) {
-        let partitions = sample.groups.iter().flatten().flat_map(|group| &group.partitions);
-        let mut ends: Vec<(&str, i32, i64)> =
-            partitions.filter_map(|found| Some((found.topic.as_str(), found.partition, found.end?))).collect();
-        ends.sort_unstable();
-        ends.dedup_by_key(|(topic, partition, _)| (*topic, *partition));
-        let is_complete = |ends: &&[(&str, i32, i64)]| {
-            observed.topics.get(ends[0].0).is_some_and(|topic| usize::try_from(topic.partitions) == Ok(ends.len()))
-        };
-        let read = ends.chunk_by(|one, other| one.0 == other.0).filter(is_complete);
-        let read = read.map(|ends| (ends[0].0, ends.iter().map(|(.., end)| end).sum::<i64>()));
-        for (name, end) in read.chain(sample.written.iter().map(|(name, end)| (name.as_str(), *end))) {
-            let topic = self.topic(name);
-            topic.polled_at = at;
-            if let Some(rate) = topic.advance(at, end.unsigned_abs()) {
-                topic.record(name, rate, store, |store, key, value| store.record(key, at, value));
-            }
+    /// Records the counters from a poll of the groups.
+    pub(crate) fn record_counters(&mut self, store: &mut Store, report: &LagReport) {
+        if !self.has_counters && !report.topics.is_empty() {
+            self.has_counters = true;
+            self.topics.values_mut().for_each(|topic| topic.sample = None);
+        }
+        for (name, appended) in report.topics.iter().filter_map(|(name, topic)| Some((name, topic.appended?))) {
+            self.topic(name).advance(name, appended, store);
         }
     }
 
-    /// Records the sizes of all topics, and the end offsets of the topics that the group poll does not cover.
+    /// Records the sizes of all topics.
     pub(crate) fn record_layout(&mut self, store: &mut Store, at: u64, layout: &Layout) {
-        self.0.retain(|name, topic| layout.topics.contains_key(&**name) || topic.polled_at + POLL_TIMEOUT_MS > at);
+        let is_recent = |topic: &Topic| topic.sample.is_some_and(|sample| sample.at_ms + SPARSE_INTERVAL_MS > at);
+        self.topics.retain(|name, topic| layout.topics.contains_key(&**name) || is_recent(topic));
         // The sizes of a broker that does not respond are missing from the sums.
         let has_all_sizes = layout.brokers.iter().all(|broker| broker.problem.is_none());
         for (name, partitions) in &layout.topics {
-            let (topic, log) = (self.topic(name), Log::of(partitions));
+            let (has_counters, topic, log) = (self.has_counters, self.topic(name), Log::of(partitions));
             let is_replicated = partitions.iter().all(|partition| partition.in_sync.len() == partition.replicas.len());
             topic.measure(log.filter(|_| has_all_sizes && is_replicated));
-            let end = log.filter(|_| topic.polled_at + POLL_TIMEOUT_MS < at).map(|log| log.end);
-            if let Some(rate) = end.and_then(|end| topic.advance(at, end)) {
-                topic.record(name, rate, store, |store, key, value| store.record_sparse(key, at, value));
+            if let Some(Log { end, .. }) = log.filter(|_| !has_counters) {
+                topic.advance(
+                    name,
+                    Appended { at_ms: at, end: end.cast_signed(), records: end, estimated: end },
+                    store,
+                );
             }
         }
     }
 
     fn topic(&mut self, name: &str) -> &mut Topic {
-        if !self.0.contains_key(name) {
-            self.0.insert(name.into(), Topic::default());
+        if !self.topics.contains_key(name) {
+            self.topics.insert(name.into(), Topic::default());
         }
-        self.0.get_mut(name).expect("it was inserted")
+        self.topics.get_mut(name).expect("it was inserted")
     }
 }
 
 impl Topic {
-    /// Records the sum of the end offsets, and returns the rate since the previous sample, if it can be computed.
-    fn advance(&mut self, at: u64, end: u64) -> Option<f64> {
-        if self.sample.is_some_and(|(last, _)| (last..last + MIN_INTERVAL_MS).contains(&at)) {
-            return None;
+    /// Records a sample, and adds the rate since the previous one to the charts.
+    fn advance(&mut self, name: &str, sample: Appended, store: &mut Store) {
+        let at = sample.at_ms;
+        if self.sample.is_some_and(|last| (last.at_ms..last.at_ms + MIN_INTERVAL_MS).contains(&at)) {
+            return;
         }
-        let (sample, last) = ((at, end), self.sample.replace((at, end))?);
-        let rate = rate(last, sample).filter(|_| at - last.0 < STALE_MS);
+        let Some(last) = self.sample.replace(sample) else { return };
+        let rate = Rate::between(last, sample).filter(|_| at - last.at_ms < STALE_MS);
         self.average_from = rate.map(|_| match self.average_from.unwrap_or([last; 2]) {
-            [_, next] if next.0 + AVERAGE_MS <= at => [next, sample],
+            [_, next] if next.at_ms + AVERAGE_MS <= at => [next, sample],
             unchanged => unchanged,
         });
-        rate
+        // A series starts at its first non-zero rate, since most topics are idle.
+        let key = Key::new(Metric::RecordsIn, name);
+        let Some(rate) =
+            rate.filter(|_| sample.end > last.end || sample.records > last.records || store.contains(&key))
+        else {
+            return;
+        };
+        let interval = at - last.at_ms;
+        let add = if interval < SPARSE_INTERVAL_MS { Store::record } else { Store::record_sparse };
+        add(store, key, at, rate.per_second);
+        if let Some(size) = self.bytes_per_offset {
+            add(
+                store,
+                Key::new(Metric::BytesIn, name),
+                at,
+                float(sample.end.abs_diff(last.end)) * size * 1000.0 / float(interval),
+            );
+        }
     }
 
     fn measure(&mut self, log: Option<Log>) {
@@ -122,21 +168,9 @@ impl Topic {
             && old.end < new.end
             && old.bytes < new.bytes
         {
-            self.bytes_per_record = Some(float(new.bytes - old.bytes) / float(new.end - old.end));
+            self.bytes_per_offset = Some(float(new.bytes - old.bytes) / float(new.end - old.end));
         }
         self.log = log;
-    }
-
-    /// Adds a rate to the charts. A series starts at its first non-zero rate, since most topics are idle.
-    fn record(&self, name: &str, rate: f64, store: &mut Store, add: impl Fn(&mut Store, Key, f64)) {
-        let key = Key::new(Metric::RecordsIn, name);
-        if rate == 0.0 && !store.contains(&key) {
-            return;
-        }
-        add(store, key, rate);
-        if let Some(size) = self.bytes_per_record {
-            add(store, Key::new(Metric::BytesIn, name), rate * size);
-        }
     }
 }
 
@@ -151,12 +185,6 @@ impl Log {
             })
         })
     }
-}
-
-/// The rate between two samples. `None` if the offsets went back, because the topic was recreated.
-fn rate((from_ms, from): (u64, u64), (to_ms, to): (u64, u64)) -> Option<f64> {
-    let interval = to_ms.checked_sub(from_ms).filter(|interval| *interval > 0)?;
-    Some(float(to.checked_sub(from)?) * 1000.0 / float(interval))
 }
 
 #[cfg(test)]
@@ -194,7 +222,7 @@ mod tests {
         for ((layout, expected), at) in steps.into_iter().zip((START..).step_by(10_000)) {
             throughput.record_layout(&mut store, at, &layout);
             let bytes = store.latest(&Key::new(Metric::BytesIn, "orders"), at);
-            assert_eq!(throughput.rate("orders", at).zip(bytes), expected, "{layout:?}");
+            assert_eq!(throughput.rate("orders", at).map(|rate| rate.per_second).zip(bytes), expected, "{layout:?}");
         }
     }
 
@@ -204,7 +232,7 @@ mod tests {
         let rates = (0..9).map(|step| {
             let at = START + step * 10_000;
             throughput.record_layout(&mut store, at, &layout(0, [Some(if step == 0 { 0 } else { 300 }); 2], 100));
-            throughput.rate("orders", at).unwrap_or(-1.0)
+            throughput.rate("orders", at).map_or(-1.0, |rate| rate.per_second)
         });
         assert_eq!(rates.collect::<Vec<_>>(), [-1.0, 60.0, 30.0, 20.0, 15.0, 12.0, 0.0, 0.0, 0.0]);
     }

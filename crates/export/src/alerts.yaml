@@ -55,6 +55,30 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Consumer group {{ $labels.group_id }} is lagging: {{ $labels.verdict }}" }
+      # A consumer that resets its offset ends the next two statuses, so they fire at once and are remembered.
+      - alert: GroupLostRecords
+        expr: max_over_time(topology_consumer_group_verdict{verdict="data-lost"}[15m]) == 1
+        labels: { severity: critical }
+        annotations: { summary: "Records were deleted before consumer group {{ $labels.group_id }} read them" }
+      - alert: GroupOffsetOutOfRange
+        expr: max_over_time(topology_consumer_group_verdict{verdict="out-of-range"}[15m]) == 1
+        labels: { severity: critical }
+        annotations: { summary: "Consumer group {{ $labels.group_id }} has committed an offset beyond the end of a partition, and may skip records" }
+      - alert: GroupDoesNotCommit
+        expr: topology_consumer_group_verdict{verdict="uncommitted"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Consumer group {{ $labels.group_id }} has never committed an offset for an assigned partition that has records" }
+      - alert: GroupBlockedByTransaction
+        expr: topology_consumer_group_verdict{verdict="blocked"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "An open transaction holds back consumer group {{ $labels.group_id }}" }
+      - alert: GroupStatusUnknown
+        expr: topology_consumer_group_lag_exact == 0 unless ignoring (verdict) topology_consumer_group_verdict
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Consumer group {{ $labels.group_id }} may have stalled or stopped, but the console cannot read its partitions" }
       - alert: ServiceNotReady
         expr: topology_process_ready == 0
         for: 5m

@@ -32,7 +32,7 @@ const PANELS: [Panel; 20] = [
     (
         "Records produced, by topic",
         "cps",
-        "sum by (topic_name) (rate(kminion_kafka_topic_high_water_mark_sum[$__rate_interval]))",
+        "sum by (topic_name) (rate(topology_topic_records_in_total[$__rate_interval]))",
         "{{topic_name}}",
     ),
     (

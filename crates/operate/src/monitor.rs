@@ -25,6 +25,7 @@ pub use self::error_groups::dead_letters_by_error;
 pub use self::history::LagHistory;
 pub use self::instances::{Directory, ServiceAddress};
 pub use self::lag::observe_lag;
+pub(crate) use self::lag::{delayed, observe_backlogs};
 pub use self::process::{process_details, process_log};
 pub use self::produce::{preview_record, produce_record, sample_record};
 pub use self::scan::scan;

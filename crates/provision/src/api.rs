@@ -169,6 +169,18 @@ pub mod status {
     pub use crate::monitor::unresponsive::SilentBroker;
 }
 
+/// The lag, the time lag and the status of consumer groups, and the record counts of topics, as the log shows them.
+pub mod lag {
+    pub use crate::monitor::lag::backlog::{
+        Appended, Backlog, GroupBacklog, LagReport, NextRecord, PartitionOwner, PartitionRecords, ReadProblem,
+        TopicRecords,
+    };
+    pub use crate::monitor::lag::document::GroupDocument;
+    pub use crate::monitor::lag::quantity::{Accuracy, Quantity};
+    pub use crate::monitor::lag::verdict::{Progress, Verdict};
+    pub use crate::monitor::status::{backlogs, count_lag};
+}
+
 /// Polls the liveness of the brokers of a cluster over persistent connections.
 pub mod liveness {
     pub use crate::api::aliases::liveness::*;

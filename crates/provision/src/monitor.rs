@@ -3,6 +3,7 @@
 pub(crate) mod status;
 pub(crate) mod poller;
 pub(crate) mod lag;
+mod log_index;
 pub(crate) mod layout;
 pub(crate) mod settings;
 pub(crate) mod sizes;

@@ -52,7 +52,7 @@ impl Position {
         self.committed.unwrap_or(self.begins).max(self.bounds.first)
     }
 
-    /// The lag in offsets. A compacted topic can have fewer records than that.
+    /// The lag in offsets. Transactions and compaction leave fewer records than that.
     pub fn lag(&self) -> i64 {
         (self.bounds.end - self.next()).max(0)
     }

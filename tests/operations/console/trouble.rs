@@ -18,7 +18,7 @@ const MARKUP: &str = "<img src=x>";
 const ESCAPED: &str = "&lt;img src=x&gt;";
 const URL_ENCODED: &str = "%3Cimg%20src%3Dx%3E";
 
-/// A group counts as stalled only after half a minute, so the other checks run in the meantime.
+/// A group has half a minute for its first commit, so the other checks run in the meantime.
 #[test]
 fn the_console_reports_failures() {
     let mut project = TestProject::start();
@@ -46,9 +46,9 @@ fn the_console_reports_failures() {
     assert!(metrics.lines().any(|line| line.starts_with("kminion_exporter_up{") && line.ends_with(" 0")), "{metrics}");
     console.wait_for_text("/topics/orders", "cannot be decoded");
 
-    let system = console.wait_for_billing_status("stalled");
+    let system = console.wait_for_billing_status("uncommitted");
     let mut reasons = system["attention"].as_array().into_iter().flatten();
-    assert!(reasons.any(|reason| reason["what"] == "group shop-billing: stalled, lag 20"), "{system:#}");
+    assert!(reasons.any(|reason| reason["what"] == "group shop-billing: not committing, lag 20"), "{system:#}");
 }
 
 #[test]

@@ -53,6 +53,10 @@ impl System for Adapter {
     }
 
     fn now(&self) -> Now {
+        self.backend.sample().0
+    }
+
+    fn sample(&self) -> (Now, provision::lag::LagReport) {
         self.backend.sample()
     }
 

@@ -3,7 +3,7 @@
 use provision::GroupStatus;
 use topology::name::GroupId;
 
-use super::{Reason, Severity, names};
+use super::{Reason, Severity, names, sentence};
 use crate::history::Verdict;
 use crate::poller::PolledState;
 use crate::ui::units;
@@ -13,8 +13,10 @@ const MAX_ERROR_LENGTH: usize = 120;
 
 pub(super) fn problem(polled: &PolledState, status: &GroupStatus) -> Option<Reason> {
     let (group, verdict) = (status.group.as_str(), polled.verdict(&status.group));
-    let has_offsets = status.partitions.iter().all(|partition| partition.end.is_some());
-    if (status.problem.is_none() && has_offsets && !verdict.needs_attention()) || polled.is_muted(status) {
+    let partitions = polled.backlog(group).into_iter().flat_map(|backlog| &backlog.partitions);
+    let unreadable =
+        partitions.filter(|backlog| backlog.verdict == Some(Verdict::Unknown)).find_map(|backlog| backlog.problem);
+    if (status.problem.is_none() && unreadable.is_none() && !verdict.needs_attention()) || polled.is_muted(status) {
         return None;
     }
     let mut services = polled.topology.iter().flat_map(|topology| &topology.services);
@@ -22,30 +24,40 @@ pub(super) fn problem(polled: &PolledState, status: &GroupStatus) -> Option<Reas
     let service = service.map(|service| service.name.as_str());
     let name = service.unwrap_or(group);
     if status.problem.is_some() || !verdict.needs_attention() {
-        let why = status.problem.as_deref().unwrap_or("the end offset of a partition could not be read");
+        let why = &status.problem.clone().or(unreadable.map(|problem| problem.to_string())).unwrap_or_default();
         let reason = Reason::new(Severity::Warning, "/groups", &format!("the lag of group {group} is unknown"), why);
         return Some(Reason { summary: format!("The lag of {name} is unknown."), ..reason }.about(group));
     }
     // On a shared cluster, a group without members is more often retired than broken.
-    let is_critical = matches!(verdict, Verdict::Stalled | Verdict::Stopped) && !polled.is_abandoned(status);
-    let evidence = [cause(verdict), backlog(polled, status), service.and_then(|name| last_error(polled, name))];
+    let is_critical = verdict.is_critical() && !polled.is_abandoned(status);
+    let evidence = [
+        cause(verdict).or_else(|| polled.explanation(group).map(|why| sentence(&why))),
+        backlog(polled, status),
+        service.and_then(|name| last_error(polled, name)),
+    ];
     Some(Reason {
-        what: format!("group {group}: {}, lag {}", verdict.label(), status.lag.unwrap_or_default()),
+        what: format!(
+            "group {group}: {}, lag {}",
+            verdict.label(),
+            polled.lag(group).map_or_else(|| "unknown".to_owned(), |lag| lag.to_string())
+        ),
         page: "/groups",
         severity: if is_critical { Severity::Critical } else { Severity::Warning },
-        summary: summary(name, verdict, status),
+        summary: summary(polled, name, verdict, status),
         evidence: evidence.into_iter().flatten().collect::<Vec<_>>().join(" "),
         subject: Some(group.to_owned()),
     })
 }
 
-fn summary(name: &str, verdict: Verdict, status: &GroupStatus) -> String {
-    let behind = status.partitions.iter().filter(|partition| partition.lag > Some(0));
-    let mut topics: Vec<&str> = behind.map(|partition| partition.topic.as_str()).collect();
+fn summary(polled: &PolledState, name: &str, verdict: Verdict, status: &GroupStatus) -> String {
+    let partitions = polled.backlog(&status.group).into_iter().flat_map(|backlog| backlog.of(status));
+    let affected = partitions.filter(|(_, backlog)| backlog.verdict == Some(verdict));
+    let mut topics: Vec<&str> = affected.map(|(partition, _)| partition.topic.as_str()).collect();
     topics.dedup();
     let place = if topics.is_empty() { String::new() } else { format!(" on {}", names(topics.into_iter())) };
     match verdict {
         Verdict::Stopped => format!("{name} has stopped{place}."),
+        Verdict::DataLost => format!("{name} has lost records{place}."),
         Verdict::Rewound => format!("{name} was rewound{place}."),
         _ => format!("{name} is {}{place}.", verdict.label()),
     }
@@ -63,10 +75,10 @@ fn cause(verdict: Verdict) -> Option<String> {
 }
 
 fn backlog(polled: &PolledState, status: &GroupStatus) -> Option<String> {
-    let lag = status.lag.filter(|lag| *lag > 0)?;
-    let age = polled.history(&status.group).age().map(|age| units::duration(age.milliseconds / 1000 * 1000));
+    let lag = polled.lag(&status.group).filter(|lag| lag.value > 0)?;
+    let age = polled.time_lag(&status.group).map(units::time_lag);
     let age = age.map(|age| format!(", and the oldest unread record has waited for {age}")).unwrap_or_default();
-    Some(format!("Its lag is {}{age}.", units::count(lag)))
+    Some(format!("Its lag is {}{age}.", units::measured(lag)))
 }
 
 /// The latest error of an instance of a service.

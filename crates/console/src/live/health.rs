@@ -82,9 +82,9 @@ pub(super) fn server(entry: &mut NodeOverlay, page: &str, problem: Option<&str>)
 pub(super) fn of_verdict(verdict: Verdict) -> Health {
     match verdict {
         Verdict::KeepsUp => Health::Healthy,
-        Verdict::FallsBehind | Verdict::Rewound => Health::Warning,
-        Verdict::Stalled | Verdict::Stopped => Health::Critical,
         Verdict::Unknown => Health::Unknown,
+        _ if verdict.is_critical() => Health::Critical,
+        _ => Health::Warning,
     }
 }
 
@@ -110,9 +110,8 @@ fn lag(entry: &mut NodeOverlay, status: &GroupStatus, polled: &PolledState) {
         report(entry, Health::Unknown, "lag unknown");
     } else if health > entry.health.max(Health::Healthy) {
         report(entry, health, verdict.label());
-        if let Some(age) = polled.history(&status.group).age() {
-            let bound = if age.is_lower_bound { "over " } else { "" };
-            entry.footnote = format!("time lag {bound}{}", units::duration(age.milliseconds / 1000 * 1000));
+        if let Some(age) = polled.time_lag(&status.group).filter(|age| age.value > 0) {
+            entry.footnote = format!("time lag {}", units::time_lag(age));
         }
     } else {
         entry.health = entry.health.max(health);

@@ -1,47 +1,62 @@
 //! Fills in the overlay of each edge with its rate over the last minute and its lag.
 //!
-//! The functions return the `amount` of the edge for `/api/graph`, whose numbers are exact and have no separators.
+//! The functions return the `amount` of the edge for `/api/graph`, whose numbers are not abbreviated and have no separators.
 
+use provision::lag::Accuracy;
 use topology::graph::EdgeOverlay;
 
 use super::health;
-use crate::poller::PolledState;
+use crate::poller::{PolledState, now};
+use crate::throughput::Rate;
 use crate::ui::units;
 
 /// Fills in an edge into a topic. Kafka has no rates per producer, so each edge shows the topic's total rate.
 pub(super) fn produced(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, producers: usize) -> String {
-    let mut groups = polled.sample.groups.iter().flatten();
-    let rate = groups.find_map(|status| polled.history(&status.group).rates(topic)).map(|rates| rates.written);
-    let Some(rate) = rate.or_else(|| polled.unread_rate(topic)) else { return String::new() };
-    entry.amount = readable_rate(&rate);
+    let Some(rate) = polled.throughput.rate(topic, now()) else { return String::new() };
+    entry.amount = readable_rate(rate);
     if producers == 1 {
-        return rate;
+        return plain_rate(rate);
     }
     "in total".clone_into(&mut entry.footnote);
-    format!("{rate} total")
+    format!("{} total", plain_rate(rate))
 }
 
 /// Fills in an edge from a topic to a consumer group.
 pub(super) fn consumed(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, group: &str) -> String {
-    let Some(status) = polled.status(group) else { return String::new() };
-    let rate = polled.history(group).rates(topic).map(|rates| rates.handled);
-    let partitions = status.partitions.iter().filter(|partition| partition.topic == topic);
-    // A lag of 1 is ignored, because a transaction marker takes an offset that no group commits.
-    let lag: u64 = partitions.filter_map(|partition| partition.lag).filter(|lag| *lag > 1).sum();
-    entry.amount = rate.as_deref().map(readable_rate).unwrap_or_default();
-    if lag > 0 {
-        entry.footnote = format!("lag {}", abbreviated(lag));
+    let rate = polled.status(group).and_then(|_| polled.history(group).consume_rate(topic, now()));
+    let lag = polled.lag_on(group, topic).filter(|lag| lag.value > 0);
+    entry.amount = rate.map(readable_rate).unwrap_or_default();
+    if let Some(lag) = lag {
+        entry.footnote = format!("lag {}{}", symbol(lag.accuracy), abbreviated(lag.value));
         entry.health = health::of_verdict(polled.verdict(group));
     }
-    [rate, (lag > 0).then(|| format!("lag {lag}"))].into_iter().flatten().collect::<Vec<_>>().join(", ")
+    [rate.map(plain_rate), lag.map(|lag| format!("lag {lag}"))].into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
-/// Turns `41260/s` into `41k/s`.
-fn readable_rate(rate: &str) -> String {
-    match rate.split_once('/').and_then(|(count, unit)| Some((count.parse().ok()?, unit))) {
-        Some((0, _)) => "0/s".to_owned(),
-        Some((count, unit)) => format!("{}/{unit}", abbreviated(count)),
-        None => rate.to_owned(),
+/// A rate as a whole number per second or, if it is below 1, per minute.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a rate is not negative, and is rounded")]
+fn rounded(rate: Rate) -> (u64, &'static str) {
+    let (factor, unit) = if rate.per_second < 1.0 { (60.0, "min") } else { (1.0, "s") };
+    ((rate.per_second * factor).round() as u64, unit)
+}
+
+fn plain_rate(rate: Rate) -> String {
+    let (count, unit) = rounded(rate);
+    format!("{}{count}/{unit}", rate.accuracy.prefix())
+}
+
+/// A rate that fits on an edge: `41k/s`.
+fn readable_rate(rate: Rate) -> String {
+    let (count, unit) = rounded(rate);
+    format!("{}{}/{}", symbol(rate.accuracy), abbreviated(count), if count == 0 { "s" } else { unit })
+}
+
+fn symbol(accuracy: Accuracy) -> &'static str {
+    match accuracy {
+        Accuracy::Exact => "",
+        Accuracy::AtMost => "≤",
+        Accuracy::AtLeast => "≥",
+        Accuracy::Estimate => "≈",
     }
 }
 
@@ -62,7 +77,8 @@ mod tests {
 
     #[test]
     fn large_rates_are_abbreviated() {
-        let rates = ["0/min", "3/min", "9999/s", "41260/s", "999500/s", "1234567/s"];
+        let rates = [0.0, 0.05, 9999.0, 41_260.0, 999_500.0, 1_234_567.0];
+        let rates = rates.map(|per_second| Rate { per_second, accuracy: Accuracy::Exact });
         assert_eq!(rates.map(readable_rate), ["0/s", "3/min", "9,999/s", "41k/s", "1M/s", "1.2M/s"]);
     }
 }

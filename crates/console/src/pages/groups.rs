@@ -1,5 +1,6 @@
-//! The list of consumer groups, and the status and time lag that other pages show for a group.
+//! The list of consumer groups, and the status that other pages show for a group.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use axum::response::Html;
@@ -40,13 +41,12 @@ fn table(view: &View, topology: Option<&Topology>, polled: &PolledState, groups:
             "Status",
             |group| html! { (status(polled, &group.group)) " " (super::muting::badge(polled, group)) @if let Some(why) = &group.problem { " " (why) } },
         )
-        .sorted_by(|group| polled.verdict(&group.group).as_str())
-        .text("State", |group| html! { (group.state) })
+        .sorted_by(|group| Reverse(polled.verdict(&group.group)))
+        .value("Lag", |group| polled.lag(&group.group), units::measured)
+        .value("Time lag", |group| polled.time_lag(&group.group), units::time_lag)
         .value("Members", |group| Some(group.members), units::count)
-        .value("Lag", |group| group.lag, units::count)
-        .number("Time lag", |group| html! { (time_lag(polled, &group.group)) })
-        .sorted_by(|group| polled.history(&group.group).age())
-        .text("Last 10 minutes", |group| sparkline::recent(polled.history(&group.group)))
+        .text("State", |group| html! { (group.state) })
+        .text("Last 10 minutes", |group| sparkline::recent(polled.history(&group.group), polled.lag(&group.group).unwrap_or_default().accuracy))
         .text("Topics", |group| topics(group));
     if view.site.allows_writes {
         table = table.text("Actions", |group| reset_link(view, topology, &group.group));
@@ -64,25 +64,27 @@ fn topics(group: &GroupStatus) -> Markup {
 
 /// The badge that says whether a group keeps up.
 pub(super) fn status(polled: &PolledState, group: &str) -> Markup {
-    match polled.verdict(group) {
-        Verdict::KeepsUp => ui::badge(Tone::Good, "Healthy"),
-        Verdict::FallsBehind => ui::badge(Tone::Warning, "Falling behind"),
-        Verdict::Rewound => ui::badge(Tone::Warning, "Rewound"),
-        Verdict::Stalled => ui::badge(Tone::Bad, "Stalled"),
-        Verdict::Stopped => ui::badge(Tone::Bad, "Stopped"),
-        Verdict::Unknown => ui::badge(Tone::Neutral, "Unknown"),
-    }
+    badge(polled.verdict(group))
 }
 
-/// The age of a group's oldest unconsumed record.
-pub(super) fn time_lag(polled: &PolledState, group: &str) -> String {
-    match polled.history(group).age() {
-        _ if polled.verdict(group) == Verdict::Unknown => units::UNKNOWN.to_owned(),
-        None => units::duration(0),
-        Some(age) => {
-            let whole_seconds = units::duration(age.milliseconds / 1000 * 1000);
-            if age.is_lower_bound { format!("over {whole_seconds}") } else { whole_seconds }
-        }
+pub(super) fn badge(verdict: Verdict) -> Markup {
+    let (tone, text) = appearance(verdict);
+    ui::badge(tone, text)
+}
+
+/// The tone and the title of a status.
+pub(super) fn appearance(verdict: Verdict) -> (Tone, &'static str) {
+    match verdict {
+        Verdict::KeepsUp => (Tone::Good, "Healthy"),
+        Verdict::FallsBehind => (Tone::Warning, "Falling behind"),
+        Verdict::Blocked => (Tone::Warning, "Blocked"),
+        Verdict::Uncommitted => (Tone::Warning, "Not committing"),
+        Verdict::Rewound => (Tone::Warning, "Rewound"),
+        Verdict::Stalled => (Tone::Bad, "Stalled"),
+        Verdict::Stopped => (Tone::Bad, "Stopped"),
+        Verdict::OutOfRange => (Tone::Bad, "Out of range"),
+        Verdict::DataLost => (Tone::Bad, "Losing records"),
+        _ => (Tone::Neutral, "Unknown"),
     }
 }
 

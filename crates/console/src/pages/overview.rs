@@ -4,6 +4,8 @@ use axum::response::Html;
 use launch::state::Phase;
 use launch::supervisor::Kind;
 use maud::{Markup, PreEscaped, html};
+use provision::GroupStatus;
+use provision::lag::Quantity;
 use provision::observed::Controllers;
 use provision::render::ids;
 use topology::Topology;
@@ -15,6 +17,7 @@ use crate::freshness::Source;
 use crate::poller::{PolledState, now};
 use crate::series::{Key, Metric};
 use crate::system::Comparison;
+use crate::throughput::Rate;
 use crate::ui::chart::{self, Chart, MAX_SERIES, Unit};
 use crate::ui::{self, Page, Section, Tile, Tone, View, units};
 
@@ -54,7 +57,7 @@ pub(crate) fn overview(
 }
 
 /// The produce rates, highest first, without the internal topics of Kafka and of services.
-fn rates<'a>(topology: Option<&Topology>, polled: &'a PolledState) -> Vec<(&'a str, f64)> {
+fn rates<'a>(topology: Option<&Topology>, polled: &'a PolledState) -> Vec<(&'a str, Rate)> {
     let Ok(comparison) = &polled.comparison else { return Vec::new() };
     let declared: std::collections::BTreeSet<&str> = topology
         .iter()
@@ -64,12 +67,12 @@ fn rates<'a>(topology: Option<&Topology>, polled: &'a PolledState) -> Vec<(&'a s
     let is_listed = |name: &str| Origin::of(comparison, name, |name| declared.contains(name)) < Origin::Service;
     let (names, now_ms) = (comparison.observed.topics.keys().map(String::as_str), now());
     let rates = names.filter_map(|name| Some((name, polled.throughput.rate(name, now_ms)?)));
-    let mut rates: Vec<(&str, f64)> = rates.filter(|(name, _)| is_listed(name)).collect();
-    rates.sort_by(|one, other| other.1.total_cmp(&one.1));
+    let mut rates: Vec<(&str, Rate)> = rates.filter(|(name, _)| is_listed(name)).collect();
+    rates.sort_by(|one, other| other.1.per_second.total_cmp(&one.1.per_second));
     rates
 }
 
-fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, f64)]) -> Markup {
+fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, Rate)]) -> Markup {
     let comparison = polled.comparison.as_deref().ok();
     let alarm = |tile: Tile, tone, is_raised: bool| if is_raised { tile.tone(tone) } else { tile };
     let measured = |tile: Tile, source| tile.measured(polled.freshness.of(source));
@@ -80,7 +83,7 @@ fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, f64)
         0 => alarm(replicas, Tone::Warning, under_replicated > Some(0)),
         offline => replicas.tone(Tone::Bad).detail(format!("{} offline", units::count(offline))),
     };
-    let rate = (!rates.is_empty()).then(|| units::rate(rates.iter().map(|(_, rate)| rate).sum()));
+    let rate = rates.iter().map(|(_, rate)| *rate).reduce(Rate::plus).map(|rate| rate.to_string());
     let mut tiles = vec![
         measured(brokers::count_tile(polled), Source::Liveness).link("/brokers"),
         measured(replicas, Source::Layout).link("/brokers"),
@@ -104,18 +107,21 @@ fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, f64)
 
 fn total_lag(polled: &PolledState) -> Tile {
     let Ok(groups) = &polled.sample.groups else { return Tile::optional("Total lag", None) };
-    let tile = Tile::new("Total lag", units::count(groups.iter().filter_map(|group| group.lag).sum::<u64>()));
-    let is_partial =
-        groups.iter().any(|group| group.problem.is_some() || group.partitions.iter().any(|found| found.end.is_none()));
-    match groups.iter().filter(|group| polled.is_muted(group)).filter_map(|group| group.lag).sum::<u64>() {
-        _ if is_partial => tile.detail("or more: some is unknown"),
-        0 => tile,
-        muted => tile.detail(format!("{} in muted groups", units::count(muted))),
+    let lag = |group: &GroupStatus| {
+        let is_unknown = group.problem.is_some()
+            || group.partitions.iter().any(|found| found.committed.is_some() || found.end.is_none());
+        polled.lag(&group.group).or(is_unknown.then_some(Quantity::UNKNOWN))
+    };
+    let tile =
+        Tile::optional("Total lag", groups.iter().filter_map(lag).sum::<Quantity>().known().map(units::measured));
+    match groups.iter().filter(|group| polled.is_muted(group)).filter_map(lag).sum::<Quantity>() {
+        muted if muted.value > 0 => tile.detail(format!("{} in muted groups", units::measured(muted))),
+        _ => tile,
     }
 }
 
 /// Charts the busiest topics, sorted by name so that each keeps its colour.
-fn throughput(rates: &[(&str, f64)]) -> Chart<'static> {
+fn throughput(rates: &[(&str, Rate)]) -> Chart<'static> {
     let mut names: Vec<&str> = rates.iter().take(MAX_SERIES).map(|(name, _)| *name).collect();
     names.sort_unstable();
     let title = if rates.len() > MAX_SERIES { "Throughput of the busiest topics" } else { "Throughput" };

@@ -1,15 +1,16 @@
 //! The partitions of one topic: their replicas, offsets and sizes.
 
 use maud::{Markup, html};
-use provision::Layout;
 use provision::observed::Partition;
 use provision::render::ids;
 
 use super::size::Size;
+use crate::poller::PolledState;
+use crate::record_counts;
 use crate::ui::{self, Table, Tone, View, units};
 
-pub(crate) fn partitions(view: &View, layout: &Result<Layout, String>, topic: &str) -> Markup {
-    let layout = match layout {
+pub(crate) fn partitions(view: &View, polled: &PolledState, topic: &str) -> Markup {
+    let layout = match &*polled.layout {
         Ok(layout) => layout,
         Err(why) => return ui::unavailable("Partitions", why),
     };
@@ -26,6 +27,7 @@ pub(crate) fn partitions(view: &View, layout: &Result<Layout, String>, topic: &s
         .text("ISR", |partition| html! { (ids(&partition.in_sync)) })
         .value("Log start offset", |partition| partition.first, units::count)
         .value("End offset", |partition| partition.end, units::count)
+        .value("Records", |partition| record_counts::of_partition(polled, topic, partition), units::measured)
         .value("Size", |partition| Some(Size::of(layout, [*partition])), |size| size.to_string());
     let size = Size::of(layout, partitions);
     let summary = html! { span .muted { (size) " with all replicas" } };

@@ -1,6 +1,7 @@
 //! The recent lag of a group as a small line, for a table cell.
 
 use maud::{Markup, html};
+use provision::lag::Accuracy;
 
 use crate::history::{History, WINDOW_MS};
 use crate::offset_history::{OffsetHistory, Point};
@@ -10,22 +11,20 @@ const WIDTH: u64 = 160;
 const HEIGHT: u64 = 28;
 
 /// Draws a group's lag over the last ten minutes.
-pub(super) fn recent(history: &History) -> Markup {
-    lag(history.recent(), WINDOW_MS)
+pub(super) fn recent(history: &History, accuracy: Accuracy) -> Markup {
+    lag(history.recent(), accuracy, WINDOW_MS)
 }
 
 /// A line from the oldest point to the newest, scaled to the highest lag. Points more than `gap_ms` apart are not joined.
-fn lag(offsets: &OffsetHistory, gap_ms: u64) -> Markup {
+fn lag(offsets: &OffsetHistory, accuracy: Accuracy, gap_ms: u64) -> Markup {
     let Some((first, last)) = offsets.first().zip(offsets.last()) else { return html! {} };
-    let most = offsets.points().map(Point::lag).max().unwrap_or_default();
-    let height = u64::try_from(most).unwrap_or_default().max(1);
+    let most = offsets.points().map(|point| point.lag).max().unwrap_or_default();
+    let height = most.max(1);
     let time = (last.at - first.at).max(1);
-    let place = |point: &Point| {
-        let lag = u64::try_from(point.lag()).unwrap_or_default();
-        ((point.at - first.at) * WIDTH / time, HEIGHT - lag * (HEIGHT - 2) / height - 1)
-    };
+    let place = |point: &Point| ((point.at - first.at) * WIDTH / time, HEIGHT - point.lag * (HEIGHT - 2) / height - 1);
     let points: Vec<Point> = offsets.points().collect();
-    let label = format!("lag {}, maximum {most} in the last {}", last.lag(), duration(last.at - first.at));
+    let label =
+        format!("lag {}{}, maximum {most} in the last {}", accuracy.prefix(), last.lag, duration(last.at - first.at));
     html! {
         svg .sparkline role="img" aria-label=(label) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
             title { (label) }
@@ -62,9 +61,9 @@ mod tests {
     fn a_time_without_samples_is_a_gap() {
         let mut offsets = OffsetHistory::default();
         for at in [0, 10, 150, 160] {
-            offsets.add(Point { at, committed: 0, end: 0 });
+            offsets.add(Point { at, committed: 0, end: 0, lag: 0 });
         }
-        let chart = lag(&offsets, 20).into_string();
+        let chart = lag(&offsets, Accuracy::Exact, 20).into_string();
         assert!(chart.contains(r#""0,27 10,27""#) && chart.contains(r#""150,27 160,27""#), "{chart}");
     }
 }

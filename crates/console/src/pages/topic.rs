@@ -11,6 +11,7 @@ use super::size::Size;
 use super::topics::{self, Origin};
 use super::{config, groups};
 use crate::poller::{PolledState, now};
+use crate::record_counts;
 use crate::series::{Key, Metric};
 use crate::ui::chart::{Chart, Unit};
 use crate::ui::{self, Page, Section, Table, Tile, View, units};
@@ -85,7 +86,8 @@ pub(crate) fn overview(
     html! {
         @if let Err(why) = described { (ui::unavailable("The topic's configuration", why)) }
         (ui::tiles([
-            Tile::optional("Records in", polled.throughput.rate(name, now()).map(units::rate)),
+            Tile::optional("Records", record_counts::of_topic(polled, name).map(units::measured)),
+            Tile::optional("Records in", polled.throughput.rate(name, now()).map(|rate| rate.to_string())),
             Tile::optional("Size", polled.layout().and_then(|layout| Size::of_topic(layout, name)).map(|size| size.to_string())).detail("with all replicas"),
             Tile::optional("Partitions", topic.map(|topic| units::count(topic.partitions))),
             Tile::optional("Replication factor", topic.map(|topic| units::count(topic.replication_factor))),
@@ -128,15 +130,11 @@ fn consumer_groups(view: &View, polled: &PolledState, topic: &str) -> Markup {
         Ok(all) => all,
         Err(why) => return ui::unavailable("Consumer groups", why),
     };
-    let lag = |group: &&GroupStatus| {
-        let partitions = group.partitions.iter().filter(|partition| partition.topic == topic);
-        partitions.filter_map(|partition| partition.lag).reduce(u64::saturating_add)
-    };
     Table::<&GroupStatus>::new("Consumer groups", "consumer group")
         .text("Group", |group| ui::group_link(&group.group))
         .sorted_by(|group| group.group.as_str())
         .text("Status", |group| groups::status(polled, &group.group))
         .value("Members", |group| Some(group.members), units::count)
-        .value("Lag on this topic", lag, units::count)
+        .value("Lag on this topic", |group| polled.lag_on(&group.group, topic), units::measured)
         .render(view, all.iter().filter(|group| group.partitions.iter().any(|partition| partition.topic == topic)))
 }

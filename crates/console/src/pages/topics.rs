@@ -12,9 +12,9 @@ use topology::name::TopicName;
 use super::config;
 use super::size::Size;
 use crate::poller::{PolledState, now};
-use crate::scrape;
 use crate::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
+use crate::{record_counts, scrape};
 
 /// The services that write and read a topic.
 #[derive(Debug, Default)]
@@ -126,7 +126,8 @@ fn table(
         .sorted_by(|row| row.name)
         .value("Partitions", |row| Some(row.topic?.partitions), units::count)
         .value("Replicas", |row| Some(row.topic?.replication_factor), units::count)
-        .value("Records in", move |row| polled.throughput.rate(row.name, now_ms), units::rate)
+        .value("Records", |row| record_counts::of_topic(polled, row.name), units::measured)
+        .value("Records in", move |row| polled.throughput.rate(row.name, now_ms), |rate| rate.to_string())
         .value("Size", |row| Size::of_topic(layout?, row.name), |size| size.to_string());
     // The poll reads configurations only for the manifest's topics, so retention is unknown without a manifest.
     if topology.is_some() {

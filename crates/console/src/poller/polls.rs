@@ -32,10 +32,10 @@ impl Poller {
     }
 
     fn sample(&self) -> Outcome {
-        let sample = self.system.now();
+        let (sample, report) = self.system.sample();
         let (took, has_failed) = (sample.took, sample.groups.is_err());
         let mut polled = self.polled();
-        let line = polled.record_sample(sample);
+        let line = polled.record_groups(sample, report);
         let PolledState { muted, sample, .. } = &mut *polled;
         let has_unmuted = muted.unmute_active(sample.groups.iter().flatten());
         drop(polled);

@@ -31,9 +31,11 @@ async fn groups_document(State(console): Shared) -> Response {
 
 async fn group_document(State(console): Shared, Path(name): Path<String>) -> Response {
     let polled = console.poller.polled();
-    match (&polled.sample.groups, polled.status(&name)) {
+    match (&polled.sample.groups, polled.status(&name).zip(polled.backlog(&name))) {
         (Err(why), _) => json(StatusCode::BAD_GATEWAY, &document::error(why)),
         (_, None) => json(StatusCode::NOT_FOUND, &document::error(pages::group::NOT_FOUND)),
-        (_, Some(status)) => json_result("group", Ok(document::group_with_history(&polled, status))),
+        (_, Some((status, backlog))) => {
+            json_result("group", Ok(document::group_with_history(&polled, status, backlog)))
+        }
     }
 }

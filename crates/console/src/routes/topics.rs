@@ -15,7 +15,7 @@ use crate::freshness::Source;
 use crate::pages::topic::{self, Tab};
 use crate::poller::PolledState;
 use crate::ui::View;
-use crate::{document, pages};
+use crate::{document, pages, record_counts};
 
 /// A topic is reported as missing only by a layout that is at most this old, because it may have just been created.
 const MISSING_PAUSE: Duration = Duration::from_secs(2);
@@ -27,6 +27,7 @@ pub(super) fn router() -> Routes {
         .route("/topics/{name}/partitions", get(partitions))
         .route("/topics/{name}/config", get(config))
         .route("/api/topics/{name}/config", get(config_document))
+        .route("/api/topics/{name}/count", get(count_document))
 }
 
 async fn topics(State(console): Shared, view: View) -> Html<String> {
@@ -55,7 +56,7 @@ async fn partitions(State(console): Shared, view: View, Path(name): Path<String>
     }
     let (topology, polled) = (console.poller.system.topology(), console.poller.polled());
     let page = topic::page(&view, topology.as_deref(), &polled, &name, Tab::Partitions).live();
-    page.render(pages::partitions::partitions(&view, &polled.layout, &name)).into_response()
+    page.render(pages::partitions::partitions(&view, &polled, &name)).into_response()
 }
 
 async fn config(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
@@ -70,6 +71,13 @@ async fn config(State(console): Shared, view: View, Path(name): Path<String>) ->
 async fn config_document(State(console): Shared, Path(name): Path<String>) -> Response {
     match settings(&console, &name).await {
         Some(settings) => json_result("settings", settings.map(|(_, settings)| settings)),
+        None => json(StatusCode::NOT_FOUND, &document::error("the cluster has no topic of this name")),
+    }
+}
+
+async fn count_document(State(console): Shared, Path(name): Path<String>) -> Response {
+    match find(&console, &name).await {
+        Some(topic) => json_result("count", topic.map(|_| record_counts::document(&console.poller.polled(), &name))),
         None => json(StatusCode::NOT_FOUND, &document::error("the cluster has no topic of this name")),
     }
 }

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::time::{Duration, UNIX_EPOCH};
 
+use provision::lag::Quantity;
 pub(crate) use provision::render::size as bytes;
 
 /// The placeholder for an unknown value.
@@ -22,6 +23,16 @@ pub(crate) fn count(integer: impl Display) -> String {
         text.push(digit);
     }
     text
+}
+
+/// A count with its accuracy: `1,200`, `at most 1,200`.
+pub(crate) fn measured(quantity: Quantity) -> String {
+    format!("{}{}", quantity.accuracy.prefix(), count(quantity.value))
+}
+
+/// A time lag in milliseconds, in whole seconds from one second on: `at least 2 min 14 s`.
+pub(crate) fn time_lag(Quantity { value, accuracy }: Quantity) -> String {
+    format!("{}{}", accuracy.prefix(), duration(if value < 1000 { value } else { value / 1000 * 1000 }))
 }
 
 /// A count with its noun: `1 topic`, `1,200 topics`.

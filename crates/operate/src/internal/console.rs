@@ -18,6 +18,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use launch::state::State;
 use launch::status::Status;
 use monitoring::Sample;
+use provision::lag::LagReport;
 use provision::observed::{EffectiveSetting, ObservedTopic};
 use provision::{ClusterLiveness, ClusterPoller, Layout, LivenessPoller, Target};
 use tokio::runtime::{Builder, Runtime};
@@ -101,13 +102,14 @@ impl Backend {
     }
 
     /// Samples the processes, the lag and the topic sizes.
-    pub fn sample(&self) -> Sample {
+    pub fn sample(&self) -> (Sample, LagReport) {
         let (topology, state, poller) = (self.loaded().context.topology.clone(), self.state(), self.poller.clone());
         let failure = lock(&self.reassignment).failure();
         self.request(async move {
             let processes = async { Some(Status::observe(state?).await) };
-            let (processes, sample) = tokio::join!(processes, monitor::observe_lag(&poller, topology.as_deref()));
-            Sample { processes, failure, ..sample }
+            let (processes, (sample, report)) =
+                tokio::join!(processes, monitor::observe_backlogs(&poller, topology.as_deref()));
+            (Sample { processes, failure, ..sample }, report)
         })
     }
 

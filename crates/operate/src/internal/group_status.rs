@@ -1,58 +1,91 @@
-//! Fetches the status of consumer groups from the console that `up` runs. Whether a group keeps up depends on the
-//! history of its lag, which only the console has.
+//! The lag and the status of the consumer groups of `up`.
+//!
+//! They come from one poll of the cluster. A single poll cannot show whether a group makes progress, so the statuses
+//! that depend on it are taken from the console that `up` runs, if there is one.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use launch::status::Status;
+use provision::lag::{GroupBacklog, Progress, Verdict};
+use provision::{Connection, GroupStatus, Subscription};
 use serde::Deserialize;
+use serde_json::Value;
+use topology::Topology;
 use ureq::Agent;
 
 use crate::internal::local::console::{PROCESS, TOKEN};
+use crate::monitor::delayed;
 
-/// If the console takes longer than this to respond, `status` omits the column with the group status.
+/// If the console takes longer than this to respond, the statuses are those of the single poll.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The status of each group, by group id.
-pub type GroupStatuses = BTreeMap<String, GroupVerdict>;
+/// A consumer group, and what the log shows about its partitions.
+pub type AssessedGroup = (GroupStatus, GroupBacklog);
 
-/// A group in the console's `/api/groups`.
-#[derive(Debug, Deserialize)]
-pub struct GroupVerdict {
-    group: String,
-    pub verdict: String,
-    pub behind_ms: u64,
+/// The console's `/api/groups`.
+#[derive(Deserialize)]
+struct Document {
+    groups: Vec<ObservedGroup>,
+    #[serde(default)]
+    freshness: Value,
 }
 
-impl GroupVerdict {
-    /// The status as the console displays it.
-    pub fn label(&self) -> &str {
-        match self.verdict.as_str() {
-            "keeps-up" => "healthy",
-            "falls-behind" => "falling behind",
-            other => other,
+#[derive(Deserialize)]
+struct ObservedGroup {
+    group: String,
+    partitions: Vec<ObservedPartition>,
+}
+
+#[derive(Deserialize)]
+struct ObservedPartition {
+    topic: String,
+    partition: i32,
+    verdict: Option<Verdict>,
+}
+
+/// Polls and assesses the groups of the services.
+pub async fn observe(connection: &Connection, topology: &Topology) -> Result<Vec<AssessedGroup>, provision::Error> {
+    let (groups, report) = provision::lag::backlogs(connection, &Subscription::all(topology)).await?;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let (now_ms, delayed) = (u64::try_from(now.as_millis()).unwrap_or(u64::MAX), delayed(topology));
+    let assess = |(status, mut backlog): AssessedGroup| {
+        Progress::default().assess(now_ms, &status, &mut backlog, &delayed);
+        (status, backlog)
+    };
+    Ok(groups.into_iter().zip(report.groups).map(assess).collect())
+}
+
+/// Refines the statuses with those of the console. Does nothing unless a console responds with current data.
+pub fn add_history(status: &Status, groups: &mut [AssessedGroup]) {
+    let observed = request(status).filter(|document| document.freshness["groups"]["stale"] != true);
+    for ObservedGroup { group, partitions } in observed.into_iter().flat_map(|document| document.groups) {
+        let Some((status, backlog)) =
+            groups.iter_mut().find(|(status, _)| status.group == group && status.problem.is_none())
+        else {
+            continue;
+        };
+        for (own, backlog) in status.partitions.iter().zip(&mut backlog.partitions).filter(|(own, _)| own.lag.is_some())
+        {
+            let observed = partitions.iter().find(|other| other.partition == own.partition && other.topic == own.topic);
+            if let Some((verdict, observed)) = backlog.verdict.zip(observed.and_then(|partition| partition.verdict)) {
+                // A partition that has caught up since the console polled it is no longer waiting for anything.
+                let is_waiting = own.lag > Some(0) || backlog.pending_offsets > 0;
+                backlog.verdict = Some(if is_waiting || observed == Verdict::Rewound {
+                    verdict.with_history(observed)
+                } else {
+                    verdict
+                });
+            }
         }
     }
 }
 
-#[derive(Deserialize)]
-struct Document {
-    groups: Vec<GroupVerdict>,
-    #[serde(default)]
-    freshness: serde_json::Value,
-}
-
-/// `None` if no console is running, it does not respond, or its data is stale.
-pub fn of(status: &Status) -> Option<GroupStatuses> {
+fn request(status: &Status) -> Option<Document> {
     let address = status.endpoints.get(PROCESS)?;
     let agent: Agent = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).proxy(None).build().into();
     let mut request = agent.get(format!("{address}/api/groups"));
     if let Ok(token) = std::env::var(TOKEN) {
         request = request.header("Authorization", format!("Bearer {token}"));
     }
-    let document: Document = request.call().ok()?.body_mut().read_json().ok()?;
-    if document.freshness["groups"]["stale"] == true {
-        return None;
-    }
-    Some(document.groups.into_iter().map(|status| (status.group.clone(), status)).collect())
+    request.call().ok()?.body_mut().read_json().ok()
 }

@@ -1,37 +1,47 @@
 //! Samples the lag of consumer groups and the size of topics.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use monitoring::Sample;
+use provision::lag::LagReport;
 use provision::{ClusterPoller, GroupStatus, Subscription};
 use topology::Topology;
 use topology::ir::{FailureRole, Service, ServiceKind};
 
 /// Takes one sample. The caller fills in `processes` and `failure`.
 pub async fn observe_lag(poller: &ClusterPoller, topology: Option<&Topology>) -> Sample {
+    observe_backlogs(poller, topology).await.0
+}
+
+/// Like [`observe_lag`], with what the log shows about the groups and the topics.
+pub(crate) async fn observe_backlogs(poller: &ClusterPoller, topology: Option<&Topology>) -> (Sample, LagReport) {
     let subscriptions = topology.map(Subscription::all).unwrap_or_default();
-    let start = Instant::now();
-    let mut groups = poller.poll_groups(&subscriptions).await.map_err(|error| error.to_string());
-    if let Ok(groups) = &mut groups {
-        clear_progress_groups(topology, groups);
-    }
-    let unread = groups.as_ref().map(|groups| unread(topology, groups)).unwrap_or_default();
-    let written = poller.written(&unread).await;
-    let (took, delayed) = (start.elapsed(), topology.map(delayed).unwrap_or_default());
-    Sample { processes: None, groups, written, delayed, took, failure: None }
+    let topics = topology.into_iter().flat_map(Topology::topics).map(|(_, topic)| topic.name.to_string());
+    let (topics, start): (Vec<String>, _) = (topics.collect(), Instant::now());
+    let (groups, report) = match poller.poll_lag(&subscriptions, &topics).await {
+        Ok((mut groups, mut report)) => {
+            clear_progress_groups(topology, &mut groups, &mut report);
+            (Ok(groups), report)
+        }
+        Err(error) => (Err(error.to_string()), LagReport::default()),
+    };
+    let written = groups.as_ref().map(|groups| written(topics, groups, &report)).unwrap_or_default();
+    let (took, delayed) = (start.elapsed().saturating_sub(report.read_time), topology.map(delayed).unwrap_or_default());
+    (Sample { processes: None, groups, written, delayed, took, failure: None }, report)
 }
 
 /// Clears the lag of groups that only store progress and consume nothing: outbox relays and dead-letter replays.
-fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus]) {
+fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus], report: &mut LagReport) {
     let relays: Vec<String> = topology.map(outbox_groups).unwrap_or_default();
     let dead_letters = FailureRole::DeadLetters.suffix();
     let is_replay = |status: &GroupStatus| {
         let topic = status.group.strip_suffix("-replay").filter(|topic| topic.ends_with(&dead_letters));
         topic.is_some_and(|topic| status.members == 0 && status.partitions.iter().all(|found| found.topic == topic))
     };
-    for status in groups.iter_mut().filter(|status| relays.contains(&status.group) || is_replay(status)) {
-        (status.lag, status.partitions) = (None, Vec::new());
+    let groups = groups.iter_mut().zip(&mut report.groups);
+    for (status, backlog) in groups.filter(|(status, _)| relays.contains(&status.group) || is_replay(status)) {
+        (status.lag, status.partitions, backlog.partitions) = (None, Vec::new(), Vec::new());
     }
 }
 
@@ -41,19 +51,19 @@ fn outbox_groups(topology: &Topology) -> Vec<String> {
     topology.services.iter().filter(has_outbox).map(|service| topology.outbox_name(service)).collect()
 }
 
-/// The declared topics whose end offsets no consumer group reports.
-fn unread(topology: Option<&Topology>, groups: &[GroupStatus]) -> Vec<String> {
+/// The sum of the end offsets of each of these topics that no consumer group reads.
+fn written(topics: Vec<String>, groups: &[GroupStatus], report: &LagReport) -> BTreeMap<String, i64> {
     let partitions = groups.iter().flat_map(|group| &group.partitions).filter(|partition| partition.lag.is_some());
     let read: BTreeSet<&str> = partitions.map(|partition| partition.topic.as_str()).collect();
-    let declared = topology
-        .into_iter()
-        .flat_map(|topology| topology.topics().map(|(_, topic)| topic))
-        .map(|topic| topic.name.as_str());
-    declared.filter(|name| !read.contains(name)).map(str::to_owned).collect()
+    let unread = topics.into_iter().filter(|name| !read.contains(name.as_str()));
+    unread
+        .filter_map(|name| Some((report.topics.get(name.as_str())?.appended?.end, name)))
+        .map(|(end, name)| (name, end))
+        .collect()
 }
 
 /// The retry topics with a delay, where lag is expected.
-fn delayed(topology: &Topology) -> BTreeSet<String> {
+pub(crate) fn delayed(topology: &Topology) -> BTreeSet<String> {
     let topics = topology.services.iter().flat_map(|service| topology.failure_topics(service));
     let delayed = topics.filter(|topic| matches!(topic.role, FailureRole::Retry(delay) if !delay.is_zero()));
     delayed.map(|topic| topic.name.to_string()).collect()

@@ -1,11 +1,13 @@
 //! Lists the committed offsets and the lag of consumer groups.
 
-use provision::GroupMember;
+use provision::lag::{Accuracy, GroupBacklog, Quantity, count_lag};
+use provision::observed::PartitionLag;
+use provision::{GroupMember, GroupStatus};
 use serde::Serialize;
 
-use crate::FORMAT_VERSION;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::{FORMAT_VERSION, interrupt};
 
 /// The report of `topology offsets show`.
 #[derive(Debug, Serialize)]
@@ -42,30 +44,58 @@ pub struct PartitionOffsets {
     position: Option<i64>,
     /// The log end offset.
     pub end: i64,
-    /// The number of offsets that the group has yet to process.
+    /// The records that the group can still read, without transaction markers and aborted records.
     pub lag: i64,
     /// The earliest offset that has not been deleted.
     pub log_start_offset: i64,
     /// The committed offset, if there is one.
     pub committed_offset: Option<i64>,
+    /// Whether `lag` is exact.
+    pub lag_accuracy: Accuracy,
+    /// The unread offsets behind an open transaction, which are not part of `lag`.
+    pub pending_offsets: u64,
 }
 
 /// Lists the offsets of the named service or group, or else of all services.
 pub fn list(context: &ClusterContext, name: Option<&str>) -> Result<OffsetListing, Failure> {
-    let groups = context.groups(name)?.into_iter().map(group_offsets).collect();
-    Ok(OffsetListing { format_version: FORMAT_VERSION, groups })
+    let groups = context.groups(name)?;
+    let positions = groups.iter().map(positions).collect();
+    let (counted, report) =
+        interrupt::block_on(async { Ok::<_, Failure>(count_lag(&context.connection, positions).await?) })?;
+    let groups = groups
+        .into_iter()
+        .zip(counted.iter().zip(&report.groups))
+        .map(|(group, (counted, backlog))| group_offsets(group, counted, backlog));
+    Ok(OffsetListing { format_version: FORMAT_VERSION, groups: groups.collect() })
 }
 
-fn group_offsets(group: Group) -> GroupOffsets {
-    let partitions = group.relevant().map(|((topic, partition), position)| PartitionOffsets {
-        topic: topic.clone(),
-        partition: *partition,
-        first: position.bounds.first,
-        position: position.committed,
-        end: position.bounds.end,
-        lag: position.lag(),
-        log_start_offset: position.bounds.first,
-        committed_offset: position.committed,
+/// The group with the offsets at which it would continue, in the place of its committed offsets.
+fn positions(group: &Group) -> GroupStatus {
+    let partitions = group.relevant().map(|((topic, number), position)| {
+        // The bounds end at the last stable offset, but the status has the end offset of a committed partition.
+        let listed =
+            group.status.partitions.iter().find(|listed| listed.partition == *number && listed.topic == *topic);
+        let end = listed.and_then(|listed| listed.end).max(Some(position.bounds.end));
+        PartitionLag { topic: topic.clone(), partition: *number, committed: Some(position.next()), end, lag: None }
+    });
+    GroupStatus { partitions: partitions.collect(), ..group.status.clone() }
+}
+
+fn group_offsets(group: Group, counted: &GroupStatus, backlog: &GroupBacklog) -> GroupOffsets {
+    let partitions = group.relevant().zip(backlog.of(counted)).map(|((_, position), (counted, backlog))| {
+        let lag = backlog.lag(counted).unwrap_or(Quantity::UNKNOWN);
+        PartitionOffsets {
+            topic: counted.topic.clone(),
+            partition: counted.partition,
+            first: position.bounds.first,
+            position: position.committed,
+            end: counted.end.unwrap_or(position.bounds.end),
+            lag: i64::try_from(lag.value).unwrap_or(i64::MAX),
+            log_start_offset: position.bounds.first,
+            committed_offset: position.committed,
+            lag_accuracy: lag.accuracy,
+            pending_offsets: backlog.pending_offsets,
+        }
     });
     GroupOffsets {
         partitions: partitions.collect(),

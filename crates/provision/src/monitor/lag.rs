@@ -1,19 +1,35 @@
 //! Reads the state and lag of consumer groups.
+//!
+//! * `all_groups`, `offset_fetch`, `list_offsets`: read the members and the offsets; `subscription`: what the manifest adds to them.
+//! * `measure`: counts the unread records in the log; `backlog` and `quantity`: its results.
+//! * `verdict`: derives the status and the time lag; `document`: the JSON form.
 
 pub(crate) mod subscription;
 pub(super) mod all_groups;
 mod offset_fetch;
+mod list_offsets;
+pub(crate) mod quantity;
+pub(crate) mod backlog;
+pub(super) mod measure;
+pub(crate) mod verdict;
+pub(crate) mod document;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 
 use krafka::admin::{ConsumerGroupDescription, ConsumerGroupMember, DescribeConsumerGroupsOptions};
 use krafka::error::{ErrorCode, KrafkaError};
 use serde::{Deserialize, Serialize};
 
+use self::backlog::{Backlog, GroupBacklog, PartitionOwner};
+use self::measure::GroupOffsets;
 use self::subscription::Subscription;
+use super::log_index::ListingTime;
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::{failed, reason};
-use crate::client::cluster::offsets::{CommittedOffsets, OffsetResults, assigned_to, committed, fetch_each};
+use crate::client::cluster::offsets::{
+    CommittedOffsets, OffsetResults, PartitionId, assigned_to, committed, fetch_each,
+};
 use crate::model::error::Error;
 
 /// The state and lag of a consumer group.
@@ -56,19 +72,15 @@ pub struct PartitionLag {
     pub committed: Option<i64>,
     /// The end offset; `None` if the leader does not respond.
     pub end: Option<i64>,
-    /// `end` minus `committed`, at least 0. A [`ClusterPoller`](crate::ClusterPoller) may report lag even without a
-    /// commit.
+    /// The records that a `read_committed` consumer can read from the committed offset on, or an upper bound on them:
+    /// see [`Backlog::accuracy`]. A partition can have lag even without a commit.
     pub lag: Option<u64>,
 }
 
 impl Cluster {
-    /// The status of these groups, in the given order. Sends one request per coordinator for the descriptions, one per
+    /// The offsets of these groups, in the given order. Sends one request per coordinator for the descriptions, one per
     /// group for the committed offsets, and one per leader for the end offsets.
-    pub(crate) async fn groups(
-        &self,
-        names: &[&str],
-        subscriptions: &[Subscription],
-    ) -> Result<Vec<GroupStatus>, Error> {
+    pub(crate) async fn groups(&self, names: &[&str], subscriptions: &[Subscription]) -> Result<GroupOffsets, Error> {
         let described = self.admin.describe_consumer_groups(names, DescribeConsumerGroupsOptions::default());
         let (described, mut committed_offsets) = tokio::join!(described, fetch_each(&self.admin, names));
         let described = described.map_err(|error| failed("describe its consumer groups", error))?;
@@ -76,17 +88,19 @@ impl Cluster {
             described.into_iter().map(|(name, described)| (name, described.map(GroupDescription::from))).collect();
         self.add_subscriptions(&mut committed_offsets, subscriptions);
         let committed = committed_offsets.values().flatten().flat_map(BTreeMap::keys);
-        let assigned = described.values().flatten().flat_map(|described| &described.assigned);
+        let assigned = described.values().flatten().flat_map(|described| described.assigned.iter().map(|(id, _)| id));
         let wanted: BTreeSet<(String, i32)> = committed.chain(assigned).cloned().collect();
+        let time = ListingTime::now();
         let ends = self.ends(&wanted).await?;
-        Ok(names
+        let groups = names
             .iter()
             .map(|name| {
                 let description = described.remove(*name).unwrap_or_else(|| Err(no_result()));
                 let committed_offsets = committed_offsets.remove(*name).unwrap_or_else(|| Err(no_result()));
                 status(name, description, committed_offsets, &ends)
             })
-            .collect())
+            .collect();
+        Ok(GroupOffsets { groups, ends, time })
     }
 
     /// The distinct topics and metadata of each group's committed offsets. Groups that cannot be read are omitted.
@@ -111,8 +125,8 @@ pub(super) struct GroupDescription {
     /// The group state, such as `Stable`.
     pub(crate) state: String,
     consumers: Vec<GroupMember>,
-    /// The assigned partitions, which may have no committed offset yet.
-    assigned: Vec<(String, i32)>,
+    /// The assigned partitions with their members, sorted. They may have no committed offset yet.
+    assigned: Vec<(PartitionId, Arc<PartitionOwner>)>,
 }
 
 impl GroupDescription {
@@ -123,20 +137,22 @@ impl GroupDescription {
 
 impl From<ConsumerGroupDescription> for GroupDescription {
     fn from(description: ConsumerGroupDescription) -> Self {
-        let consumers = consumers(&description);
-        let assigned = description.members.iter().flat_map(assigned_to).collect();
+        let mut consumers: Vec<GroupMember> = description.members.iter().map(consumer).collect();
+        consumers.sort_unstable();
+        let mut assigned = Vec::new();
+        for member in &description.members {
+            let (GroupMember { client_id, host }, member_id) = (consumer(member), member.member_id.clone());
+            let owner =
+                Arc::new(PartitionOwner { client_id, host, member_id, instance_id: member.instance_id.clone() });
+            assigned.extend(assigned_to(member).map(|partition| (partition, Arc::clone(&owner))));
+        }
+        assigned.sort_by(|one, other| one.0.cmp(&other.0));
         Self { state: description.state, consumers, assigned }
     }
 }
 
-fn consumers(description: &ConsumerGroupDescription) -> Vec<GroupMember> {
-    let member = |member: &ConsumerGroupMember| GroupMember {
-        client_id: member.client_id.clone(),
-        host: member.client_host.trim_start_matches('/').to_owned(),
-    };
-    let mut consumers: Vec<GroupMember> = description.members.iter().map(member).collect();
-    consumers.sort_unstable();
-    consumers
+fn consumer(member: &ConsumerGroupMember) -> GroupMember {
+    GroupMember { client_id: member.client_id.clone(), host: member.client_host.trim_start_matches('/').to_owned() }
 }
 
 fn status(
@@ -144,7 +160,7 @@ fn status(
     described: Result<GroupDescription, KrafkaError>,
     committed_offsets: Result<CommittedOffsets, KrafkaError>,
     ends: &BTreeMap<(String, i32), i64>,
-) -> GroupStatus {
+) -> (GroupStatus, GroupBacklog) {
     let mut problems = Vec::new();
     let GroupDescription { state, consumers, assigned } = match described {
         Ok(described) => described,
@@ -156,15 +172,18 @@ fn status(
             GroupDescription::empty("Unknown".to_owned())
         }
     };
-    let mut offsets: CommittedOffsets = assigned.into_iter().map(|partition| (partition, None)).collect();
+    let mut offsets: CommittedOffsets = assigned.iter().map(|(partition, _)| (partition.clone(), None)).collect();
     match committed_offsets {
         Ok(committed_offsets) => offsets.extend(committed_offsets),
         Err(error) => problems.push(reason(&error).to_string()),
     }
+    let owner =
+        |id| assigned.binary_search_by(|(other, _)| other.cmp(id)).ok().map(|found| Arc::clone(&assigned[found].1));
+    let backlogs = offsets.keys().map(|id| Backlog { owner: owner(id), ..Backlog::default() }).collect();
     let partitions: Vec<PartitionLag> =
         offsets.into_iter().map(|(partition, committed)| lag(partition, committed, ends)).collect();
     problems.dedup();
-    GroupStatus {
+    let status = GroupStatus {
         group: name.to_owned(),
         state: if state == "Dead" { "Absent".into() } else { state },
         members: consumers.len(),
@@ -172,7 +191,8 @@ fn status(
         lag: partitions.iter().filter_map(|partition| partition.lag).reduce(u64::saturating_add),
         partitions,
         problem: (!problems.is_empty()).then(|| problems.join("; ")),
-    }
+    };
+    (status, GroupBacklog::new(backlogs))
 }
 
 fn lag(partition: (String, i32), committed: Option<i64>, ends: &BTreeMap<(String, i32), i64>) -> PartitionLag {

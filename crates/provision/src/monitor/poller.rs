@@ -14,8 +14,10 @@ use topology::name::GroupId;
 
 use super::lag::GroupStatus;
 use super::lag::all_groups::MemberCache;
+use super::lag::backlog::LagReport;
 use super::lag::subscription::Subscription;
 use super::layout::{Controllers, Layout};
+use super::log_index::{ListingTime, LogBounds, LogIndex};
 use super::settings::EffectiveSetting;
 use super::status::with_lag_timeouts;
 use crate::client::cluster::Cluster;
@@ -35,12 +37,21 @@ pub struct ClusterPoller {
     /// `None` before the first request, and after a request to which no broker responded.
     cluster: Mutex<Option<Arc<Cluster>>>,
     members: Mutex<MemberCache>,
+    index: Mutex<LogIndex>,
+    /// The offsets from the latest layout, until the next poll of the groups adds them to the index.
+    bounds: Mutex<Option<LogBounds>>,
 }
 
 impl ClusterPoller {
     /// Creates a poller for this cluster without connecting.
     pub fn new(connection: &Connection) -> Self {
-        Self { connection: connection.clone(), cluster: Mutex::default(), members: Mutex::default() }
+        Self {
+            connection: connection.clone(),
+            cluster: Mutex::default(),
+            members: Mutex::default(),
+            index: Mutex::default(),
+            bounds: Mutex::default(),
+        }
     }
 
     /// Returns the status of the groups in `first`, in order, followed by all other groups. For a group that starts at
@@ -58,14 +69,27 @@ impl ClusterPoller {
 
     /// Like [`ClusterPoller::look`], but includes the subscribed partitions that have neither a member nor a committed offset.
     pub async fn poll_groups(&self, first: &[Subscription]) -> Result<Vec<GroupStatus>, Error> {
+        Ok(self.poll_lag(first, &[]).await?.0)
+    }
+
+    /// Like [`ClusterPoller::poll_groups`], but also returns what the log shows about the groups, and the record counts of
+    /// their topics, of `topics`, and of those in the latest [`ClusterPoller::layout`].
+    pub async fn poll_lag(
+        &self,
+        first: &[Subscription],
+        topics: &[String],
+    ) -> Result<(Vec<GroupStatus>, LagReport), Error> {
         let cluster = self.connected().await?;
-        let followed = cluster.poll_groups(first, &mut *self.members.lock().await).await;
-        if followed.is_err() {
+        let mut index = self.index.lock().await;
+        let bounds = self.bounds.lock().await.take();
+        if let Some(bounds) = bounds {
+            index.add_bounds(&cluster, bounds);
+        }
+        let offsets = cluster.poll_groups(first, topics, &mut *self.members.lock().await).await;
+        if offsets.is_err() {
             self.cluster.lock().await.take();
         }
-        let mut groups = followed?;
-        cluster.add_uncommitted_lag(&mut groups, first).await;
-        Ok(groups)
+        Ok(cluster.count_lag(&mut index, offsets?, first).await)
     }
 
     /// The number of records ever written to each of these topics. A topic is omitted unless all its leaders respond.
@@ -97,7 +121,10 @@ impl ClusterPoller {
 
     /// Reads the brokers and their replicas. This queries every broker and partition, so do not call it in a loop.
     pub async fn layout(&self) -> Result<Layout, Error> {
-        self.current().await?.layout().await
+        let (cluster, time) = (self.current().await?, ListingTime::now());
+        let layout = cluster.layout().await?;
+        *self.bounds.lock().await = Some(LogBounds::new(&layout, time));
+        Ok(layout)
     }
 
     /// Fills in the configuration of a topic. [`ClusterPoller::observe`] does that only for declared topics.

@@ -9,7 +9,10 @@ use std::time::Duration;
 use topology::name::GroupId;
 
 use super::lag::GroupStatus;
+use super::lag::backlog::{Backlog, GroupBacklog, LagReport};
+use super::lag::measure::GroupOffsets;
 use super::lag::subscription::Subscription;
+use super::log_index::{ListingTime, LogIndex};
 use super::sizes::TopicLog;
 use super::unresponsive::{self, SilentBroker};
 use crate::client::cluster::{Cluster, broker};
@@ -28,7 +31,8 @@ pub const LAG_TIMEOUTS: Timeouts = Timeouts { request: Duration::from_millis(1_5
 ///
 /// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
 pub async fn group_lag(connection: &Connection, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Error> {
-    self::groups(&with_lag_timeouts(connection), groups).await
+    let names: Vec<&str> = groups.iter().map(GroupId::as_str).collect();
+    Ok(measure(connection, &names, &[]).await?.0)
 }
 
 /// Like [`group_lag`], but includes the subscribed partitions without a committed offset.
@@ -36,11 +40,51 @@ pub async fn subscription_lag(
     connection: &Connection,
     subscriptions: &[Subscription],
 ) -> Result<Vec<GroupStatus>, Error> {
-    let cluster = Cluster::connect(&with_lag_timeouts(connection)).await?;
+    Ok(backlogs(connection, subscriptions).await?.0)
+}
+
+/// Like [`subscription_lag`], but also returns what the log shows about each group.
+pub async fn backlogs(
+    connection: &Connection,
+    subscriptions: &[Subscription],
+) -> Result<(Vec<GroupStatus>, LagReport), Error> {
     let names: Vec<&str> = subscriptions.iter().map(|subscription| subscription.group.as_str()).collect();
-    let mut groups = cluster.groups(&names, subscriptions).await?;
-    cluster.add_uncommitted_lag(&mut groups, subscriptions).await;
-    Ok(groups)
+    measure(connection, &names, subscriptions).await
+}
+
+/// Counts the lag of groups whose committed and end offsets the caller has read. Their partitions must be sorted.
+pub async fn count_lag(
+    connection: &Connection,
+    groups: Vec<GroupStatus>,
+) -> Result<(Vec<GroupStatus>, LagReport), Error> {
+    let cluster = Cluster::connect(&with_lag_timeouts(connection)).await?;
+    // Groups that were read at different times disagree on the end offsets, and the highest is the latest.
+    let mut ends: BTreeMap<(String, i32), i64> = BTreeMap::new();
+    for partition in groups.iter().flat_map(|group| &group.partitions) {
+        let Some(end) = partition.end else { continue };
+        ends.entry((partition.topic.clone(), partition.partition))
+            .and_modify(|known| *known = end.max(*known))
+            .or_insert(end);
+    }
+    let with_backlog = |mut group: GroupStatus| {
+        for partition in &mut group.partitions {
+            partition.end = ends.get(&(partition.topic.clone(), partition.partition)).copied();
+        }
+        let backlog = GroupBacklog::new(vec![Backlog::default(); group.partitions.len()]);
+        (group, backlog)
+    };
+    let groups = groups.into_iter().map(with_backlog).collect();
+    Ok(cluster.count_lag(&mut LogIndex::default(), GroupOffsets { groups, ends, time: ListingTime::now() }, &[]).await)
+}
+
+async fn measure(
+    connection: &Connection,
+    names: &[&str],
+    subscriptions: &[Subscription],
+) -> Result<(Vec<GroupStatus>, LagReport), Error> {
+    let cluster = Cluster::connect(&with_lag_timeouts(connection)).await?;
+    let offsets = cluster.groups(names, subscriptions).await?;
+    Ok(cluster.count_lag(&mut LogIndex::default(), offsets, subscriptions).await)
 }
 
 pub(super) fn with_lag_timeouts(connection: &Connection) -> Connection {
@@ -49,11 +93,12 @@ pub(super) fn with_lag_timeouts(connection: &Connection) -> Connection {
     connection.clone().with_timeouts(timeouts)
 }
 
-/// Like [`group_lag`], but with the connection's full timeouts. Use this before changing a group.
+/// Like [`group_lag`], but with the connection's full timeouts. Use this before changing a group. It does not read the
+/// log, so each lag is only an upper bound: the end offset minus the committed offset.
 pub async fn groups(connection: &Connection, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Error> {
     let cluster = Cluster::connect(connection).await?;
     let names: Vec<&str> = groups.iter().map(GroupId::as_str).collect();
-    cluster.groups(&names, &[]).await
+    Ok(cluster.groups(&names, &[]).await?.groups.into_iter().map(|(status, _)| status).collect())
 }
 
 /// Reads the metadata of the committed offsets of these groups, each with its topic. Groups that cannot be read are omitted.

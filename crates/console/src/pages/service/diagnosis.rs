@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use launch::state::Phase;
 use maud::{Markup, html};
+use provision::lag::Quantity;
 
 use super::output::{Log, is_error};
 use super::{Snapshot, Tab};
@@ -62,7 +63,7 @@ fn headline(snapshot: &Snapshot<'_>) -> String {
         other => format!("is {}", other.to_lowercase()),
     };
     match snapshot.lag().zip(snapshot.time_lag()).filter(|_| snapshot.verdict().needs_attention()) {
-        Some((lag, time)) => format!("{name} {state}: its lag is {}, and its time lag {time}.", units::count(lag)),
+        Some((lag, time)) => format!("{name} {state}: its lag is {}, and its time lag {time}.", units::measured(lag)),
         None => format!("{name} {state}."),
     }
 }
@@ -70,6 +71,8 @@ fn headline(snapshot: &Snapshot<'_>) -> String {
 /// The evidence, as sentences, the most direct causes first.
 pub(crate) fn findings(snapshot: &Snapshot<'_>) -> Vec<String> {
     let mut findings = availability(snapshot);
+    let explanation = snapshot.group.and_then(|group| snapshot.polled.explanation(&group.group));
+    findings.extend(explanation.filter(|_| snapshot.verdict().needs_attention()).map(|why| format!("On {why}.")));
     findings.extend(errors(snapshot));
     findings.extend(disruptions(snapshot));
     if snapshot.verdict().needs_attention() {
@@ -132,21 +135,29 @@ fn disruptions(snapshot: &Snapshot<'_>) -> impl Iterator<Item = String> {
 
 /// Findings about the topic with the most lag: its produce and consume rates, and a partition with most of the lag.
 fn backlog(snapshot: &Snapshot<'_>) -> Vec<String> {
-    let Some(group) = snapshot.group else { return Vec::new() };
-    let due = || group.partitions.iter().filter(|partition| !snapshot.polled.sample.delayed.contains(&partition.topic));
-    let mut lags: BTreeMap<&str, u64> = BTreeMap::new();
-    for partition in due() {
-        *lags.entry(&partition.topic).or_default() += partition.lag.unwrap_or_default();
+    let polled = snapshot.polled;
+    let Some((group, backlog)) = snapshot.group.and_then(|group| Some((group, polled.backlog(&group.group)?))) else {
+        return Vec::new();
+    };
+    let due = backlog.of(group).filter(|(partition, _)| !polled.sample.delayed.contains(&partition.topic));
+    let mut lags: BTreeMap<&str, Vec<(Quantity, i32)>> = BTreeMap::new();
+    for (partition, backlog) in due {
+        lags.entry(&partition.topic).or_default().extend(backlog.lag(partition).map(|lag| (lag, partition.partition)));
     }
-    let Some((topic, total)) = lags.into_iter().max_by_key(|(_, lag)| *lag) else { return Vec::new() };
+    let total = |partitions: &[(Quantity, i32)]| partitions.iter().map(|(lag, _)| *lag).sum::<Quantity>();
+    let Some((topic, partitions)) = lags.into_iter().max_by_key(|(_, partitions)| total(partitions)) else {
+        return Vec::new();
+    };
+    let rates = polled.throughput.rate(topic, now()).zip(polled.history(&group.group).consume_rate(topic, now()));
     let mut findings =
-        Vec::from_iter(snapshot.polled.history(&group.group).rates(topic).map(|rates| {
-            format!("{topic} receives {}, and the service consumes {} of it.", rates.written, rates.handled)
+        Vec::from_iter(rates.map(|(written, consumed)| {
+            format!("{topic} receives {written}, and the service consumes {consumed} of it.")
         }));
-    let partitions: Vec<_> = due().filter(|partition| partition.topic == topic).collect();
-    let worst = partitions.iter().filter_map(|partition| Some((partition.lag?, partition.partition))).max();
-    if let Some((lag, partition)) = worst.filter(|(lag, _)| partitions.len() > 1 && *lag > total / 10 * 9) {
-        let (lag, total) = (units::count(lag), units::count(total));
+    let (total, worst) = (total(&partitions), partitions.iter().max());
+    if let Some((lag, partition)) =
+        worst.filter(|(lag, _)| partitions.len() > 1 && lag.value.saturating_mul(10) > total.value.saturating_mul(9))
+    {
+        let (lag, total) = (units::measured(*lag), units::measured(total));
         findings.push(format!("Partition {partition} has {lag} of the {total} records of lag on {topic}."));
     }
     findings

@@ -70,6 +70,10 @@ fn partitions(view: &View, snapshot: &Snapshot<'_>, partitions: &[PartitionLag])
         let owner = snapshot.reachable().find(|(_, metrics)| metrics.lag.contains_key(&place));
         owner.map_or(units::UNKNOWN, |(instance, _)| instance.name.as_str())
     };
+    let lag = |row: &&PartitionLag| {
+        let backlog = snapshot.polled.backlog(&snapshot.group?.group)?;
+        backlog.partitions.get(partitions.binary_search(row).ok()?)?.lag(row)
+    };
     Table::<&PartitionLag>::new("Partitions", "partition")
         .text("Topic", |row| ui::topic_link(&row.topic))
         .sorted_by(|row| row.topic.clone())
@@ -78,7 +82,7 @@ fn partitions(view: &View, snapshot: &Snapshot<'_>, partitions: &[PartitionLag])
         .sorted_by(owner)
         .value("Committed offset", |row| row.committed, units::count)
         .value("End offset", |row| row.end, units::count)
-        .value("Lag", |row| row.lag, units::count)
+        .value("Lag", lag, units::measured)
         .searchable(|row| row.topic.clone())
         .render(view, partitions)
 }

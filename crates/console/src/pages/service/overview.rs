@@ -68,7 +68,7 @@ fn tiles(snapshot: &Snapshot<'_>) -> Vec<Tile> {
     let mut tiles = vec![
         ready.detail(snapshot.group.map(|group| units::plural(group.members, "group member")).unwrap_or_default()),
         rate("Input", summary.input_rate).detail(output.unwrap_or_else(|| "in the last minute".to_owned())),
-        Tile::optional("Lag", snapshot.lag().map(units::count))
+        Tile::optional("Lag", snapshot.lag().map(units::measured))
             .detail(snapshot.time_lag().map(|time| format!("time lag {time}")).unwrap_or_default())
             .tone(warning(snapshot.verdict().needs_attention()))
             .link(ui::path("/groups", group.as_str())),

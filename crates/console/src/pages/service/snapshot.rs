@@ -4,11 +4,13 @@ use launch::state::Phase;
 use launch::status::ProcessStatus;
 use maud::Markup;
 use provision::GroupStatus;
+use provision::lag::Quantity;
 use serde_json::{Value, json};
 use topology::Topology;
 use topology::ir::{Service, Then};
 
 use crate::history::Verdict;
+use crate::pages::groups;
 use crate::poller::PolledState;
 use crate::scrape::{Exposition, Instance, Period, Summary};
 use crate::ui::{self, Tone, units};
@@ -58,22 +60,21 @@ impl<'a> Snapshot<'a> {
         let counts = self.ready_count();
         match self.verdict() {
             _ if records().any(|record| record.phase == Phase::CrashLooping) => (Tone::Bad, "Crash-looping"),
-            Verdict::Stalled => (Tone::Bad, "Stalled"),
-            Verdict::Stopped => (Tone::Bad, "Stopped"),
+            verdict if verdict.is_critical() => groups::appearance(verdict),
             _ if is_down && records().all(launch::state::ProcessRecord::has_finished) => (Tone::Neutral, "Finished"),
             _ if is_down => (Tone::Warning, "Not running"),
-            Verdict::FallsBehind => (Tone::Warning, "Falling behind"),
+            verdict if verdict.needs_attention() && verdict != Verdict::Rewound => groups::appearance(verdict),
             _ if self.instances.iter().any(|instance| instance.report.is_err()) => (Tone::Warning, "Unreachable"),
             _ if counts.is_some_and(|(ready, all)| ready < all) => (Tone::Warning, "Not ready"),
             _ if self.summary.error_rate.is_some_and(|rate| rate > 0.0) => (Tone::Warning, "Errors"),
             Verdict::Rewound => (Tone::Info, "Reprocessing"),
             _ if self.service.group().is_some() && self.polled.sample.groups.is_err() => (Tone::Neutral, "Unknown"),
+            Verdict::Unknown if self.lag().is_some_and(|lag| lag != Quantity::exact(0)) => (Tone::Neutral, "Unknown"),
             _ if counts.is_some() => (Tone::Good, "Healthy"),
             _ if self.group.is_some_and(|group| group.members == 0 && group.problem.is_none()) => {
                 (Tone::Neutral, "No members")
             }
-            Verdict::KeepsUp => (Tone::Good, "Healthy"),
-            Verdict::Unknown => (Tone::Neutral, "Unknown"),
+            verdict => groups::appearance(verdict),
         }
     }
 
@@ -102,19 +103,16 @@ impl<'a> Snapshot<'a> {
         self.summary.input_rate.or(self.summary.output_rate)
     }
 
-    pub(crate) fn lag(&self) -> Option<u64> {
-        self.group?.lag
+    pub(crate) fn lag(&self) -> Option<Quantity> {
+        self.polled.lag(&self.group?.group)
     }
 
-    pub(crate) fn time_lag_ms(&self) -> Option<u64> {
-        self.lag()?;
-        Some(self.polled.history(&self.group?.group).age().map_or(0, |age| age.milliseconds))
+    pub(crate) fn time_lag_ms(&self) -> Option<Quantity> {
+        self.polled.time_lag(&self.group?.group)
     }
 
     pub(crate) fn time_lag(&self) -> Option<String> {
-        let is_lower_bound = self.polled.history(&self.group?.group).age().is_some_and(|age| age.is_lower_bound);
-        let time = units::duration(self.time_lag_ms()? / 1000 * 1000);
-        Some(if is_lower_bound { format!("over {time}") } else { time })
+        self.time_lag_ms().map(units::time_lag)
     }
 
     /// Formats a sum or a maximum over the instances, with `≥` if the metrics of an instance are missing.
@@ -153,8 +151,10 @@ impl<'a> Snapshot<'a> {
             "name": self.name(),
             "kind": self.service.noun(),
             "status": self.status().1.to_lowercase().replace(' ', "-"),
-            "lag": self.lag(),
-            "behind_ms": self.time_lag_ms(),
+            "lag": self.lag().map(|lag| lag.value),
+            "lag_accuracy": self.lag().map(|lag| lag.accuracy),
+            "behind_ms": self.time_lag_ms().map(|time| time.value),
+            "behind_accuracy": self.time_lag_ms().map(|time| time.accuracy),
             "instances": self.instances.iter().map(instance).collect::<Value>(),
             "metrics": self.summary,
             "findings": super::findings(self),

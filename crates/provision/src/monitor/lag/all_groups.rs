@@ -11,15 +11,17 @@ use krafka::__private::protocol::ApiKey;
 use krafka::BrokerId;
 use krafka::admin::{DescribeConsumerGroupsOptions, ListConsumerGroupsOptions, OffsetSpec};
 use krafka::error::{ErrorCode, KrafkaError};
-use topology::ir::Start;
 
+use super::list_offsets::LogEnd;
+use super::measure::GroupOffsets;
 use super::offset_fetch::{self, VERSION};
 use super::subscription::Subscription;
-use super::{GroupDescription, GroupStatus, PartitionLag, no_result, status};
+use super::{GroupDescription, no_result, status};
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
 use crate::client::cluster::offsets::{CommittedOffsets, fetch_each};
 use crate::model::error::Error;
+use crate::monitor::log_index::ListingTime;
 
 /// The maximum number of groups in one OffsetFetch request, which keeps the response small.
 const GROUPS_PER_REQUEST: usize = 500;
@@ -49,21 +51,30 @@ impl GroupListing {
 }
 
 impl Cluster {
-    /// The status of the groups with these subscriptions, followed by all other groups.
+    /// The offsets of the groups with these subscriptions, followed by all other groups. The end offsets cover every
+    /// partition of their topics and of `topics`.
     pub(crate) async fn poll_groups(
         &self,
         subscriptions: &[Subscription],
+        topics: &[String],
         members: &mut MemberCache,
-    ) -> Result<Vec<GroupStatus>, Error> {
+    ) -> Result<GroupOffsets, Error> {
         let first: Vec<&str> = subscriptions.iter().map(|subscription| subscription.group.as_str()).collect();
         let (listed, problem) = self.listed().await?;
         self.describe_members(&listed, members).await?;
         let mut committed_offsets = self.fetch_offsets(&listed).await;
         self.add_subscriptions(&mut committed_offsets, subscriptions);
         let committed = committed_offsets.values().flatten().flat_map(BTreeMap::keys);
-        let assigned = members.known.values().flatten().flat_map(|described| &described.assigned);
-        let wanted: BTreeSet<(String, i32)> = committed.chain(assigned).cloned().collect();
-        let ends = self.ends(&wanted).await?;
+        let assigned =
+            members.known.values().flatten().flat_map(|described| described.assigned.iter().map(|(id, _)| id));
+        let mut wanted: BTreeSet<(String, i32)> = committed.chain(assigned).cloned().collect();
+        let metadata = krafka::__private::kafka_metadata(&self.kafka);
+        let names: BTreeSet<&String> = wanted.iter().map(|(topic, _)| topic).chain(topics).collect();
+        for topic in names.into_iter().filter_map(|name| metadata.topic_arc(name)).collect::<Vec<_>>() {
+            wanted.extend(topic.partitions_iter().map(|info| (topic.name.clone(), info.partition)));
+        }
+        let time = ListingTime::now();
+        let ends = self.list_offsets(wanted, LogEnd::End).await?;
         let others = listed.keys().map(String::as_str).filter(|name| !first.contains(name));
         let status = |name: &str| {
             let Some(group) = listed.get(name) else {
@@ -73,7 +84,8 @@ impl Cluster {
             let described = members.known.get(name).cloned().unwrap_or_else(|| Ok(GroupDescription::empty(state)));
             status(name, described, committed_offsets.remove(name).unwrap_or_else(|| Err(no_result())), &ends)
         };
-        Ok(first.iter().copied().chain(others).map(status).collect())
+        let groups = first.iter().copied().chain(others).map(status).collect();
+        Ok(GroupOffsets { groups, ends, time })
     }
 
     /// Adds the subscribed partitions without a committed offset, for each group that has committed any.
@@ -93,27 +105,6 @@ impl Cluster {
                     committed_offsets.entry((topic.name.clone(), info.partition)).or_default();
                 }
             }
-        }
-    }
-
-    /// Counts all records of a partition without a committed offset as lag, if its group starts at the earliest offset.
-    /// `groups` begins with the groups of `subscriptions`, in their order.
-    pub(crate) async fn add_uncommitted_lag(&self, groups: &mut [GroupStatus], subscriptions: &[Subscription]) {
-        let groups =
-            groups.iter_mut().zip(subscriptions).filter(|(_, subscription)| subscription.start == Start::Earliest);
-        let groups: Vec<&mut GroupStatus> = groups.map(|(status, _)| status).collect();
-        let is_new = |partition: &PartitionLag| partition.committed.is_none() && partition.end > Some(0);
-        let mut partitions = BTreeMap::new();
-        for partition in groups.iter().flat_map(|group| &group.partitions).filter(|partition| is_new(partition)) {
-            partitions.insert((partition.topic.clone(), partition.partition), 0);
-        }
-        let firsts = self.offsets(&partitions, OffsetSpec::Earliest).await.unwrap_or_default();
-        for group in groups.into_iter().filter(|group| group.problem.is_none()) {
-            for partition in group.partitions.iter_mut().filter(|partition| is_new(partition)) {
-                let first = firsts.get(&(partition.topic.clone(), partition.partition));
-                partition.lag = partition.end.zip(first).and_then(|(end, first)| u64::try_from(end - first).ok());
-            }
-            group.lag = group.partitions.iter().filter_map(|partition| partition.lag).reduce(u64::saturating_add);
         }
     }
 

@@ -1,0 +1,241 @@
+//! Fetches the parts of logs that the index lacks, within a budget.
+//!
+//! One request carries many partitions. The budget limits both the bytes and the partition reads, because brokers pay
+//! for each. What does not fit is left to later polls.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use krafka::__private::protocol::{
+    ApiKey, FetchPartitionRequest, FetchPartitionResponse, FetchRequest, FetchResponse, FetchTopicRequest,
+    VersionedDecode as _, VersionedEncode as _,
+};
+use krafka::BrokerId;
+use krafka::error::ErrorCode;
+
+use super::LogIndex;
+use super::batches::Batches;
+use super::partition::{PartitionIndex, Purpose, Read};
+use crate::client::cluster::Cluster;
+use crate::monitor::lag::backlog::ReadProblem;
+
+/// What the budget gains each second, and the most that it holds.
+const RATE: Allowance = Allowance { bytes: 1024 * 1024, reads: 50 };
+const BURST: Allowance = Allowance { bytes: 32 * 1024 * 1024, reads: 2_000 };
+
+/// The limits of one request. A leader exceeds the size only to return a single larger batch.
+const REQUEST_BYTES: u64 = 1024 * 1024;
+const REQUEST_PARTITIONS: usize = 250;
+
+/// A poll starts no request after it has read for this long.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Version 10 is the first to return zstd batches. From 11 on, a leader may redirect the request to a follower.
+const MAX_VERSION: i16 = 10;
+const MIN_VERSION: i16 = 4;
+
+const READ_COMMITTED: i8 = 1;
+
+/// An amount of reading. It is negative after a batch that was larger than the budget.
+#[derive(Clone, Copy, Debug, Default)]
+struct Allowance {
+    bytes: i64,
+    reads: i64,
+}
+
+impl Allowance {
+    fn exceeds(self, reserve: Self) -> bool {
+        self.bytes > reserve.bytes && self.reads > reserve.reads
+    }
+
+    fn half(self) -> Self {
+        Self { bytes: self.bytes.max(0) / 2, reads: self.reads.max(0) / 2 }
+    }
+
+    fn spend(&mut self, bytes: u64) {
+        (self.bytes, self.reads) = (self.bytes.saturating_sub_unsigned(bytes), self.reads - 1);
+    }
+}
+
+/// A token bucket for reading.
+#[derive(Debug)]
+pub(super) struct Budget {
+    left: Allowance,
+    filled_at: Instant,
+}
+
+impl Default for Budget {
+    fn default() -> Self {
+        Self { left: BURST, filled_at: Instant::now() }
+    }
+}
+
+impl Budget {
+    fn refill(&mut self, now: Instant) {
+        let elapsed = i64::try_from(now.duration_since(self.filled_at).as_millis()).unwrap_or(i64::MAX);
+        let add = |left: i64, rate: i64, most: i64| most.min(left + rate.saturating_mul(elapsed) / 1000);
+        self.left.bytes = add(self.left.bytes, RATE.bytes, BURST.bytes);
+        self.left.reads = add(self.left.reads, RATE.reads, BURST.reads);
+        self.filled_at = now;
+    }
+
+    /// What a purpose must leave to the others.
+    fn reserve(&self, purpose: Purpose) -> Allowance {
+        match purpose {
+            Purpose::NextRecord | Purpose::Backlog => Allowance::default(),
+            Purpose::Rate => self.left.half(),
+            Purpose::Total => BURST.half(),
+        }
+    }
+}
+
+/// A read of a partition.
+#[derive(Clone, Debug)]
+struct Wanted {
+    topic: Arc<str>,
+    partition: i32,
+    read: Read,
+}
+
+impl LogIndex {
+    /// Reads the logs for each purpose in turn, until nothing is missing or the budget is spent.
+    pub(super) async fn fetch_missing(&mut self, cluster: &Cluster, now: Instant) {
+        self.budget.refill(now);
+        let (deadline, mut failed) = (Instant::now() + READ_TIMEOUT, BTreeSet::new());
+        for purpose in [Purpose::NextRecord, Purpose::Rate, Purpose::Backlog, Purpose::Total] {
+            let (reserve, mut wanted) = (self.budget.reserve(purpose), self.wanted(purpose, now));
+            while !wanted.is_empty() && self.budget.left.exceeds(reserve) && Instant::now() < deadline {
+                wanted.sort_by_key(|wanted| wanted.read.order);
+                let round = take_affordable(&mut wanted, self.budget.left, reserve);
+                for (leader, reads) in requests(cluster, &round) {
+                    if Instant::now() >= deadline || !self.budget.left.exceeds(reserve) {
+                        break;
+                    }
+                    let response = match leader.filter(|leader| !failed.contains(leader)) {
+                        Some(leader) => cluster.fetch(leader, &reads).await,
+                        None => None,
+                    };
+                    failed.extend(leader.filter(|_| response.is_none()));
+                    self.add_response(&reads, response, now);
+                }
+                wanted.extend(round.into_iter().filter_map(|done| {
+                    Some(Wanted { read: self.partition(&done.topic, done.partition)?.next_read(purpose, now)?, ..done })
+                }));
+            }
+        }
+    }
+
+    fn wanted(&self, purpose: Purpose, now: Instant) -> Vec<Wanted> {
+        // Kafka's own topics are compacted and busy, and their record counts are of no interest.
+        let topics = self.topics.iter().filter(|(_, topic)| !(topic.is_internal && purpose == Purpose::Total));
+        let wanted = topics.flat_map(|(name, topic)| {
+            (0..).zip(&topic.partitions).filter_map(move |(partition, index)| {
+                Some(Wanted { read: index.next_read(purpose, now)?, topic: Arc::clone(name), partition })
+            })
+        });
+        wanted.collect()
+    }
+
+    fn add_response(&mut self, reads: &[Wanted], response: Option<FetchResponse>, now: Instant) {
+        let mut parts = BTreeMap::new();
+        for topic in response.into_iter().flat_map(|response| response.responses) {
+            parts.extend(topic.partitions.into_iter().map(|part| ((topic.topic.clone(), part.partition), part)));
+        }
+        let size = |part: &FetchPartitionResponse| part.records.as_ref().map_or(0, |records| records.len() as u64);
+        let total: u64 = parts.values().map(size).sum();
+        let mut starved = Vec::new();
+        for Wanted { topic, partition, read } in reads {
+            let part = parts.remove(&(topic.to_string(), *partition));
+            self.budget.left.spend(part.as_ref().map_or(0, size));
+            let Some(index) = self.partition_mut(topic, *partition) else { continue };
+            match part.ok_or(ReadProblem::Unavailable).and_then(|part| add_part(index, read.offset, part, now)) {
+                Ok(true) => {}
+                Ok(false) => starved.push((topic, *partition, read.max_bytes)),
+                Err(problem) => index.failure = Some((problem, now)),
+            }
+        }
+        // A leader returns at least one whole batch if it has any, so the others are worth asking for again.
+        let has_progress = total > 0 && starved.len() < reads.len();
+        for (topic, partition, max_bytes) in starved {
+            let Some(index) = self.partition_mut(topic, partition) else { continue };
+            if !has_progress {
+                index.failure = Some((ReadProblem::Unavailable, now));
+            } else if total + max_bytes <= REQUEST_BYTES {
+                index.min_read_bytes = REQUEST_BYTES.min(max_bytes * 4);
+            }
+        }
+    }
+}
+
+/// Adds a partition's part of a response. Returns false if records are missing from it.
+fn add_part(
+    index: &mut PartitionIndex,
+    offset: i64,
+    part: FetchPartitionResponse,
+    now: Instant,
+) -> Result<bool, ReadProblem> {
+    match part.error_code {
+        ErrorCode::TopicAuthorizationFailed => return Err(ReadProblem::Unauthorized),
+        code if !code.is_ok() => return Err(ReadProblem::Unavailable),
+        _ => index.failure = None,
+    }
+    index.stable = Some(part.last_stable_offset).filter(|stable| *stable >= 0);
+    let aborted = part.aborted_transactions.iter().map(|aborted| (aborted.first_offset, aborted.producer_id)).collect();
+    Ok(offset >= index.readable_end()
+        || index.add(offset, Batches { bytes: part.records.unwrap_or_default(), aborted }, now)?)
+}
+
+/// Removes the leading reads that the budget is expected to cover; at least one.
+fn take_affordable(wanted: &mut Vec<Wanted>, mut left: Allowance, reserve: Allowance) -> Vec<Wanted> {
+    let fits = |wanted: &&Wanted| {
+        let fits = left.exceeds(reserve);
+        left.spend(wanted.read.expected_bytes);
+        fits
+    };
+    let count = wanted.iter().take_while(fits).count();
+    wanted.drain(..count).collect()
+}
+
+/// Divides reads into requests, each with its leader if there is one.
+fn requests(cluster: &Cluster, reads: &[Wanted]) -> Vec<(Option<BrokerId>, Vec<Wanted>)> {
+    let metadata = krafka::__private::kafka_metadata(&cluster.kafka);
+    let (mut requests, mut open) = (Vec::<(Option<BrokerId>, Vec<Wanted>)>::new(), BTreeMap::new());
+    for wanted in reads {
+        let leader = metadata.leader(&wanted.topic, wanted.partition);
+        let (index, bytes) = open.entry(leader).or_insert_with(|| {
+            requests.push((leader, Vec::new()));
+            (requests.len() - 1, 0)
+        });
+        requests[*index].1.push(wanted.clone());
+        *bytes += wanted.read.expected_bytes;
+        if *bytes >= REQUEST_BYTES || requests[*index].1.len() >= REQUEST_PARTITIONS {
+            open.remove(&leader);
+        }
+    }
+    requests
+}
+
+impl Cluster {
+    /// Sends one Fetch request, which the leader answers without waiting for new records.
+    async fn fetch(&self, leader: BrokerId, reads: &[Wanted]) -> Option<FetchResponse> {
+        let limit = |bytes: u64| i32::try_from(bytes).unwrap_or(i32::MAX);
+        let mut topics: BTreeMap<&str, FetchTopicRequest> = BTreeMap::new();
+        for Wanted { topic, partition, read } in reads {
+            let mut part = FetchPartitionRequest::default();
+            (part.partition, part.fetch_offset, part.partition_max_bytes) =
+                (*partition, read.offset, limit(read.max_bytes));
+            let entry = topics.entry(topic).or_default();
+            (**topic).clone_into(&mut entry.topic);
+            entry.partitions.push(part);
+        }
+        let mut request = FetchRequest::default();
+        (request.max_bytes, request.isolation_level) = (limit(REQUEST_BYTES), READ_COMMITTED);
+        request.topics = topics.into_values().collect();
+        let connection = krafka::__private::kafka_metadata(&self.kafka).get_broker_connection(leader).await.ok()?;
+        let version = connection.negotiate_api_version(ApiKey::Fetch, MAX_VERSION, MIN_VERSION)?;
+        let response =
+            connection.send_request(ApiKey::Fetch, version, |buffer| request.encode_versioned(version, buffer));
+        FetchResponse::decode_versioned(version, &mut response.await.ok()?).ok()
+    }
+}

@@ -1,0 +1,154 @@
+//! Compares the index of a partition with a model of its log, over random histories.
+
+use std::time::{Duration, Instant};
+
+use bytes::{BufMut as _, BytesMut};
+use krafka::__private::protocol::{Compression, Record, RecordBatch};
+
+use super::batches::Batches;
+use super::partition::{PartitionIndex, Position, Purpose};
+use crate::monitor::lag::backlog::{Appended, NextRecord};
+use crate::monitor::lag::quantity::Quantity;
+
+/// A log as a broker stores it, and the offsets that a `read_committed` consumer receives from it.
+#[derive(Default)]
+struct Model {
+    batches: Vec<RecordBatch>,
+    /// The first offset, the producer and the marker offset of each aborted transaction.
+    aborted: Vec<(i64, i64, i64)>,
+    readable: Vec<i64>,
+    end: i64,
+    seed: u64,
+}
+
+fn timestamp(offset: i64) -> i64 {
+    1_000_000 + offset * 7 % 100
+}
+
+impl Model {
+    fn random(&mut self, limit: i64) -> i64 {
+        self.seed = self.seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (self.seed >> 33).cast_signed() % limit
+    }
+
+    fn append(&mut self, count: i64, producer: Option<i64>) -> std::ops::Range<i64> {
+        let (mut batch, offsets) = (RecordBatch::new(), self.end..self.end + count);
+        (batch.base_offset, batch.base_timestamp) = (self.end, timestamp(self.end));
+        (batch.producer_id, batch.attributes.is_transactional) = (producer.unwrap_or(-1), producer.is_some());
+        batch.attributes.compression = if self.random(2) == 0 { Compression::None } else { Compression::Lz4 };
+        for (delta, offset) in (0..).zip(offsets.clone()) {
+            let record = Record::new(None, None).with_timestamp_delta(timestamp(offset) - batch.base_timestamp);
+            batch.records.push(record.with_offset_delta(delta));
+            batch.last_offset_delta = delta;
+        }
+        self.batches.push(batch);
+        self.end = offsets.end;
+        offsets
+    }
+
+    /// Appends interleaved batches of two transactions and of a plain producer, and ends both transactions.
+    fn append_transactions(&mut self) {
+        let mut open: [Vec<i64>; 3] = Default::default();
+        for _ in 0..self.random(6) {
+            let (producer, count) = (self.random(3), 1 + self.random(5));
+            open[usize::try_from(producer).unwrap()].extend(self.append(count, (producer > 0).then_some(producer)));
+        }
+        for (producer, offsets) in (0..).zip(open).filter(|(_, offsets)| !offsets.is_empty()) {
+            if producer > 0 {
+                self.append(1, Some(producer));
+                self.batches.last_mut().unwrap().attributes.is_control_batch = true;
+            }
+            if producer > 0 && self.random(3) == 0 {
+                self.aborted.push((offsets[0], producer, self.end - 1));
+            } else {
+                self.readable.extend(offsets);
+            }
+        }
+        self.readable.sort_unstable();
+    }
+
+    /// Removes a record as compaction does, which leaves the offsets of its batch unchanged.
+    fn remove_a_record(&mut self) {
+        let offset = self.random(self.end + 1);
+        if let Ok(found) = self.readable.binary_search(&offset) {
+            self.readable.remove(found);
+            for batch in &mut self.batches {
+                batch.records.retain(|record| batch.base_offset + i64::from(record.offset_delta) != offset);
+            }
+            let last = self.batches.last().map(|batch| batch.base_offset);
+            self.batches.retain(|batch| !batch.records.is_empty() || Some(batch.base_offset) == last);
+        }
+    }
+
+    /// A few whole batches from `offset` on, and a part of the next.
+    fn fetch(&mut self, offset: i64) -> Batches {
+        let (count, mut bytes) = (1 + usize::try_from(self.random(6)).unwrap(), BytesMut::new());
+        let mut batches =
+            self.batches.iter().filter(|batch| batch.base_offset + i64::from(batch.last_offset_delta) >= offset);
+        batches.by_ref().take(count).for_each(|batch| bytes.put(batch.encode().unwrap()));
+        if let Some(partial) = batches.next().map(|batch| batch.encode().unwrap()) {
+            bytes.put(&partial[..partial.len() - 1]);
+        }
+        let aborted = self.aborted.iter().filter(|(.., marker)| *marker >= offset);
+        Batches { bytes: bytes.freeze(), aborted: aborted.map(|(first, producer, _)| (*first, *producer)).collect() }
+    }
+
+    fn unread(&self, offset: i64) -> &[i64] {
+        &self.readable[self.readable.partition_point(|readable| *readable < offset)..]
+    }
+}
+
+/// Serves up to `budget` reads, and returns their number.
+fn read(index: &mut PartitionIndex, model: &mut Model, budget: usize, now: Instant) -> usize {
+    let mut reads = 0;
+    for purpose in [Purpose::NextRecord, Purpose::Rate, Purpose::Backlog, Purpose::Total] {
+        while let Some(read) = index.next_read(purpose, now).filter(|_| reads < budget) {
+            assert_eq!(index.add(read.offset, model.fetch(read.offset), now), Ok(true));
+            reads += 1;
+        }
+    }
+    reads
+}
+
+#[test]
+fn a_count_is_exact_or_a_marked_upper_bound() {
+    for seed in 0..60 {
+        let (mut model, mut index) = (Model { seed, ..Model::default() }, PartitionIndex::default());
+        let (mut now, mut offsets, mut appended) = (Instant::now(), [0; 3], Appended::default());
+        index.is_compacted = seed % 3 == 0;
+        index.set_end(Some(0));
+        for poll in 0..25 {
+            now += Duration::from_secs(31);
+            (0..model.random(3)).for_each(|_| model.append_transactions());
+            (0..3).filter(|_| index.is_compacted).for_each(|_| model.remove_a_record());
+            let start = model.end.min(index.start.unwrap_or_default() + model.random(8) / 6 * model.random(9));
+            index.set_end(Some(model.end));
+            index.start = Some(start);
+            index.positions.clear();
+            for (group, offset) in (0..).zip(&mut offsets) {
+                let previous = Some(*offset);
+                *offset = (*offset + model.random(2) * (model.random(20) - 3)).clamp(0, model.end);
+                index.positions.push(Position { group, offset: *offset, previous, is_lost: false });
+            }
+            let budget = if poll % 3 == 2 { 1_000 } else { usize::try_from(model.random(4)).unwrap() };
+            let is_complete = read(&mut index, &mut model, budget, now) < budget;
+            assert!(is_complete || budget < 1_000, "seed {seed}: reading does not end");
+            for offset in offsets.into_iter().chain([start]) {
+                let (range, context) = (index.unread(offset), format!("seed {seed}, poll {poll}, offset {offset}"));
+                let (count, expected) = (index.count(range.clone(), now), model.unread(range.start));
+                let exact = Quantity::exact(expected.len() as u64);
+                assert!(
+                    count == exact || (!is_complete && !count.is_exact() && count.value >= exact.value),
+                    "{context}: {count:?}"
+                );
+                let first = expected
+                    .first()
+                    .map(|offset| NextRecord { offset: *offset, timestamp_ms: timestamp(*offset).try_into().ok() });
+                assert!(!is_complete || !offsets.contains(&offset) || index.next_record(range) == first, "{context}");
+            }
+            index.finish(&mut appended);
+            assert!(!is_complete || read(&mut index, &mut model, 1, now) == 0, "seed {seed}: nothing has moved");
+        }
+        assert!(appended.records.abs_diff(model.readable.len() as u64) <= appended.estimated || index.is_compacted);
+    }
+}

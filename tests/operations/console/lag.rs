@@ -1,0 +1,257 @@
+//! Compares the lag, the status and the record counts of the console with what a plain consumer reads.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use broker::Cluster;
+use kafka_protocol::messages::CreateAclsRequest;
+use kafka_protocol::messages::create_acls_request::AclCreation;
+use kafka_protocol::protocol::StrBytes;
+use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::client::DefaultClientContext;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::error::KafkaError;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use rdkafka::{ClientConfig, Message as _, Offset, TopicPartitionList};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use topology_tests::binary::assert_contains;
+use topology_tests::{admin, binary, poll, protocol};
+
+use super::Console;
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+const DAY_MS: i64 = 86_400_000;
+
+/// A cluster without a manifest. Its topics have one partition each.
+struct Fixture {
+    cluster: Cluster,
+    folder: TempDir,
+}
+
+impl Fixture {
+    fn start(topics: &[&str]) -> Self {
+        let builder = Cluster::builder()
+            .brokers(1)
+            .config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+            .config("allow.everyone.if.no.acl.found", "true")
+            .config("group.initial.rebalance.delay.ms", "0");
+        let fixture = Self {
+            cluster: builder.start().expect("a cluster starts"),
+            folder: tempfile::tempdir().expect("a temporary directory"),
+        };
+        let topics: Vec<_> = topics.iter().map(|name| NewTopic::new(name, 1, TopicReplication::Fixed(1))).collect();
+        admin::create_topics(&fixture.client(), &topics);
+        fixture
+    }
+
+    fn client(&self) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", self.cluster.bootstrap_servers());
+        config
+    }
+
+    fn console(&self) -> Console {
+        Console::start_in(self.folder.path(), &["--bootstrap-servers", &self.cluster.bootstrap_servers()], &[])
+    }
+
+    fn producer(&self, transactional_id: Option<&str>) -> BaseProducer {
+        let mut config = self.client();
+        config.set("compression.type", "lz4").set("transaction.timeout.ms", "600000");
+        let Some(id) = transactional_id else { return config.create().expect("a valid client config") };
+        let producer: BaseProducer = config.set("transactional.id", id).create().expect("a valid client config");
+        producer.init_transactions(TIMEOUT).expect("the producer gets an id");
+        producer
+    }
+
+    fn commit(&self, group: &str, topic: &str, offset: i64) {
+        let consumer: BaseConsumer = self.client().set("group.id", group).create().expect("a valid client config");
+        consumer.commit(&at(topic, offset), CommitMode::Sync).expect("the commit succeeds");
+    }
+
+    /// The offset and the timestamp of each record that a `read_committed` consumer receives.
+    fn consume(&self, topic: &str) -> Vec<(i64, i64)> {
+        let mut config = self.client();
+        config.set("group.id", "reference").set("enable.auto.commit", "false").set("enable.partition.eof", "true");
+        let consumer: BaseConsumer =
+            config.set("auto.offset.reset", "earliest").create().expect("a valid client config");
+        consumer.assign(&at(topic, 0)).expect("the partition can be assigned");
+        let mut records = Vec::new();
+        loop {
+            match consumer.poll(TIMEOUT).expect("a record or the end arrives") {
+                Ok(record) => records.push((record.offset(), record.timestamp().to_millis().expect("a timestamp"))),
+                Err(KafkaError::PartitionEOF(_)) => return records,
+                Err(error) => panic!("{error}"),
+            }
+        }
+    }
+}
+
+fn at(topic: &str, offset: i64) -> TopicPartitionList {
+    let mut offsets = TopicPartitionList::new();
+    offsets.add_partition_offset(topic, 0, Offset::Offset(offset)).expect("a valid offset");
+    offsets
+}
+
+fn now_ms() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970").as_millis().try_into().expect("it fits")
+}
+
+/// Sends records that are three days old, and one second apart.
+fn send(producer: &BaseProducer, topic: &str, count: i64) {
+    for number in 0..count {
+        let record = BaseRecord::<(), str>::to(topic).payload("the same order as all the other orders");
+        producer.send(record.timestamp(now_ms() - 3 * DAY_MS + number * 1000)).expect("the queue has room");
+    }
+    producer.flush(TIMEOUT).expect("the records are delivered");
+}
+
+/// Writes a committed transaction of three records and an aborted one of two, which take seven offsets.
+fn commit_and_abort(producer: &BaseProducer, topic: &str) {
+    producer.begin_transaction().expect("a transaction begins");
+    send(producer, topic, 3);
+    producer.commit_transaction(TIMEOUT).expect("the transaction commits");
+    producer.begin_transaction().expect("a transaction begins");
+    send(producer, topic, 2);
+    producer.abort_transaction(TIMEOUT).expect("the transaction aborts");
+}
+
+/// Waits until the value at `pointer` in a document has these fields, and returns it.
+#[track_caller]
+fn wait_for(console: &Console, path: &str, pointer: &str, fields: &Value) -> Value {
+    poll::until(&format!("{path} has {fields}"), 30, || {
+        let found = console.document(path).pointer(pointer).cloned().unwrap_or_default();
+        let is_right = fields.as_object().into_iter().flatten().all(|(name, value)| found[name] == *value);
+        if is_right { Ok(found) } else { Err(format!("{found:#}")) }
+    })
+}
+
+#[track_caller]
+fn wait_for_partition(console: &Console, group: &str, fields: &Value) -> Value {
+    wait_for(console, &format!("/api/groups/{group}"), "/group/partitions/0", fields)
+}
+
+#[test]
+fn lag_is_what_a_consumer_reads_from_every_offset() {
+    let fixture = Fixture::start(&["orders"]);
+    let producer = fixture.producer(Some("checkout"));
+    (0..2).for_each(|_| commit_and_abort(&producer, "orders"));
+    (0..=14).for_each(|offset| fixture.commit(&format!("at-{offset}"), "orders", offset));
+    let (console, records) = (fixture.console(), fixture.consume("orders"));
+    for offset in 0..=14 {
+        let unread: Vec<_> = records.iter().filter(|(other, _)| *other >= offset).collect();
+        let (next, verdict) = (unread.first(), if unread.is_empty() { "keeps-up" } else { "stopped" });
+        let expected = json!({
+            "lag": unread.len(), "lag_accuracy": "exact", "verdict": verdict, "behind_accuracy": "exact",
+            "next_offset": next.map(|next| next.0), "next_timestamp_ms": next.map(|next| next.1),
+        });
+        let behind = wait_for_partition(&console, &format!("at-{offset}"), &expected)["behind_ms"].as_i64();
+        assert!(
+            behind.is_some_and(|behind| (behind - next.map_or(0, |next| now_ms() - next.1)).abs() < 60_000),
+            "{behind:?}"
+        );
+    }
+    wait_for(&console, "/api/topics/orders/count", "/count", &json!({ "records": records.len(), "accuracy": "exact" }));
+    assert_contains(
+        &console.get("/groups/at-3", None).1,
+        &["href=\"/topics/orders?partitions=0&amp;offset=7\"", "<dd>3 d"],
+    );
+    let servers = fixture.cluster.bootstrap_servers();
+    let listing = binary::run_with(
+        fixture.folder.path(),
+        &["offsets", "show", "at-3", "--format", "json", "--bootstrap-servers", &servers],
+        &[],
+    );
+    assert_eq!(listing.expect_code(0).json()["groups"][0]["partitions"][0]["lag"], 3);
+
+    commit_and_abort(&producer, "orders");
+    producer.begin_transaction().expect("a transaction begins");
+    send(&producer, "orders", 4);
+    wait_for_partition(&console, "at-14", &json!({ "lag": 3, "lag_accuracy": "exact", "pending_offsets": 4 }));
+    producer.commit_transaction(TIMEOUT).expect("the transaction commits");
+    wait_for_partition(&console, "at-14", &json!({ "lag": 7, "lag_accuracy": "exact", "pending_offsets": 0 }));
+    let metrics = console.get("/metrics", None).1;
+    assert_contains(
+        &metrics,
+        &[
+            "topology_topic_records_in_total{topic_name=\"orders\"} 7\n",
+            "kminion_kafka_consumer_group_topic_lag{group_id=\"at-14\",topic_name=\"orders\"} 7\n",
+            "topology_consumer_group_lag_exact{group_id=\"at-14\"} 1\n",
+            "topology_consumer_group_oldest_seconds{group_id=\"at-14\"} 2592",
+        ],
+    );
+}
+
+#[test]
+fn offsets_that_are_missing_or_outside_the_log_have_their_own_statuses() {
+    let fixture = Fixture::start(&["orders", "payments"]);
+    send(&fixture.producer(None), "orders", 100);
+    commit_and_abort(&fixture.producer(Some("checkout")), "payments");
+    for (group, topic, offset) in [("lost", "orders", 10), ("beyond", "orders", 500), ("done", "payments", 3)] {
+        fixture.commit(group, topic, offset);
+    }
+    let mut config = fixture.client();
+    config.set("group.id", "silent").set("client.id", "pod-a").set("enable.auto.commit", "false");
+    let silent: BaseConsumer = config.set("auto.offset.reset", "earliest").create().expect("a valid client config");
+    silent.subscribe(&["payments"]).expect("a client can subscribe");
+    silent.poll(TIMEOUT).expect("a record arrives").expect("it is no error");
+    let admin: AdminClient<DefaultClientContext> = fixture.client().create().expect("a valid client config");
+    let delete = |topic, offset| {
+        admin::block_on(admin.delete_records(&at(topic, offset), &AdminOptions::new())).expect("records are deleted")
+    };
+    delete("orders", 90);
+
+    let console = fixture.console();
+    wait_for_partition(&console, "lost", &json!({ "verdict": "data-lost", "lag": 10, "lost": 80, "next_offset": 90 }));
+    wait_for_partition(&console, "beyond", &json!({ "verdict": "out-of-range", "lag": null }));
+    let uncommitted = wait_for_partition(
+        &console,
+        "silent",
+        &json!({ "verdict": "uncommitted", "lag": 3, "lag_accuracy": "at-most" }),
+    );
+    assert_eq!(uncommitted["owner"]["client_id"], "pod-a");
+    assert_contains(&console.get("/groups/silent", None).1, &["Not committing", "at most 3", "pod-a"]);
+    assert_contains(
+        &console.get("/", None).1,
+        &["at most 80 records were deleted unread", "beyond the end offset 100"],
+    );
+    assert_contains(
+        &console.get("/metrics", None).1,
+        &["{group_id=\"lost\",verdict=\"data-lost\"} 1\n", "_lost_records{group_id=\"lost\"} 80\n"],
+    );
+
+    // The console has read the deleted offsets of `done`, so it knows that they were no records.
+    wait_for_partition(&console, "done", &json!({ "verdict": "keeps-up", "lag": 0 }));
+    delete("payments", 7);
+    wait_for_partition(&console, "done", &json!({ "verdict": "keeps-up", "lost": 0, "log_start_offset": 7 }));
+}
+
+#[test]
+fn a_topic_that_cannot_be_read_gives_a_bound_and_no_status() {
+    let fixture = Fixture::start(&["orders", "secrets"]);
+    let producer = fixture.producer(Some("checkout"));
+    for topic in ["orders", "secrets"] {
+        commit_and_abort(&producer, topic);
+        fixture.commit(topic, topic, 1);
+    }
+    // Everything is allowed on the topic, except Read.
+    let acls = [(2, 3), (3, 2)].map(|(operation, permission)| {
+        let acl = AclCreation::default().with_resource_type(2).with_resource_pattern_type(3);
+        let acl =
+            acl.with_resource_name(StrBytes::from_static_str("secrets")).with_host(StrBytes::from_static_str("*"));
+        acl.with_principal(StrBytes::from_static_str("User:*"))
+            .with_operation(operation)
+            .with_permission_type(permission)
+    });
+    protocol::request(
+        &fixture.cluster.bootstrap_servers(),
+        2,
+        &CreateAclsRequest::default().with_creations(acls.to_vec()),
+    );
+    let console = fixture.console();
+    wait_for_partition(&console, "orders", &json!({ "verdict": "stopped", "lag": 2, "lag_accuracy": "exact" }));
+    let bound = json!({ "verdict": "unknown", "lag": 6, "lag_accuracy": "at-most", "behind_accuracy": "at-least" });
+    wait_for(&console, "/api/groups/secrets", "/group", &bound);
+    assert_contains(&console.get("/groups/secrets", None).1, &["at most 6", "without Read on the topic"]);
+    console.wait_for_text("/topics?search=secrets", "at most 7");
+    assert!(!console.get("/metrics", None).1.contains("oldest_seconds{group_id=\"secrets\"}"));
+}
