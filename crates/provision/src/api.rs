@@ -181,6 +181,14 @@ pub mod lag {
     pub use crate::monitor::status::{backlogs, count_lag};
 }
 
+/// Reads partition logs for searches. It is for the crates of this workspace, and may change in any release.
+#[doc(hidden)]
+pub mod log {
+    pub use crate::monitor::log::{
+        FetchPosition, Fetched, Leaders, LogClient, LogEntry, LogError, LogRecord, Visibility,
+    };
+}
+
 /// Polls the liveness of the brokers of a cluster over persistent connections.
 pub mod liveness {
     pub use crate::api::aliases::liveness::*;

@@ -1,0 +1,277 @@
+//! Sends Metadata, `ListOffsets` and Fetch requests to specific brokers.
+//!
+//! The client has its own connections, so that large responses do not delay the polls of the console. It retries
+//! nothing and tracks no position; its caller does both.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use krafka::__private::network::BrokerConnection;
+use krafka::__private::protocol::{
+    ApiKey, FetchPartitionRequest, FetchRequest, FetchResponse, FetchTopicRequest, ListOffsetsRequest,
+    ListOffsetsRequestPartition, ListOffsetsRequestTopic, ListOffsetsResponse, MetadataResponse, VersionedDecode as _,
+    VersionedEncode as _,
+};
+use krafka::error::{ErrorCode, KrafkaError};
+use thiserror::Error;
+use tokio::task::JoinSet;
+
+use super::batches::Fetched;
+use crate::client::cluster::broker;
+use crate::client::cluster::errors::reason;
+use crate::client::cluster::offsets::PartitionId;
+use crate::client::connection::Connection;
+use crate::model::error::Reason;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The timeout of a fetch, whose response can have several megabytes.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The versions of the requests that have an isolation level and name their topics, as the lowest and the highest.
+const FETCH_VERSIONS: (i16, i16) = (4, 11);
+const LIST_OFFSETS_VERSIONS: (i16, i16) = (2, 5);
+
+/// A client for the logs of partitions. Its clones share their connections.
+#[derive(Clone)]
+pub struct LogClient {
+    connection: Arc<Connection>,
+    brokers: Arc<Mutex<Brokers>>,
+}
+
+#[derive(Default)]
+struct Brokers {
+    addresses: BTreeMap<i32, String>,
+    connections: BTreeMap<String, Arc<BrokerConnection>>,
+}
+
+/// The leader of each partition; `None` if the partition is offline.
+pub type Leaders = BTreeMap<PartitionId, Option<i32>>;
+
+/// How far a request sees into a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Visibility {
+    /// Up to the last stable offset, as with `read_committed`.
+    Stable,
+    /// Up to the high watermark, as with `read_uncommitted`.
+    All,
+}
+
+/// What to fetch from one partition.
+#[derive(Clone, Debug)]
+pub struct FetchPosition {
+    /// The partition.
+    pub partition: PartitionId,
+    /// The first offset.
+    pub offset: i64,
+    /// The size limit. The first batch of a response may exceed it.
+    pub max_bytes: i32,
+}
+
+/// Why a partition could not be read.
+#[derive(Clone, Debug, Error, PartialEq, Eq)]
+pub enum LogError {
+    /// There is no reachable leader at the moment.
+    #[error("{0}")]
+    Unavailable(String),
+    /// The broker did not respond in time.
+    #[error("the broker did not respond in time")]
+    Timeout,
+    /// The log does not have the offset.
+    #[error("the offset is outside the log")]
+    OutOfRange,
+    /// A failure that a retry does not resolve, such as a missing ACL.
+    #[error("{0}")]
+    Permanent(String),
+}
+
+impl std::fmt::Debug for LogClient {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("LogClient").finish_non_exhaustive()
+    }
+}
+
+impl LogClient {
+    /// The timestamp with which [`Self::offsets`] returns the log start offset.
+    pub const EARLIEST: i64 = -2;
+    /// The timestamp with which [`Self::offsets`] returns the end offset.
+    pub const LATEST: i64 = -1;
+
+    /// Creates a client, which connects to each broker when it first needs it.
+    pub fn new(connection: &Connection) -> Self {
+        Self { connection: Arc::new(connection.clone()), brokers: Arc::default() }
+    }
+
+    /// The leaders of the partitions of these topics, according to the first broker that responds.
+    pub async fn leaders(&self, topics: &[String]) -> Result<Leaders, LogError> {
+        let known = self.brokers().addresses.values().cloned().collect();
+        let metadata = match self.metadata(self.connection.bootstrap_servers.clone(), topics).await {
+            Ok(metadata) => metadata,
+            Err(error) => self.metadata(known, topics).await.map_err(|_| error)?,
+        };
+        let addresses = metadata.brokers.iter().map(|broker| {
+            let host = if broker.host.contains(':') { format!("[{}]", broker.host) } else { broker.host.clone() };
+            (broker.node_id, format!("{host}:{}", broker.port))
+        });
+        self.brokers().addresses.extend(addresses);
+        let mut leaders = Leaders::new();
+        for topic in metadata.topics {
+            let name = topic.name.unwrap_or_default();
+            leaders.extend(topic.partitions.iter().map(|partition| {
+                ((name.clone(), partition.partition_index), Some(partition.leader_id).filter(|id| *id >= 0))
+            }));
+        }
+        Ok(leaders)
+    }
+
+    /// For each partition, in order, the first offset at or after its timestamp, or -1 if there is none.
+    pub async fn offsets(
+        &self,
+        leader: i32,
+        times: &[(PartitionId, i64)],
+        visibility: Visibility,
+    ) -> Result<Vec<Result<i64, LogError>>, LogError> {
+        let topics = times.chunk_by(|(one, _), (other, _)| one.0 == other.0).map(|times| {
+            let partitions = times.iter().map(|((_, number), timestamp)| ListOffsetsRequestPartition {
+                partition_index: *number,
+                current_leader_epoch: -1,
+                timestamp: *timestamp,
+            });
+            ListOffsetsRequestTopic { name: times[0].0.0.clone(), partitions: partitions.collect() }
+        });
+        let (topics, isolation_level) = (topics.collect(), visibility.isolation_level());
+        let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, timeout_ms: None };
+        let (broker, api) = (self.leader(leader).await?, ApiKey::ListOffsets);
+        let version = version(&broker, api, LIST_OFFSETS_VERSIONS)?;
+        let mut response =
+            broker.send_request(api, version, |buffer| request.encode_versioned(version, buffer)).await?;
+        let mut offsets = BTreeMap::new();
+        for topic in ListOffsetsResponse::decode_versioned(version, &mut response)?.topics {
+            for found in topic.partitions {
+                let offset = check(found.error_code).map(|()| found.offset);
+                offsets.insert((topic.name.clone(), found.partition_index), offset);
+            }
+        }
+        Ok(times.iter().map(|(partition, _)| offsets.remove(partition).unwrap_or_else(unanswered)).collect())
+    }
+
+    /// Fetches from each position, in order, without waiting for new records. `max_bytes` limits the whole response.
+    pub async fn fetch(
+        &self,
+        leader: i32,
+        positions: &[FetchPosition],
+        visibility: Visibility,
+        max_bytes: i32,
+    ) -> Result<Vec<Result<Fetched, LogError>>, LogError> {
+        let topics = positions.chunk_by(|one, other| one.partition.0 == other.partition.0).map(|positions| {
+            let mut topic = FetchTopicRequest::default();
+            topic.topic.clone_from(&positions[0].partition.0);
+            topic.partitions = positions.iter().map(FetchPosition::request).collect();
+            topic
+        });
+        let mut request = FetchRequest::default();
+        (request.topics, request.max_bytes) = (topics.collect(), max_bytes);
+        request.isolation_level = visibility.isolation_level();
+        let (broker, api) = (self.leader(leader).await?, ApiKey::Fetch);
+        let version = version(&broker, api, FETCH_VERSIONS)?;
+        let sent = broker
+            .send_request_with_timeout(api, version, FETCH_TIMEOUT, |buffer| request.encode_versioned(version, buffer));
+        let response = FetchResponse::decode_versioned(version, &mut sent.await?)?;
+        broker.notify_throttle(response.throttle_time_ms);
+        check(response.error_code)?;
+        let mut fetched = BTreeMap::new();
+        for topic in response.responses {
+            for found in topic.partitions {
+                let partition = (topic.topic.clone(), found.partition);
+                fetched.insert(partition, check(found.error_code).map(|()| Fetched::new(found)));
+            }
+        }
+        Ok(positions.iter().map(|position| fetched.remove(&position.partition).unwrap_or_else(unanswered)).collect())
+    }
+
+    /// Asks all these brokers at once, so that a frozen one causes no delay.
+    async fn metadata(&self, addresses: Vec<String>, topics: &[String]) -> Result<MetadataResponse, LogError> {
+        let mut tasks = JoinSet::new();
+        for address in addresses {
+            let (client, topics) = (self.clone(), topics.to_vec());
+            tasks.spawn(async move {
+                let broker = client.connect(&address).await?;
+                Ok(broker::metadata(&broker, topics.iter().map(String::as_str).collect()).await?)
+            });
+        }
+        let mut response = unanswered();
+        while let Some(joined) = tasks.join_next().await {
+            response = joined.expect("a request does not panic");
+            if response.is_ok() {
+                break;
+            }
+        }
+        response
+    }
+
+    async fn leader(&self, id: i32) -> Result<Arc<BrokerConnection>, LogError> {
+        let address = self.brokers().addresses.get(&id).cloned();
+        self.connect(&address.ok_or_else(|| LogError::Unavailable(format!("broker {id} is not in the cluster")))?).await
+    }
+
+    async fn connect(&self, address: &str) -> Result<Arc<BrokerConnection>, LogError> {
+        let open = self.brokers().connections.get(address).filter(|broker| broker.is_usable()).cloned();
+        if let Some(broker) = open {
+            return Ok(broker);
+        }
+        let broker = Arc::new(Box::pin(broker::connect(address, &self.connection, REQUEST_TIMEOUT)).await?);
+        self.brokers().connections.insert(address.to_owned(), Arc::clone(&broker));
+        Ok(broker)
+    }
+
+    fn brokers(&self) -> MutexGuard<'_, Brokers> {
+        self.brokers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Visibility {
+    fn isolation_level(self) -> i8 {
+        i8::from(self == Self::Stable)
+    }
+}
+
+impl FetchPosition {
+    fn request(&self) -> FetchPartitionRequest {
+        let mut request = FetchPartitionRequest::default();
+        request.partition = self.partition.1;
+        (request.fetch_offset, request.partition_max_bytes) = (self.offset, self.max_bytes);
+        request
+    }
+}
+
+impl From<KrafkaError> for LogError {
+    fn from(error: KrafkaError) -> Self {
+        match reason(&error) {
+            Reason::Timeout => Self::Timeout,
+            reason @ Reason::Authentication(_) => Self::Permanent(reason.to_string()),
+            reason => Self::Unavailable(reason.to_string()),
+        }
+    }
+}
+
+fn check(code: ErrorCode) -> Result<(), LogError> {
+    match code {
+        ErrorCode::None => Ok(()),
+        ErrorCode::OffsetOutOfRange => Err(LogError::OutOfRange),
+        ErrorCode::TopicAuthorizationFailed => {
+            Err(LogError::Permanent("topic authorization failed; grant this principal Read on the topic".to_owned()))
+        }
+        code if code.is_retriable() => Err(LogError::Unavailable(format!("the broker responded with {code:?}"))),
+        code => Err(LogError::Permanent(format!("the broker responded with {code:?}"))),
+    }
+}
+
+fn version(broker: &BrokerConnection, api: ApiKey, (min, max): (i16, i16)) -> Result<i16, LogError> {
+    let version = broker.negotiate_api_version(api, max, min);
+    version.ok_or_else(|| LogError::Permanent(format!("the broker supports no {api:?} version from {min} to {max}")))
+}
+
+fn unanswered<T>() -> Result<T, LogError> {
+    Err(LogError::Unavailable("the broker returned no result".to_owned()))
+}
