@@ -11,6 +11,7 @@ mod messages;
 mod navigation;
 mod proxy;
 mod muting;
+mod search;
 mod services;
 mod graph;
 mod schemas;

@@ -3,6 +3,8 @@
 //! A spreadsheet trims text and rounds numbers, so the bytes of each key and value are also written in hexadecimal.
 
 use monitoring::content::{Content, hex};
+use monitoring::messages::DETAILS;
+use monitoring::search::TRANSACTION;
 use serde_json::Value;
 
 use crate::ui::json;
@@ -30,14 +32,15 @@ const FORMULA_PREFIXES: [char; 7] = ['=', '+', '-', '@', '\t', '\r', '\n'];
 
 /// A header line, and one line for each record.
 pub(crate) fn records<'a>(records: impl IntoIterator<Item = &'a Value>) -> String {
-    let header = FIELDS.join(",") + ",key_hex,value_hex";
+    let header = FIELDS.join(",") + ",key_hex,value_hex,transaction";
     [header].into_iter().chain(records.into_iter().map(line)).map(|line| line + "\r\n").collect()
 }
 
 fn line(record: &Value) -> String {
     let bytes = |content: Content<'_>| cell(&content.format().map(|_| hex(&content.bytes(usize::MAX))).into());
     let bytes = [Content::key(record), Content::value(record)].map(bytes);
-    FIELDS.iter().map(|field| cell(&record[field])).chain(bytes).collect::<Vec<_>>().join(",")
+    let transaction = cell(&record[DETAILS][TRANSACTION]);
+    FIELDS.iter().map(|field| cell(&record[field])).chain(bytes).chain([transaction]).collect::<Vec<_>>().join(",")
 }
 
 /// Null is an empty cell. Everything else is quoted, so that an empty string differs from null. Text that looks like

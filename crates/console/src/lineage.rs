@@ -36,18 +36,55 @@ pub(crate) struct KeyChange {
 /// The reachable topics, each with the key changes on the paths to it.
 type Reached = BTreeMap<TopicId, BTreeSet<KeyChange>>;
 
-/// The topic `start` and its downstream topics, or all declared topics if `start` is empty. Upstream topics come first.
-pub(crate) fn lineage(topology: Option<&Topology>, start: &str) -> Vec<LineageTopic> {
-    let only_start = || {
-        let (topic, role, key_changes) = (start.to_owned(), TopicRole::Topic, BTreeSet::new());
-        Vec::from_iter((!start.is_empty()).then_some(LineageTopic { topic, role, is_compacted: false, key_changes }))
+/// The maximum number of undeclared topics in one search.
+const MAX_UNDECLARED: usize = 200;
+
+/// The topics to search. Unless the manifest declares `start`, it is a list of names and of prefixes that end in `*`,
+/// which select among the `existing` topics. An empty list selects all except the internal ones.
+pub(crate) fn topics(
+    topology: Option<&Topology>,
+    start: &str,
+    existing: &Result<Vec<&str>, &String>,
+) -> Result<Vec<LineageTopic>, String> {
+    if let Some(declared) = topology.map(|topology| lineage(topology, start)).filter(|topics| !topics.is_empty()) {
+        return Ok(declared);
+    }
+    let patterns: Vec<&str> = start.split([',', ' ']).filter(|pattern| !pattern.is_empty()).collect();
+    let mut names: Vec<&str> = Vec::new();
+    for pattern in if patterns.is_empty() { vec!["*"] } else { patterns } {
+        let Some(prefix) = pattern.strip_suffix('*') else {
+            names.push(pattern);
+            continue;
+        };
+        let existing = existing.as_ref().map_err(|why| format!("the topics cannot be listed, so name them: {why}"))?;
+        let is_selected = |name: &&str| name.starts_with(prefix) && (!prefix.is_empty() || !name.starts_with('_'));
+        let count = names.len();
+        names.extend(existing.iter().copied().filter(is_selected));
+        if names.len() == count {
+            return Err(format!("no topic of the cluster matches `{pattern}`"));
+        }
+    }
+    let mut seen = BTreeSet::new();
+    names.retain(|name| seen.insert(*name));
+    if names.len() > MAX_UNDECLARED {
+        let count = names.len();
+        return Err(format!(
+            "a search covers at most {MAX_UNDECLARED} topics, not {count}; name some, as in `orders, payments-*`"
+        ));
+    }
+    let undeclared = |name: &str| LineageTopic {
+        topic: name.to_owned(),
+        role: TopicRole::Topic,
+        is_compacted: false,
+        key_changes: BTreeSet::new(),
     };
-    let Some(topology) = topology else { return only_start() };
+    Ok(names.into_iter().map(undeclared).collect())
+}
+
+/// The topic `start` and its downstream topics, or all declared topics if `start` is empty. Upstream topics come first.
+fn lineage(topology: &Topology, start: &str) -> Vec<LineageTopic> {
     let starts = topology.topics().filter(|(_, topic)| start.is_empty() || topic.name.as_str() == start);
     let mut reached: Reached = starts.map(|(id, _)| (id, BTreeSet::new())).collect();
-    if reached.is_empty() {
-        return only_start();
-    }
     // A lineage can have cycles, so this repeats until nothing is added.
     loop {
         let before = reached.clone();

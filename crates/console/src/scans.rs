@@ -9,13 +9,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use launch::proc::identity::RunId;
-use monitoring::messages::{DETAILS, ScanReport, ScanRequest};
+use monitoring::messages::{DETAILS, TopicReport};
+use monitoring::search::{SearchReport, SearchRequest};
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::poller::{Poller, lock};
 
-/// The maximum number of concurrent scans. Each has its own consumers.
+/// The maximum number of concurrent scans. Each has its own connections.
 const MAX_RUNNING: usize = 8;
 
 /// The maximum number of ended scans whose results are retained for downloads.
@@ -37,7 +38,7 @@ pub(crate) struct Scans(Mutex<Vec<Arc<Scan>>>);
 
 #[derive(Debug)]
 pub(crate) struct Scan {
-    request: ScanRequest,
+    request: SearchRequest,
     state: Mutex<ScanState>,
 }
 
@@ -53,7 +54,7 @@ pub(crate) struct Snapshot {
     pub(crate) id: String,
     pub(crate) started: Instant,
     pub(crate) status: ScanStatus,
-    pub(crate) report: ScanReport,
+    pub(crate) report: SearchReport,
     /// Why the scan failed as a whole.
     pub(crate) error: Option<String>,
 }
@@ -70,20 +71,21 @@ pub(crate) enum ScanStatus {
 
 impl Scans {
     /// The scan with this id, if it is retained and belongs to this request.
-    pub(crate) fn find(&self, id: &str, request: &ScanRequest) -> Option<Arc<Scan>> {
+    pub(crate) fn find(&self, id: &str, request: &SearchRequest) -> Option<Arc<Scan>> {
         lock(&self.0).iter().find(|scan| scan.request == *request && lock(&scan.state).snapshot.id == id).cloned()
     }
 
-    pub(crate) fn start(&self, poller: &Arc<Poller>, request: ScanRequest) -> Result<Arc<Scan>, String> {
+    pub(crate) fn start(&self, poller: &Arc<Poller>, request: SearchRequest) -> Result<Arc<Scan>, String> {
         let mut scans = lock(&self.0);
         merge_if_full(&mut scans)?;
         let id = RunId::new().map_err(|error| error.to_string())?.as_str().to_owned();
-        let (started, report) = (Instant::now(), ScanReport::default());
+        let (started, report) = (Instant::now(), SearchReport::default());
         let snapshot = Snapshot { id, started, status: ScanStatus::Running, report, error: None };
         let scan = Arc::new(Scan { request, state: Mutex::new(ScanState { snapshot, requested: started }) });
         scans.push(Arc::clone(&scan));
         let (poller, running) = (Arc::clone(poller), Arc::clone(&scan));
-        let worker = thread::spawn(move || poller.system.scan(&running.request, &mut |report| running.update(report)));
+        let worker =
+            thread::spawn(move || poller.system.search(&running.request, &mut |report| running.update(report)));
         let ending = Arc::clone(&scan);
         // A panic must not leave the page waiting forever.
         thread::spawn(move || ending.end(worker.join().unwrap_or_else(|_| Err("the scan crashed".to_owned()))));
@@ -136,7 +138,7 @@ impl Scan {
         lock(&self.state).snapshot.status == ScanStatus::Running
     }
 
-    fn update(&self, report: ScanReport) -> ControlFlow<()> {
+    fn update(&self, report: SearchReport) -> ControlFlow<()> {
         let ScanState { snapshot, requested } = &mut *lock(&self.state);
         if snapshot.status != ScanStatus::Running {
             return ControlFlow::Break(());
@@ -159,23 +161,33 @@ impl Scan {
 }
 
 impl Snapshot {
+    pub(crate) fn topics(&self) -> &[TopicReport] {
+        &self.report.scan.topics
+    }
+
     /// The matching records, topic by topic.
     pub(crate) fn records(&self) -> impl Iterator<Item = &Value> {
-        self.report.topics.iter().flat_map(|topic| &topic.records).map(AsRef::as_ref)
+        self.topics().iter().flat_map(|topic| &topic.records).map(AsRef::as_ref)
     }
 
     /// The matching records of all topics, oldest first. Records with equal timestamps are in the order of the topics.
     pub(crate) fn timeline(&self) -> Vec<&Value> {
-        let topics = self.report.topics.iter();
-        let mut records: Vec<&Value> = topics.flat_map(|topic| topic.records.iter().rev()).map(AsRef::as_ref).collect();
+        let mut records: Vec<&Value> = Vec::new();
+        for topic in self.topics() {
+            let first = records.len();
+            records.extend(topic.records.iter().map(AsRef::as_ref));
+            if self.report.scan.is_backward {
+                records[first..].reverse();
+            }
+        }
         records.sort_by_key(|record| record["timestamp"].as_str());
         records
     }
 
     /// Whether the result contains every matching record in the requested range.
     pub(crate) fn is_complete(&self) -> bool {
-        let mut topics = self.report.topics.iter();
         self.status == ScanStatus::Finished
-            && topics.all(|topic| topic.is_finished && topic.next.is_none() && topic.undecodable == 0)
+            && !self.report.omissions.iter().any(|omission| omission.may_hide_matches)
+            && self.topics().iter().all(|topic| topic.is_finished && topic.next.is_none() && topic.undecodable == 0)
     }
 }

@@ -3,7 +3,9 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
+use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest, is_key};
+use monitoring::omission::{Omission, OmissionReason};
+use monitoring::search::{SearchReport, SearchRequest, TailStatus, TailUpdate};
 use monitoring::{DlqSummary, ProcessDetails, RecordQuery, Sample, SearchResult, StateRequest, TailEvent};
 use provision::lag::LagReport;
 use provision::observed::{Controllers, Defaults, EffectiveSetting, ObservedTopic};
@@ -116,6 +118,41 @@ pub trait System: Send + Sync + 'static {
         Err("this system cannot scan topics".to_owned())
     }
 
+    /// Like [`System::scan`], with more options and a report of what was not read. Default: that scan, or an error if
+    /// the request has any of those options.
+    fn search(
+        &self,
+        request: &SearchRequest,
+        each: &mut dyn FnMut(SearchReport) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        self.scan(plain(request)?, &mut |report| each(report.into()))
+    }
+
+    /// Tails the request's topic until `each` returns `Break`. Default: the matching records of [`System::follow`].
+    fn tail(&self, request: &SearchRequest, each: &mut dyn FnMut(TailUpdate) -> ControlFlow<()>) -> Result<(), String> {
+        let ScanRequest { topics, from, partitions, key, filter, .. } = plain(request)?;
+        let topic = topics.first().ok_or("a live tail needs a topic")?;
+        let is_selected = |record: &Value| {
+            (key.is_empty() || is_key(&record["key"], key))
+                && (partitions.is_empty() || partitions.iter().any(|partition| record["partition"] == *partition))
+        };
+        let mut status = TailStatus::default();
+        self.follow(topic, &RecordQuery { from: from.clone(), filter: filter.clone() }, &mut |event| match event {
+            TailEvent::Record { record, bytes } if is_selected(&record) => each(TailUpdate::Record { record, bytes }),
+            TailEvent::Record { .. } => ControlFlow::Continue(()),
+            TailEvent::Nothing => each(TailUpdate::Status(status.clone())),
+            TailEvent::Skipped => {
+                status.omissions = vec![Omission::new(topic, OmissionReason::RateLimit, Vec::new(), None)];
+                ControlFlow::Continue(())
+            }
+        })
+    }
+
+    /// What a `read_committed` consumer cannot read in the dead-letter topics of this query. Default: nothing.
+    fn unreadable_dead_letters(&self, _query: &DlqQuery) -> Result<Vec<Omission>, String> {
+        Ok(Vec::new())
+    }
+
     /// The command line for an action, which a read-only console also shows. Default: the actor's command.
     fn command_line(&self, action: &Action) -> Option<String> {
         self.actor().map(|actor| actor.command(action))
@@ -186,6 +223,15 @@ pub trait System: Send + Sync + 'static {
     /// The latest events of one entity of an aggregate. Default: an error.
     fn entity_history(&self, _aggregate: &str, _id: &str) -> Result<EntityHistory, String> {
         Err("this console cannot read the events of aggregates".to_owned())
+    }
+}
+
+/// The scan of a request that needs nothing else.
+fn plain(request: &SearchRequest) -> Result<&ScanRequest, String> {
+    if *request == request.scan.clone().into() {
+        Ok(&request.scan)
+    } else {
+        Err("this system cannot search with an end, a time zone, an isolation level or a deserializer".to_owned())
     }
 }
 

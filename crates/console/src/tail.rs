@@ -9,12 +9,13 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use monitoring::messages::{DETAILS, ScanRequest, is_key};
-use monitoring::{RecordQuery, SearchResult, TailEvent};
+use monitoring::SearchResult;
+use monitoring::search::{SearchRequest, TailStatus, TailUpdate};
 use serde_json::Value;
 
 use crate::poller::{Poller, lock, now};
 use crate::ui::units;
+use crate::zone::Zone;
 
 /// The maximum size of a buffer. A single larger record is still kept.
 const MAX_BYTES: usize = 16_000_000;
@@ -36,7 +37,11 @@ pub(crate) struct Tails(Mutex<Vec<Arc<Mutex<Tail>>>>);
 /// The newest records of a tail.
 #[derive(Debug)]
 pub(crate) struct TailSnapshot {
-    pub(crate) result: SearchResult,
+    /// The records, newest first.
+    pub(crate) records: Vec<Arc<Value>>,
+    pub(crate) status: TailStatus,
+    /// The number of matches so far.
+    count: u64,
     /// When the tail's consumer started, in milliseconds since 1970. If this changes, a page may have missed records.
     pub(crate) started_at: u64,
 }
@@ -44,16 +49,16 @@ pub(crate) struct TailSnapshot {
 /// The buffer of one tail.
 #[derive(Debug)]
 struct Tail {
-    request: ScanRequest,
+    request: SearchRequest,
     /// The records with their sizes, newest first.
     records: VecDeque<(usize, Arc<Value>)>,
     count: u64,
     started_at: u64,
     /// Whether the records that existed at the start have arrived.
     is_started: bool,
-    /// Whether the consumer has sent its first `TailEvent::Nothing`.
+    /// Whether the consumer has sent its first status.
     has_ticked: bool,
-    has_gaps: bool,
+    status: TailStatus,
     /// The result of the consumer, once it has stopped.
     result: Option<Result<(), String>>,
     requested: Instant,
@@ -61,7 +66,7 @@ struct Tail {
 
 impl Tails {
     /// The newest records of the request's topic. The first call starts the tail.
-    pub(crate) async fn records(&self, poller: &Arc<Poller>, request: ScanRequest) -> Result<TailSnapshot, String> {
+    pub(crate) async fn records(&self, poller: &Arc<Poller>, request: SearchRequest) -> Result<TailSnapshot, String> {
         let tail = self.find_or_start(poller, request)?;
         let start = Instant::now();
         while !lock(&tail).is_started && start.elapsed() < STARTUP_TIMEOUT {
@@ -72,7 +77,7 @@ impl Tails {
         tail.snapshot()
     }
 
-    fn find_or_start(&self, poller: &Arc<Poller>, request: ScanRequest) -> Result<Arc<Mutex<Tail>>, String> {
+    fn find_or_start(&self, poller: &Arc<Poller>, request: SearchRequest) -> Result<Arc<Mutex<Tail>>, String> {
         let mut tails = lock(&self.0);
         tails.retain(|tail| !lock(tail).is_expired());
         if let Some(tail) = tails.iter().find(|tail| lock(tail).request == request) {
@@ -81,13 +86,11 @@ impl Tails {
         if tails.len() >= MAX_TAILS {
             return Err(format!("{MAX_TAILS} other live tails are running; close one of those pages"));
         }
-        let topic = request.topics.first().cloned().unwrap_or_default();
-        let query = RecordQuery { from: request.from.clone(), filter: request.filter.clone() };
-        let tail = Arc::new(Mutex::new(Tail::new(request)));
+        let tail = Arc::new(Mutex::new(Tail::new(request.clone())));
         tails.push(Arc::clone(&tail));
         let (poller, running) = (Arc::clone(poller), Arc::clone(&tail));
         thread::spawn(move || {
-            let result = poller.system.follow(&topic, &query, &mut |event| lock(&running).handle(event));
+            let result = poller.system.tail(&request, &mut |update| lock(&running).handle(update));
             let mut tail = lock(&running);
             (tail.result, tail.is_started) = (Some(result), true);
         });
@@ -96,20 +99,10 @@ impl Tails {
 }
 
 impl Tail {
-    fn new(request: ScanRequest) -> Self {
+    fn new(request: SearchRequest) -> Self {
         let (records, requested) = (VecDeque::new(), Instant::now());
-        let (is_started, has_ticked, has_gaps) = (false, false, false);
-        Self {
-            request,
-            records,
-            count: 0,
-            started_at: now(),
-            is_started,
-            has_ticked,
-            has_gaps,
-            result: None,
-            requested,
-        }
+        let (is_started, has_ticked, status) = (false, false, TailStatus::default());
+        Self { request, records, count: 0, started_at: now(), is_started, has_ticked, status, result: None, requested }
     }
 
     /// Whether no page is open, or the tail has ended and the next request should start a new one.
@@ -118,25 +111,15 @@ impl Tail {
         idle >= IDLE_TIMEOUT || (self.result.is_some() && idle >= POLL_INTERVAL)
     }
 
-    fn handle(&mut self, event: TailEvent) -> ControlFlow<()> {
-        match event {
-            TailEvent::Record { record, bytes } if self.is_selected(&record) => self.insert(record, bytes),
-            TailEvent::Record { .. } => {}
+    fn handle(&mut self, update: TailUpdate) -> ControlFlow<()> {
+        match update {
+            TailUpdate::Record { record, bytes } => self.insert(record, bytes),
             // Without any record, wait for a second tick: on a busy cluster, the first records can be slow.
-            TailEvent::Nothing => (self.is_started, self.has_ticked) = (self.has_ticked || self.count > 0, true),
-            TailEvent::Skipped => self.has_gaps = true,
+            TailUpdate::Status(status) => {
+                (self.is_started, self.has_ticked, self.status) = (self.has_ticked || self.count > 0, true, status);
+            }
         }
         if self.requested.elapsed() < IDLE_TIMEOUT { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-    }
-
-    /// Whether a record matches the key and partition filters. An undecodable key might match, so it is included.
-    fn is_selected(&self, record: &Value) -> bool {
-        let ScanRequest { key, partitions, .. } = &self.request;
-        (key.is_empty()
-            || is_key(&record["key"], key)
-            || record[DETAILS]["key_alias"] == *key
-            || record["unreadable"]["key"]["bytes"].as_str().is_some_and(|bytes| !bytes.is_empty()))
-            && (partitions.is_empty() || partitions.iter().any(|partition| record["partition"] == *partition))
     }
 
     fn insert(&mut self, record: Value, bytes: usize) {
@@ -145,7 +128,7 @@ impl Tail {
         let index = if self.is_started { 0 } else { self.records.partition_point(is_newer) };
         self.records.insert(index, (bytes, Arc::new(record)));
         self.count += 1;
-        while self.records.len() > self.request.limit || (self.bytes() > MAX_BYTES && self.records.len() > 1) {
+        while self.records.len() > self.request.scan.limit || (self.bytes() > MAX_BYTES && self.records.len() > 1) {
             self.records.pop_back();
         }
     }
@@ -158,15 +141,22 @@ impl Tail {
         if let Some(Err(why)) = &self.result {
             return Err(why.clone());
         }
-        let gaps =
-            if self.has_gaps { " Some records were skipped, because they arrive too fast to display." } else { "" };
-        let note = format!(
-            "Started at {} UTC; {} so far. Showing the last {}, newest first.{gaps}",
-            units::clock(self.started_at),
-            units::count(self.count),
-            self.records.len()
-        );
         let records = self.records.iter().map(|(_, record)| Arc::clone(record)).collect();
-        Ok(TailSnapshot { result: SearchResult { records, note: Some(note) }, started_at: self.started_at })
+        Ok(TailSnapshot { records, status: self.status.clone(), started_at: self.started_at, count: self.count })
+    }
+}
+
+impl TailSnapshot {
+    pub(crate) fn summary(&self, zone: &Zone) -> String {
+        let start = zone.format(self.started_at.cast_signed()) + if zone.is_utc() { " UTC" } else { "" };
+        let (count, shown) = (units::count(self.count), self.records.len());
+        format!("Started at {start}; {count} so far. Showing the last {shown}, newest first.")
+    }
+
+    /// The records, with a note that says what is missing.
+    pub(crate) fn into_result(self) -> Result<SearchResult, String> {
+        let missing = self.status.omissions.iter().filter(|omission| omission.may_hide_matches);
+        let note = missing.fold(self.summary(&Zone::default()), |note, omission| note + " " + &omission.message);
+        self.status.filter_error.map_or(Ok(SearchResult { records: self.records, note: Some(note) }), Err)
     }
 }

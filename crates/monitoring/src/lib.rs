@@ -7,6 +7,8 @@ mod apply;
 #[doc(hidden)]
 pub mod content;
 pub mod messages;
+pub mod omission;
+pub mod search;
 mod services;
 mod schema_fields;
 

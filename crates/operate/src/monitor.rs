@@ -4,9 +4,11 @@
 
 mod lag;
 mod history;
+mod log_scan;
 mod scan;
 mod search;
 mod tail;
+mod unread;
 mod dead_letters;
 mod error_groups;
 mod produce;
@@ -19,6 +21,8 @@ mod instances;
 mod scrape;
 mod entity;
 
+pub use monitoring::omission::Omission;
+
 pub use self::dead_letters::dead_letters;
 pub use self::entity::entity_history;
 pub use self::error_groups::dead_letters_by_error;
@@ -28,7 +32,8 @@ pub use self::lag::observe_lag;
 pub(crate) use self::lag::{delayed, observe_backlogs};
 pub use self::process::{process_details, process_log};
 pub use self::produce::{preview_record, produce_record, sample_record};
-pub use self::scan::scan;
+pub use self::scan::{scan, search_topics};
 pub use self::search::search;
 pub use self::subjects::{schema_fields, subject_names, subjects, versions};
-pub use self::tail::tail;
+pub use self::tail::{tail, tail_topic};
+pub use self::unread::{unreadable_dead_letters, unreadable_offsets, watch_open_transactions};

@@ -4,6 +4,8 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use console::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
+use console::omission::Omission;
+use console::search::{SearchReport, SearchRequest, TailUpdate};
 use console::system::{EntityHistory, InstanceScrape};
 use console::{
     AclReport, Action, Actor, Apply, ClusterAcls, Coming, Letters, Now, Question, Records, SchemaFields, Subject,
@@ -126,6 +128,22 @@ impl System for Adapter {
 
     fn scan(&self, request: &ScanRequest, each: &mut dyn FnMut(ScanReport) -> ControlFlow<()>) -> Result<(), String> {
         monitor::scan(&self.backend.loaded().context, request, each)
+    }
+
+    fn search(
+        &self,
+        request: &SearchRequest,
+        each: &mut dyn FnMut(SearchReport) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        monitor::search_topics(&self.backend.loaded().context, request, each)
+    }
+
+    fn tail(&self, request: &SearchRequest, each: &mut dyn FnMut(TailUpdate) -> ControlFlow<()>) -> Result<(), String> {
+        monitor::tail_topic(&self.backend.loaded().context, request, each)
+    }
+
+    fn unreadable_dead_letters(&self, query: &DlqQuery) -> Result<Vec<Omission>, String> {
+        as_text(monitor::unreadable_dead_letters(&self.backend.loaded().context, query))
     }
 
     fn command_line(&self, action: &Action) -> Option<String> {

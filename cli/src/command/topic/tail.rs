@@ -2,6 +2,7 @@
 
 use std::ops::ControlFlow;
 
+use operate::monitor::{self, Omission};
 use operate::topic::{ScanEvent, ScanProgress, TopicScan};
 use records::Point;
 use records::internal::Deserializers;
@@ -13,7 +14,7 @@ use crate::failure::Failure;
 use crate::plural::counted;
 use crate::render::record::{self, Formats, harmless};
 use crate::session::Session;
-use crate::terminal;
+use crate::terminal::{self, Terminal};
 
 pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
@@ -23,13 +24,20 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         Deserializers { key: args.key_deserializer, value: args.value_deserializer, headers: args.header_deserializer };
     let is_declared = context.declared(&topic).is_some() && chosen == Deserializers::default();
     let formats = if is_declared { Formats::Implied } else { Formats::Labelled };
+    let omissions = monitor::unreadable_offsets(&context, std::slice::from_ref(&topic), &args.partition, from)?;
+    let terminal = scope.terminal;
+    for omission in &omissions {
+        report_omission(omission, terminal);
+    }
     let mut scan = TopicScan::new(&context, &topic, &args.partition, from)?.with_deserializers(chosen);
     if !args.until_end {
         scan = scan.follow();
         let count = counted(scan.partition_count(), "partition");
         scope.terminal.step("Following", &format!("{topic} ({count}); press Ctrl-C to stop"));
+        let report = move |omission: &Omission| report_omission(omission, terminal);
+        monitor::watch_open_transactions(&context, (&topic, &args.partition), &omissions, report)?;
     }
-    let (terminal, mut progress) = (scope.terminal, ScanProgress::default());
+    let (offsets, mut progress) = (scan.offset_count(), ScanProgress::default());
     let result = scan.run_with_progress(args.filter.as_ref(), args.limit, &mut progress, &mut |event| {
         match (event, args.format) {
             (ScanEvent::Record(_, _, document), Format::Json) => terminal.result(&format!("{document}\n")),
@@ -40,12 +48,26 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         }
         if terminal::is_stdout_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
+    let is_exhausted =
+        result.is_ok() && args.limit.is_none_or(|limit| progress.matched < limit) && !terminal::is_stdout_closed();
+    if let Some(skipped @ 1..) = offsets.filter(|_| is_exhausted).map(|offsets| offsets.saturating_sub(progress.read)) {
+        let skipped = counted(skipped, "offset");
+        terminal.info(&format!("note: skipped {skipped} of transaction markers, aborted records or compacted records"));
+    }
     // Ctrl-C is the normal way to stop.
     result.or_else(|failure| if failure.is_interrupt() { Ok(()) } else { Err(failure) })?;
     if args.filter.is_some() {
         report_filter(&progress, scope)?;
     }
     Ok(ExitStatus::Clean)
+}
+
+fn report_omission(omission: &Omission, terminal: Terminal) {
+    if omission.may_hide_matches {
+        terminal.report(&format!("warning: {}", harmless(&omission.message)));
+    } else {
+        terminal.info(&format!("note: {}", omission.message));
+    }
 }
 
 /// Says why the output might lack a record, and fails if the filter could not be applied to any.

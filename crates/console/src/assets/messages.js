@@ -1,4 +1,4 @@
-// The message browser: follows the progress of a scan, pauses a live tail, and copies records.
+// The message browser: follows the progress of a scan, pauses a live tail, picks times, and copies records.
 {
   const KEEP_ALIVE_MS = 20_000;
   const TAIL_KEEP_ALIVE_MS = 5000;
@@ -30,6 +30,20 @@
     const isRefreshed = () => !document.hidden && !main.hasAttribute("data-paused") && getSelection().isCollapsed;
     setInterval(() => isRefreshed() || fetch(location.href, { method: "HEAD" }).catch(() => {}), TAIL_KEEP_ALIVE_MS);
   }
+
+  // A picker only fills its text field, so that the URL has one parameter for the position.
+  for (const picker of document.querySelectorAll(".time-picker")) {
+    const field = picker.previousElementSibling;
+    picker.removeAttribute("name");
+    picker.tabIndex = -1;
+    picker.addEventListener("input", () => (field.value = picker.value.replace("T", " ")));
+    picker.nextElementSibling.addEventListener("click", () => {
+      picker.value = field.value.match(/^\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d)?/)?.[0].replace(" ", "T") ?? "";
+      picker.showPicker();
+    });
+  }
+  const ownZone = new Option("This browser's zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
+  document.getElementById("time-zones")?.prepend(ownZone);
 
   /** @param {boolean} isPaused */
   const pause = (isPaused) => {

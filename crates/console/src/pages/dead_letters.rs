@@ -3,14 +3,26 @@
 use axum::response::Html;
 use maud::{Markup, html};
 use monitoring::messages::{DETAILS, DlqErrors, ErrorGroup};
+use monitoring::omission::Omission;
+use serde::Serialize;
 use serde_json::Value;
 use topology::Topology;
 use topology::ir::Processor;
 
-use super::messages::record;
+use super::messages::omissions;
+use super::messages::record::{self, Presentation};
 use crate::ui::{self, Page, Section, Tile, Tone, View, badge, card, card_with, empty, encode, json, notice, units};
 
-pub(crate) fn page(view: &View, topology: Option<&Topology>, queues: &Result<Vec<DlqErrors>, String>) -> Html<String> {
+/// The dead letters of a service, and why some may be missing.
+#[derive(Debug, Serialize)]
+pub(crate) struct Queue {
+    #[serde(flatten)]
+    pub(crate) errors: DlqErrors,
+    pub(crate) has_timed_out: bool,
+    pub(crate) omissions: Vec<Omission>,
+}
+
+pub(crate) fn page(view: &View, topology: Option<&Topology>, queues: &Result<Vec<Queue>, String>) -> Html<String> {
     let content = match queues {
         Err(why) => ui::unavailable("Dead letters", why),
         Ok(queues) if queues.is_empty() => empty(
@@ -43,9 +55,9 @@ pub(crate) fn no_selection(view: &View, why: &str) -> Html<String> {
     Page::new(view, Section::DeadLetters, "Replay dead letters").render(empty("Nothing to replay", back))
 }
 
-fn totals(queues: &[DlqErrors]) -> Markup {
-    let groups = || queues.iter().flat_map(|queue| &queue.groups);
-    let is_complete = queues.iter().all(|queue| queue.is_complete);
+fn totals(queues: &[Queue]) -> Markup {
+    let groups = || queues.iter().flat_map(|queue| &queue.errors.groups);
+    let is_complete = queues.iter().all(|queue| queue.errors.is_complete);
     let count = |count: usize| format!("{}{}", if is_complete { "" } else { "≥ " }, units::count(count));
     let waiting = groups().map(|group| group.waiting).sum();
     let total: usize = groups().map(|group| group.count).sum();
@@ -56,8 +68,8 @@ fn totals(queues: &[DlqErrors]) -> Markup {
     ])
 }
 
-fn queue(view: &View, topology: Option<&Topology>, queue: &DlqErrors) -> Markup {
-    let DlqErrors { service, topic, is_complete, unrecognized, groups } = queue;
+fn queue(view: &View, topology: Option<&Topology>, queue: &Queue) -> Markup {
+    let DlqErrors { service, topic, is_complete, unrecognized, groups } = &queue.errors;
     let declared =
         topology.into_iter().flat_map(|topology| &topology.services).find(|known| known.name.as_str() == service);
     let obstacle = match declared {
@@ -89,9 +101,12 @@ fn queue(view: &View, topology: Option<&Topology>, queue: &DlqErrors) -> Markup 
         @else if can_replay { a .button .small .primary[view.site.allows_writes] href=(replay_url(service, "all", "yes")) { (verb(view)) " all" } }
     };
     let body = html! {
-        @if !is_complete {
+        @for omission in &queue.omissions {
+            @if omission.may_hide_matches { (omissions::warning(omission, &html! {})) } @else { p .muted { (omission.message) } }
+        }
+        @if queue.has_timed_out {
             (notice(Tone::Warning, html! {
-                strong { "The queue was not read to its end, so the counts are too low and the newest dead letters are missing. " }
+                strong { "The queue was not read to its end in time, so the counts are too low and the newest dead letters are missing. " }
                 @if view.get("service").is_empty() { a href=(own_page) { "Read more of it" } ", or run " } @else { "Run " }
                 code { "topology dlq list " (service) } "."
             }))
@@ -110,16 +125,18 @@ fn queue(view: &View, topology: Option<&Topology>, queue: &DlqErrors) -> Markup 
 
 fn error_group(view: &View, service: &str, group: &ErrorGroup, can_replay: bool) -> Markup {
     let can_replay = can_replay && !group.replayable.is_empty();
-    let time = |time: &Option<String>| record::time(&time.clone().into());
+    let presentation = Presentation::of(view);
+    let time = |time: &Option<String>| record::time(&time.clone().into(), &presentation.zone);
     html! {
         form .error-group action="/dead-letters/replay" {
             input type="hidden" name="service" value=(service);
             h3 { (badge(if group.waiting > 0 { Tone::Bad } else { Tone::Neutral }, &group.kind)) " " code { (group.error) } }
             p .muted {
                 strong { (units::plural(group.count, "dead letter")) ", " (units::count(group.waiting)) " not replayed" }
-                " · first " (time(&group.first_failed_at)) " · last " (time(&group.last_failed_at)) " UTC"
+                " · first " (time(&group.first_failed_at)) " · last " (time(&group.last_failed_at))
+                @if presentation.zone.is_utc() { " UTC" }
             }
-            ol .records .selectable aria-label="Newest dead letters" { @for record in &group.records { (row(record, can_replay)) } }
+            ol .records .selectable aria-label="Newest dead letters" { @for record in &group.records { (row(record, can_replay, &presentation)) } }
             p .record-buttons {
                 @if can_replay {
                     button .small { (verb(view)) " selected" }
@@ -140,7 +157,7 @@ fn error_group(view: &View, service: &str, group: &ErrorGroup, can_replay: bool)
     }
 }
 
-fn row(record: &Value, can_replay: bool) -> Markup {
+fn row(record: &Value, can_replay: bool, presentation: &Presentation) -> Markup {
     let letter = &record["dead_letter"];
     let origin = format!("{}:{}:{}", json::text(&letter["topic"]), letter["partition"], letter["offset"]);
     let checkbox = html! {
@@ -148,7 +165,7 @@ fn row(record: &Value, can_replay: bool) -> Markup {
             input type="checkbox" name="letter" value=(origin) aria-label={ "Select " (origin) };
         }
     };
-    record::row(record, &checkbox, &html! { (origin) }, record::Fold::Collapsed)
+    record::row(record, &checkbox, &html! { (origin) }, presentation)
 }
 
 fn verb(view: &View) -> &'static str {

@@ -5,10 +5,11 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use monitoring::messages::{DlqErrors, DlqQuery};
+use monitoring::omission::Omission;
 
 use super::{Console, Routes, Shared, actions, json_result};
 use crate::action::{Action, ActionForm};
-use crate::pages::dead_letters;
+use crate::pages::dead_letters::{self, Queue};
 use crate::system::System;
 use crate::ui::View;
 
@@ -53,12 +54,12 @@ async fn selection(console: &Console, view: &View) -> Result<Option<String>, Str
         view.query.iter().filter(|(name, _)| name == "letter").map(|(_, place)| place.clone()).collect()
     } else {
         let queues = console.dead_letters(view).await?;
-        if queues.iter().any(|queue| !queue.is_complete) {
+        if queues.iter().any(|queue| queue.has_timed_out) {
             return Err(
                 "The queue is too large to find the whole group. Select dead letters, or replay all.".to_owned()
             );
         }
-        let groups = queues.into_iter().flat_map(|queue| queue.groups);
+        let groups = queues.into_iter().flat_map(|queue| queue.errors.groups);
         groups.filter(|group| group.id == view.get("error")).flat_map(|group| group.replayable).collect()
     };
     let places = places.join(" ");
@@ -77,9 +78,20 @@ async fn errors_document(State(console): Shared, view: View) -> Response {
 }
 
 impl Console {
-    async fn dead_letters(&self, view: &View) -> Result<Vec<DlqErrors>, String> {
+    async fn dead_letters(&self, view: &View) -> Result<Vec<Queue>, String> {
         self.require_brokers()?;
         let query = DlqQuery { service: view.get("service").to_owned(), error: view.get("error").to_owned() };
-        self.query(move |system| system.dead_letters_by_error(&query)).await
+        self.query(move |system| {
+            let omissions = system.unreadable_dead_letters(&query)?;
+            Ok(system.dead_letters_by_error(&query)?.into_iter().map(|errors| queue(errors, &omissions)).collect())
+        })
+        .await
     }
+}
+
+fn queue(errors: DlqErrors, omissions: &[Omission]) -> Queue {
+    let omissions: Vec<_> = omissions.iter().filter(|omission| omission.topic == errors.topic).cloned().collect();
+    let has_timed_out = !errors.is_complete;
+    let is_complete = !has_timed_out && !omissions.iter().any(|omission| omission.may_hide_matches);
+    Queue { errors: DlqErrors { is_complete, ..errors }, has_timed_out, omissions }
 }

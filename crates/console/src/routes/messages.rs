@@ -1,23 +1,30 @@
 //! The message browser and the timeline of a key, as pages, as JSON and as downloads.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
-use monitoring::RecordQuery;
-use monitoring::messages::{ScanReport, ScanRequest};
+use monitoring::search::{SearchReport, SearchRequest};
+use monitoring::{RecordQuery, Sample};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::{Console, Routes, Shared, json};
-use crate::lineage::{LineageTopic, lineage};
-use crate::pages::messages::{self, LIMITS};
+use crate::consumption::{Consumption, Readers};
+use crate::freshness::Source;
+use crate::lineage::{self, LineageTopic};
+use crate::pages::messages;
+use crate::pages::messages::follow::Followed;
 use crate::pages::topic::{self, Tab};
+use crate::poller::now;
 use crate::scans::{ScanStatus, Snapshot};
+use crate::search_query::{self, topic_request};
 use crate::tail::TailSnapshot;
 use crate::ui::View;
+use crate::zone::Edge;
 use crate::{csv, document};
 
 /// How long a request waits for a new scan before it responds with the progress.
@@ -50,49 +57,67 @@ async fn browse(State(console): Shared, view: View, Path(name): Path<String>) ->
 }
 
 async fn follow(State(console): Shared, view: View) -> Html<String> {
-    let topology = console.poller.system.topology();
-    let lineage = lineage(topology.as_deref(), view.get("topic"));
-    let scan = match follow_request(&view, &lineage) {
-        Ok(request) => Some(console.scan(&view, Ok(request), INITIAL_WAIT).await),
-        Err(_) => None,
-    };
-    messages::follow::page(&view, topology.as_deref(), &lineage, scan.as_ref())
+    let search = if view.get("key").is_empty() { None } else { Some(console.follow(&view, INITIAL_WAIT).await) };
+    let followed =
+        search.as_ref().map(|search| search.as_ref().map(|search| search.followed(&console)).map_err(String::clone));
+    messages::follow::page(&view, console.poller.system.topology().as_deref(), followed.as_ref())
 }
 
 async fn scan_document(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
     let scan = console.scan(&view, topic_request(&view, &name), INITIAL_WAIT).await;
-    respond(&scan, None, |document| json(StatusCode::OK, document))
+    respond(scan.as_ref().and_then(ScanDocument::of_topic), |document| json(StatusCode::OK, document))
 }
 
 async fn download(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
     let scan = console.scan(&view, topic_request(&view, &name), Duration::MAX).await;
-    respond(&scan, None, |document| attachment(&view, &name, document))
+    respond(scan.as_ref().and_then(ScanDocument::of_topic), |document| attachment(&view, &name, document))
 }
 
 async fn follow_document(State(console): Shared, view: View) -> Response {
-    let lineage = lineage(console.poller.system.topology().as_deref(), view.get("topic"));
-    let scan = console.scan(&view, follow_request(&view, &lineage), INITIAL_WAIT).await;
-    respond(&scan, Some(&lineage), |document| json(StatusCode::OK, document))
+    let search = console.follow(&view, INITIAL_WAIT).await;
+    let followed = search.as_ref().map(|search| search.followed(&console));
+    respond(followed.as_ref().map_err(|why| *why).and_then(ScanDocument::of_key), |document| {
+        json(StatusCode::OK, document)
+    })
 }
 
 async fn follow_download(State(console): Shared, view: View) -> Response {
-    let lineage = lineage(console.poller.system.topology().as_deref(), view.get("topic"));
-    let scan = console.scan(&view, follow_request(&view, &lineage), Duration::MAX).await;
-    respond(&scan, Some(&lineage), |document| attachment(&view, "timeline", document))
+    let search = console.follow(&view, Duration::MAX).await;
+    let followed = search.as_ref().map(|search| search.followed(&console));
+    let document = followed.as_ref().map_err(|why| *why).and_then(ScanDocument::of_key);
+    respond(document, |document| attachment(&view, "timeline", document))
 }
 
 async fn records_document(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
-    let records = if !view.get("live").is_empty() {
-        console.tail(&view, &name).await.map(|snapshot| snapshot.result)
-    } else if let Err(why) = console.require_brokers() {
-        Err(why)
+    let records = if view.get("live").is_empty() {
+        let from =
+            console.require_brokers().and_then(|()| search_query::position(&view, Edge::Start)?.in_all_partitions());
+        match from.map(|from| RecordQuery { from, filter: view.get("filter").to_owned() }) {
+            Ok(query) => console.query(move |system| system.records(&name, &query)).await,
+            Err(why) => Err(why),
+        }
     } else {
-        let query = RecordQuery { from: view.get("from").to_owned(), filter: view.get("filter").to_owned() };
-        console.query(move |system| system.records(&name, &query)).await
+        console.tail(&view, &name).await.and_then(TailSnapshot::into_result)
     };
     match records {
         Ok(records) => json(StatusCode::OK, &document::records(&records)),
         Err(why) => json(StatusCode::BAD_REQUEST, &document::error(&why)),
+    }
+}
+
+/// A search for a key, and the sample of the consumer groups to compare its records with.
+struct KeySearch {
+    lineage: Vec<LineageTopic>,
+    scan: Snapshot,
+    sample: Arc<Sample>,
+    sampled_at: Option<u64>,
+}
+
+impl KeySearch {
+    fn followed(&self, console: &Console) -> Followed<'_> {
+        let topics = self.lineage.iter().map(|topic| topic.topic.as_str());
+        let readers = Readers::new(topics, console.poller.system.topology().as_deref(), &self.sample.groups);
+        Followed { lineage: &self.lineage, scan: &self.scan, readers, polled_at: self.sampled_at }
     }
 }
 
@@ -103,39 +128,53 @@ struct ScanDocument<'a> {
     status: ScanStatus,
     is_complete: bool,
     #[serde(flatten)]
-    report: &'a ScanReport,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    lineage: Option<&'a [LineageTopic]>,
+    report: &'a SearchReport,
+    #[serde(flatten)]
+    follow: Option<FollowFields<'a>>,
     records: Vec<&'a Value>,
 }
 
-/// Responds with a scan of one topic or of a lineage, or with its error.
-fn respond(
-    scan: &Result<Snapshot, String>,
-    lineage: Option<&[LineageTopic]>,
-    response: impl FnOnce(&ScanDocument<'_>) -> Response,
-) -> Response {
-    let failed = |why: &String| json(StatusCode::BAD_REQUEST, &document::error(why));
-    let scan = match scan {
-        Ok(scan) => scan,
-        Err(why) => return failed(why),
-    };
-    let only_topic = scan.report.topics.first().filter(|topic| lineage.is_none() && topic.records.is_empty());
-    if let Some(why) = scan.error.as_ref().or(only_topic.and_then(|topic| topic.error.as_ref())) {
-        return failed(why);
-    }
-    response(&ScanDocument {
-        format_version: 1,
-        scan: &scan.id,
-        status: scan.status,
-        is_complete: scan.is_complete(),
-        report: &scan.report,
-        lineage,
-        records: if lineage.is_some() { scan.timeline() } else { scan.records().collect() },
-    })
+#[derive(Serialize)]
+struct FollowFields<'a> {
+    lineage: &'a [LineageTopic],
+    /// The groups of each record, in the order of `records`.
+    consumers: Vec<Vec<Consumption<'a>>>,
+    consumers_as_of_ms: Option<u64>,
+    consumers_problem: Option<&'a str>,
 }
 
-/// Responds with a download. CSV has no metadata, so the file name ends in `-partial` if records may be missing.
+impl<'a> ScanDocument<'a> {
+    fn new(scan: &'a Snapshot, records: Vec<&'a Value>) -> Result<Self, &'a String> {
+        let (status, is_complete, report) = (scan.status, scan.is_complete(), &scan.report);
+        let document = Self { format_version: 1, scan: &scan.id, status, is_complete, report, follow: None, records };
+        scan.error.as_ref().map_or(Ok(document), Err)
+    }
+
+    fn of_topic(scan: &'a Snapshot) -> Result<Self, &'a String> {
+        let error =
+            scan.topics().first().filter(|topic| topic.records.is_empty()).and_then(|topic| topic.error.as_ref());
+        error.map_or_else(|| Self::new(scan, scan.records().collect()), Err)
+    }
+
+    fn of_key(Followed { lineage, scan, readers, polled_at }: &'a Followed<'a>) -> Result<Self, &'a String> {
+        let document = Self::new(scan, scan.timeline())?;
+        let consumers = document.records.iter().map(|record| readers.of(record)).collect();
+        let consumers_problem = readers.problem.as_deref();
+        Ok(Self {
+            follow: Some(FollowFields { lineage, consumers, consumers_as_of_ms: *polled_at, consumers_problem }),
+            ..document
+        })
+    }
+}
+
+fn respond(
+    document: Result<ScanDocument<'_>, &String>,
+    response: impl FnOnce(&ScanDocument<'_>) -> Response,
+) -> Response {
+    document.map_or_else(|why| json(StatusCode::BAD_REQUEST, &document::error(why)), |document| response(&document))
+}
+
+/// Responds with a download. CSV has no metadata, so the file name ends in `-partial` if matches may be missing.
 fn attachment(view: &View, name: &str, document: &ScanDocument<'_>) -> Response {
     let (extension, body) = if view.get("format") == "csv" {
         let text = csv::records(document.records.iter().copied());
@@ -144,46 +183,10 @@ fn attachment(view: &View, name: &str, document: &ScanDocument<'_>) -> Response 
         ("json", json(StatusCode::OK, document))
     };
     let name = name.replace(|character: char| !character.is_ascii_alphanumeric() && !"._-".contains(character), "_");
-    let extent = if document.is_complete { "" } else { "-partial" };
+    // A later page lacks the matches of the earlier ones.
+    let extent = if document.is_complete && view.get("cursor").is_empty() { "" } else { "-partial" };
     let disposition = format!("attachment; filename=\"{name}{extent}.{extension}\"");
     ([(header::CONTENT_DISPOSITION, disposition)], body).into_response()
-}
-
-fn topic_request(view: &View, topic: &str) -> Result<ScanRequest, String> {
-    let max_limit = LIMITS[LIMITS.len() - 1];
-    let limit = match view.get("limit") {
-        "" => Some(LIMITS[0]),
-        text => text.parse().ok().filter(|limit| (1..=max_limit).contains(limit)),
-    };
-    let request = ScanRequest {
-        topics: vec![topic.to_owned()],
-        from: view.get("from").to_owned(),
-        partitions: partitions(view)?,
-        key: view.get("key").to_owned(),
-        filter: view.get("filter").to_owned(),
-        cursor: view.get("cursor").to_owned(),
-        limit: limit.ok_or_else(|| format!("the limit must be a number from 1 to {max_limit}"))?,
-    };
-    match (view.get("offset"), view.get("offset").parse::<i64>(), request.partitions.as_slice()) {
-        ("", ..) => Ok(request),
-        (_, Ok(offset @ 0..), [partition]) => {
-            Ok(ScanRequest { cursor: ScanRequest::cursor_of(*partition, offset..offset.saturating_add(1)), ..request })
-        }
-        _ => Err("a single record needs one partition and an offset, both as numbers".to_owned()),
-    }
-}
-
-fn follow_request(view: &View, lineage: &[LineageTopic]) -> Result<ScanRequest, String> {
-    if view.get("key").is_empty() || lineage.is_empty() {
-        return Err("`key` is required, and so is `topic` if no manifest declares topics".to_owned());
-    }
-    let topics = lineage.iter().map(|topic| topic.topic.clone()).collect();
-    Ok(ScanRequest { topics, key: view.get("key").to_owned(), limit: FOLLOW_LIMIT, ..ScanRequest::default() })
-}
-
-fn partitions(view: &View) -> Result<Vec<i32>, String> {
-    let numbers = view.get("partition").split([',', ' ']).filter(|text| !text.is_empty());
-    numbers.map(|text| text.parse().map_err(|_| format!("`{text}` is not a partition number"))).collect()
 }
 
 impl Console {
@@ -191,7 +194,7 @@ impl Console {
     async fn scan(
         &self,
         view: &View,
-        request: Result<ScanRequest, String>,
+        request: Result<SearchRequest, String>,
         wait: Duration,
     ) -> Result<Snapshot, String> {
         let request = request?;
@@ -203,6 +206,20 @@ impl Console {
             scan.cancel();
         }
         Ok(scan.wait(if wait == Duration::MAX { wait } else { Duration::ZERO }).await)
+    }
+
+    async fn follow(&self, view: &View, wait: Duration) -> Result<KeySearch, String> {
+        if view.get("key").is_empty() {
+            return Err("`key` is required".to_owned());
+        }
+        let comparison = self.poller.polled().comparison.clone();
+        let existing = comparison.as_ref().map(|found| found.observed.topics.keys().map(String::as_str).collect());
+        let lineage = lineage::topics(self.poller.system.topology().as_deref(), view.get("topic"), &existing)?;
+        let topics = lineage.iter().map(|topic| topic.topic.clone()).collect();
+        let scan = self.scan(view, search_query::request(view, topics, FOLLOW_LIMIT), wait).await?;
+        let polled = self.poller.polled();
+        let sampled_at = polled.freshness.of(Source::Groups).age_ms.map(|age| now().saturating_sub(age));
+        Ok(KeySearch { lineage, scan, sample: Arc::clone(&polled.sample), sampled_at })
     }
 
     async fn tail(&self, view: &View, topic: &str) -> Result<TailSnapshot, String> {

@@ -4,10 +4,12 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use monitoring::DlqSummary;
+use monitoring::messages::DlqQuery;
 use serde_json::json;
 use tokio::time::timeout;
 
 use super::decoding::RecordDecoder;
+use super::unread::unreadable_dead_letters;
 use crate::context::ClusterContext;
 use crate::dlq::{DeadLetterQueue, DlqFilter};
 use crate::failure::Failure;
@@ -22,7 +24,13 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The number of dead letters of each service, and the latest ones.
 pub fn dead_letters(context: &ClusterContext) -> Result<Vec<DlqSummary>, Failure> {
     let mut decoder = RecordDecoder::new(context)?;
-    DeadLetterQueue::existing(context)?.iter().map(|queue| summary(&mut decoder, queue)).collect()
+    let omissions = unreadable_dead_letters(context, &DlqQuery::default())?;
+    let summarize = |queue: &DeadLetterQueue<'_>| {
+        let (summary, topic) = (summary(&mut decoder, queue)?, queue.owner.dead_letter_topic());
+        let is_hidden = omissions.iter().any(|omission| omission.topic == topic && omission.may_hide_matches);
+        Ok(DlqSummary { is_whole: summary.is_whole && !is_hidden, ..summary })
+    };
+    DeadLetterQueue::existing(context)?.iter().map(summarize).collect()
 }
 
 fn summary(decoder: &mut RecordDecoder<'_>, queue: &DeadLetterQueue<'_>) -> Result<DlqSummary, Failure> {

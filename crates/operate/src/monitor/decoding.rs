@@ -52,7 +52,6 @@ impl<'a> RecordDecoder<'a> {
     }
 
     /// Overrides the declared or detected types.
-    #[expect(dead_code, reason = "the scan does not have deserializers yet")]
     pub(super) fn with(self, deserializers: Deserializers) -> Self {
         Self { decoder: self.decoder.with_deserializers(deserializers), ..self }
     }
@@ -152,7 +151,6 @@ impl Schemas for LenientSchemas {
 }
 
 /// Parses the names of the deserializers for keys, values and headers. An empty name selects detection.
-#[expect(dead_code, reason = "the scan does not have deserializers yet")]
 pub(super) fn deserializers(names: [&str; 3]) -> Result<Deserializers, String> {
     let [key, value, headers] = names.map(|name| match name {
         "" => Ok(Deserializer::Auto),

@@ -1,135 +1,137 @@
 //! Scans topics for the records that match a key and a filter, and reports its progress.
 //!
 //! A scan reads growing windows of offsets in rounds, until the range is exhausted or no partition can improve the
-//! page. Windows also let it go backward, which a consumer cannot. It looks for a key in every partition, because a
+//! page. Windows also let it go backward, which a fetch cannot. It looks for a key in every partition, because a
 //! custom partitioner or a changed partition count can put a key in several.
 //!
-//! * `matcher`: tests a record; `page`: the best matches so far; `topic`: the offsets that remain in one topic.
+//! * `range`: the start and the end; `criteria`, `matcher`: test a record; `page`: the best matches so far; `topic`: the
+//!   offsets that remain in one topic.
 
-mod matcher;
+pub(super) mod range;
+pub(super) mod criteria;
+pub(super) mod matcher;
 mod page;
 mod topic;
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use monitoring::messages::{ScanReport, ScanRequest};
-use records::{Point, Reader};
-use tokio::time::timeout;
+use monitoring::search::{SearchReport, SearchRequest};
+use provision::log::LogClient;
 
-use self::matcher::Matcher;
-use self::page::Direction;
+use self::criteria::Criteria;
+use self::range::ScanRange;
 use self::topic::TopicProgress;
-use super::decoding::RecordDecoder;
+use super::log_scan::{self, LogScan};
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
 
-pub(super) use self::matcher::parse_filter;
-
 /// The interval between progress reports.
 const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The number of offsets in the first window of each partition, if there is a key or a filter.
-const SEARCH_WINDOW: i64 = 2_000;
+/// The number of offsets in the first round, shared by all partitions, if there is a key or a filter.
+const FIRST_ROUND: usize = 16_000;
 
-/// The factor by which the window grows in each round. It is large because every round opens new connections.
-const WINDOW_GROWTH: i64 = 16;
+/// The factor by which the window grows in each round, and its limit.
+const WINDOW_GROWTH: i64 = 8;
+const MAX_WINDOW: i64 = 1_000_000;
 
-/// How many topics are read at once. Each needs its own client.
-const CONCURRENT_TOPICS: usize = 4;
-
-/// Runs a scan. Calls `each` several times a second and with the final report, and stops if `each` returns `Break`.
+/// Like [`search_topics`], up to the end of the log and without the report of what was not read.
 pub fn scan(
     context: &ClusterContext,
     request: &ScanRequest,
     each: &mut dyn FnMut(ScanReport) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    let from = parse_start(&request.from)?;
-    let matcher = Matcher::new(&request.key, parse_filter(&request.filter)?);
-    let direction =
-        if matches!(from, None | Some(Point::Relative(_))) { Direction::Backward } else { Direction::Forward };
-    let run = || {
-        let decoder = RecordDecoder::new(context)?;
-        let topics = Vec::new();
-        let mut scan = Scan { context, direction, matcher, decoder, topics, each, reported: Instant::now() };
-        interrupt::runtime()?.block_on(scan.run(request, from))
-    };
-    run().map_err(|failure| failure.sentence())
+    search_topics(context, &request.clone().into(), &mut |SearchReport { mut scan, omissions, .. }| {
+        // This report has no other way to say that a partition is missing.
+        for topic in &mut scan.topics {
+            let unread = omissions.iter().find(|omission| omission.topic == topic.topic && omission.is_failure());
+            topic.error = topic.error.take().or(unread.map(|omission| omission.message.clone()));
+        }
+        each(scan)
+    })
 }
 
-/// Parses a start position; `None` if it is empty.
-pub(super) fn parse_start(text: &str) -> Result<Option<Point>, String> {
-    match text.trim() {
-        "" => Ok(None),
-        text => text.parse().map(Some).map_err(|error| format!("`{text}` is not a valid start position: {error}")),
-    }
+/// Runs a search. Calls `each` several times a second and with the final report, and stops if `each` returns `Break`.
+pub fn search_topics(
+    context: &ClusterContext,
+    request: &SearchRequest,
+    each: &mut dyn FnMut(SearchReport) -> ControlFlow<()>,
+) -> Result<(), String> {
+    let range = ScanRange::parse(request)?;
+    let criteria = Criteria::new(context, request, range.times)?;
+    let run = async {
+        let mut topics = Vec::new();
+        let mut selections = Vec::new();
+        for name in &request.scan.topics {
+            let mut topic = TopicProgress::new(name, &request.scan, range.direction(), criteria.tally());
+            match context.select_partitions(name, &request.scan.partitions) {
+                Ok(partitions) => topic.select(partitions.into_iter().map(|id| range.select(id)), &mut selections),
+                Err(failure) => topic.fail(failure.sentence(), selections.len()),
+            }
+            topics.push(topic);
+        }
+        let client = LogClient::new(&context.connection);
+        let partitions = log_scan::look_up(client.clone(), request.isolation, selections).await;
+        let log = LogScan::new(client, request.isolation, partitions);
+        Scan { range, criteria, log, topics, each, reported: Instant::now() }.run(request.scan.limit).await
+    };
+    interrupt::runtime().and_then(|runtime| runtime.block_on(run)).map_err(|failure| failure.sentence())
 }
 
 struct Scan<'a> {
-    context: &'a ClusterContext,
-    direction: Direction,
-    matcher: Matcher,
-    decoder: RecordDecoder<'a>,
+    range: ScanRange,
+    criteria: Criteria<'a>,
+    log: LogScan,
     topics: Vec<TopicProgress>,
-    each: &'a mut dyn FnMut(ScanReport) -> ControlFlow<()>,
+    each: &'a mut dyn FnMut(SearchReport) -> ControlFlow<()>,
     reported: Instant,
 }
 
 impl Scan<'_> {
-    async fn run(&mut self, request: &ScanRequest, from: Option<Point>) -> Result<(), Failure> {
-        for name in &request.topics {
-            let mut topic = TopicProgress::new(name, request, self.direction, self.matcher.tally());
-            topic.look_up(self.context, request, from);
-            self.topics.push(topic);
-            if self.report_if_due()?.is_break() {
-                return Ok(());
-            }
-        }
-        let page = i64::try_from(request.limit).unwrap_or(SEARCH_WINDOW).max(1);
-        let mut window = if self.matcher.matches_all() { page } else { SEARCH_WINDOW };
-        loop {
-            let open: Vec<usize> = (0..self.topics.len()).filter(|index| !self.topics[*index].is_finished()).collect();
-            if open.is_empty() {
-                return self.report().map(drop);
-            }
-            for topics in open.chunks(CONCURRENT_TOPICS) {
-                match self.read(topics, window).await {
-                    Ok(ControlFlow::Break(())) => return Ok(()),
-                    Ok(ControlFlow::Continue(())) => topics.iter().for_each(|index| self.topics[*index].end_round()),
-                    Err(failure) => topics.iter().for_each(|index| self.topics[*index].fail(&failure)),
+    async fn run(mut self, limit: usize) -> Result<(), Failure> {
+        self.topics.iter_mut().for_each(|topic| topic.start(&self.log.partitions));
+        let share = if self.criteria.matches_all() { 0 } else { FIRST_ROUND / self.log.partitions.len().max(1) };
+        let mut window = i64::try_from(share.max(limit)).unwrap_or(MAX_WINDOW).clamp(1, MAX_WINDOW);
+        while !self.topics.iter().all(TopicProgress::is_finished) {
+            self.topics.iter_mut().for_each(|topic| topic.begin_round(&mut self.log.partitions, window));
+            while self.log.is_reading() {
+                self.read().await?;
+                if self.reported.elapsed() >= REPORT_INTERVAL && self.report()?.is_break() {
+                    return Ok(());
                 }
             }
-            window = window.saturating_mul(WINDOW_GROWTH);
+            self.topics.iter_mut().for_each(|topic| topic.end_round(&self.log.partitions));
+            window = (window * WINDOW_GROWTH).min(MAX_WINDOW);
         }
+        self.report().map(drop)
     }
 
-    /// Reads the next window of these topics.
-    async fn read(&mut self, topics: &[usize], window: i64) -> Result<ControlFlow<()>, Failure> {
-        let ranges: BTreeMap<_, _> = topics.iter().flat_map(|index| self.topics[*index].begin_round(window)).collect();
-        let mut reader = Reader::open(&self.context.cluster, ranges)?;
-        loop {
-            if let Ok(next) = timeout(REPORT_INTERVAL, reader.next()).await {
-                let Some(record) = next? else { return Ok(ControlFlow::Continue(())) };
-                if let Some(index) = topics.iter().find(|index| self.topics[**index].name() == record.place.topic) {
-                    self.topics[*index].offer(record, &self.matcher, &mut self.decoder)?;
-                }
-            }
-            if self.report_if_due()?.is_break() {
-                return Ok(ControlFlow::Break(()));
-            }
-        }
-    }
-
-    fn report_if_due(&mut self) -> Result<ControlFlow<()>, Failure> {
-        if self.reported.elapsed() < REPORT_INTERVAL { Ok(ControlFlow::Continue(())) } else { self.report() }
+    /// Tests the records of one response.
+    async fn read(&mut self) -> Result<(), Failure> {
+        let mut result = Ok(());
+        let Self { log, topics, criteria, .. } = self;
+        log.poll(REPORT_INTERVAL, &mut |partition, record, transaction| {
+            let topic = topics.partition_point(|topic| topic.precedes(partition));
+            result = topics[topic].offer(partition, record, transaction, criteria);
+            if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })
+        .await;
+        result
     }
 
     fn report(&mut self) -> Result<ControlFlow<()>, Failure> {
-        let topics = self.topics.iter_mut().map(|topic| topic.report(&mut self.decoder)).collect::<Result<_, _>>()?;
-        let is_backward = self.direction == Direction::Backward;
+        self.criteria.check_times()?;
+        let mut report = SearchReport::default();
+        for topic in &mut self.topics {
+            topic.report(&self.log.partitions, &self.range, &mut self.criteria, &mut report)?;
+        }
+        report.scan.is_backward = self.range.direction() == page::Direction::Backward;
+        report.scan.registry_problem = self.criteria.registry_problem();
+        (report.from_ms, report.to_ms) = (self.range.times.from, self.range.times.to);
         self.reported = Instant::now();
-        Ok((self.each)(ScanReport { topics, is_backward, registry_problem: self.decoder.registry_problem() }))
+        Ok((self.each)(report))
     }
 }

@@ -4,11 +4,13 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use monitoring::messages::{DETAILS, ScanReport, ScanRequest};
+use monitoring::messages::{DETAILS, ScanRequest};
+use monitoring::omission::OmissionReason;
+use monitoring::search::SearchReport;
 use monitoring::{RecordQuery, SearchResult};
 use serde_json::Value;
 
-use super::scan::scan;
+use super::scan::search_topics;
 use crate::context::ClusterContext;
 
 const MAX_RECORDS: usize = 100;
@@ -20,11 +22,12 @@ pub fn search(context: &ClusterContext, topic: &str, query: &RecordQuery) -> Res
     let (from, filter) = (query.from.clone(), query.filter.clone());
     let topics = vec![topic.to_owned()];
     let request = ScanRequest { topics, from, filter, limit: MAX_RECORDS, ..ScanRequest::default() };
-    let (start, mut last) = (Instant::now(), ScanReport::default());
-    scan(context, &request, &mut |report| {
+    let (start, mut last) = (Instant::now(), SearchReport::default());
+    search_topics(context, &request.into(), &mut |report| {
         last = report;
         if start.elapsed() < SEARCH_TIMEOUT { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     })?;
+    let SearchReport { scan: mut last, omissions, .. } = last;
     let report = last.topics.pop().unwrap_or_default();
     if let Some(error) = report.error {
         return Err(error);
@@ -37,6 +40,10 @@ pub fn search(context: &ClusterContext, topic: &str, query: &RecordQuery) -> Res
     } else {
         report.next.map(|_| format!("The search stopped at the first {count} records; there may be more."))
     };
+    let omissions =
+        omissions.into_iter().filter(|omitted| omitted.may_hide_matches && omitted.reason != OmissionReason::Limit);
+    let note =
+        note.into_iter().chain(omissions.map(|omitted| omitted.message)).reduce(|all, next| format!("{all} {next}"));
     let mut records: Vec<_> = report.records.into_iter().map(without_details).collect();
     if last.is_backward {
         records.reverse();

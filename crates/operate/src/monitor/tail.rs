@@ -1,85 +1,194 @@
-//! Streams the records of a topic as they arrive.
+//! Streams the matching records of a topic as they arrive, and reports what it cannot read.
 
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
+use monitoring::messages::ScanRequest;
+use monitoring::omission::OmissionReason;
+use monitoring::search::{SearchRequest, TailStatus, TailUpdate};
 use monitoring::{RecordQuery, TailEvent};
+use provision::log::LogClient;
 use records::Point;
-use tokio::time::timeout;
+use records::internal::Tally;
+use tokio::task::JoinHandle;
 
-use super::decoding::{RecordDecoder, size};
-use super::scan::{parse_filter, parse_start};
+use super::decoding::size;
+use super::log_scan::{self, LogScan, PartitionScan, Selection};
+use super::scan::criteria::Criteria;
+use super::scan::matcher::Match;
+use super::scan::range::ScanRange;
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::topic::TopicScan;
 
 const DEFAULT_START: Point = Point::Relative(-50);
 
 /// The rate limit. When it is reached, the tail skips to the end of the topic and notifies the viewer.
 const MAX_RECORDS_PER_SECOND: usize = 2_000;
 
-/// The window of the rate limit, and the interval of the heartbeat that lets the viewer stop the tail.
+/// The window of the rate limit, and the interval of the status that lets the viewer stop the tail.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The interval at which added partitions are detected, and failed lookups are repeated.
+const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long schemas and registry errors are cached.
 const SCHEMA_CACHE_TTL: Duration = Duration::from_secs(30);
 
-/// Calls `each` with every matching record, and with a heartbeat every second, until `each` returns `Break`.
+/// Like [`tail_topic`], but reports only that records were skipped, and not why others are missing.
 pub fn tail(
     context: &ClusterContext,
     topic: &str,
     query: &RecordQuery,
     each: &mut dyn FnMut(TailEvent) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    let filter = parse_filter(&query.filter)?;
-    let mut from = Some(parse_start(&query.from)?.unwrap_or(DEFAULT_START));
-    while let Some(point) = from {
-        let mut each = |event: TailEvent| match &event {
-            TailEvent::Record { record, .. } if filter.as_ref().is_some_and(|filter| !filter.admits(record)) => {
-                ControlFlow::Continue(())
-            }
-            _ => each(event),
+    let (topics, from, filter) = (vec![topic.to_owned()], query.from.clone(), query.filter.clone());
+    let mut reported = 0;
+    tail_topic(context, &ScanRequest { topics, from, filter, ..ScanRequest::default() }.into(), &mut |update| {
+        let status = match update {
+            TailUpdate::Record { record, bytes } => return each(TailEvent::Record { record, bytes }),
+            TailUpdate::Status(status) => status,
         };
-        from = read(context, topic, point, &mut each).map_err(|failure| failure.sentence())?;
-    }
-    Ok(())
+        let skipped = status.omissions.iter().find(|omission| omission.reason == OmissionReason::RateLimit);
+        let skipped = skipped.map_or(0, |omission| omission.count);
+        each(if std::mem::replace(&mut reported, skipped) < skipped { TailEvent::Skipped } else { TailEvent::Nothing })
+    })
 }
 
-/// Reads from a point. Returns the point to resume at if the rate limit was reached.
-fn read(
+/// Calls `each` with every match in the request's topic, and with a status every second, until `each` returns `Break`.
+pub fn tail_topic(
     context: &ClusterContext,
-    topic: &str,
-    from: Point,
-    each: &mut dyn FnMut(TailEvent) -> ControlFlow<()>,
-) -> Result<Option<Point>, Failure> {
-    let scan = TopicScan::new(context, topic, &[], from)?.follow();
-    interrupt::runtime()?.block_on(async {
-        let mut reader = scan.open()?;
-        let (mut decoder, mut created) = (RecordDecoder::new(context)?, Instant::now());
-        let (mut count, mut since) = (0, Instant::now());
-        loop {
-            let next = timeout(INTERVAL.saturating_sub(since.elapsed()), reader.next()).await;
-            if since.elapsed() >= INTERVAL {
-                (count, since) = (0, Instant::now());
-                if each(TailEvent::Nothing).is_break() {
-                    return Ok(None);
-                }
-            }
-            let Ok(next) = next else { continue };
-            let Some(record) = next? else { return Ok(None) };
+    request: &SearchRequest,
+    each: &mut dyn FnMut(TailUpdate) -> ControlFlow<()>,
+) -> Result<(), String> {
+    let range = ScanRange::parse(request)?;
+    if !request.to.is_empty() {
+        return Err("a live tail has no end; clear the end, or search instead".to_owned());
+    }
+    let topic = request.scan.topics.first().ok_or("a live tail needs a topic")?;
+    let new_criteria = || Criteria::new(context, request, range.times);
+    let criteria = new_criteria()?;
+    let run = async {
+        let select = |id| Selection { id, start: range.from.unwrap_or(DEFAULT_START), end: i64::MAX };
+        let selections: Vec<_> =
+            context.select_partitions(topic, &request.scan.partitions)?.into_iter().map(select).collect();
+        let client = LogClient::new(&context.connection);
+        let mut partitions = log_scan::look_up(client.clone(), request.isolation, selections.clone()).await;
+        partitions.iter_mut().for_each(PartitionScan::follow);
+        let log = LogScan::new(client.clone(), request.isolation, partitions);
+        let mut tail = Tail { request, client, selections, log, tally: criteria.tally(), criteria, discovery: None };
+        let mut created = Instant::now();
+        while tail.read_for_interval(each).await?.is_continue() && each(tail.status()?).is_continue() {
+            tail.discover().await;
             if created.elapsed() >= SCHEMA_CACHE_TTL {
-                (decoder, created) = (RecordDecoder::new(context)?, Instant::now());
-            }
-            count += 1;
-            let (bytes, record) = (size(&record), decoder.detailed(&record)?);
-            if each(TailEvent::Record { record, bytes }).is_break() {
-                return Ok(None);
-            }
-            if count == MAX_RECORDS_PER_SECOND {
-                tokio::time::sleep(INTERVAL.saturating_sub(since.elapsed())).await;
-                return Ok(each(TailEvent::Skipped).is_continue().then_some(Point::Latest));
+                (tail.criteria, created) = (new_criteria().map_err(Failure::environment)?, Instant::now());
             }
         }
-    })
+        Ok(())
+    };
+    interrupt::runtime().and_then(|runtime| runtime.block_on(run)).map_err(|failure| failure.sentence())
+}
+
+struct Tail<'a> {
+    request: &'a SearchRequest,
+    client: LogClient,
+    /// The start of each partition that existed when the tail began.
+    selections: Vec<Selection>,
+    log: LogScan,
+    criteria: Criteria<'a>,
+    tally: Tally,
+    discovery: Option<JoinHandle<Vec<PartitionScan>>>,
+}
+
+impl Tail<'_> {
+    async fn read_for_interval(
+        &mut self,
+        each: &mut dyn FnMut(TailUpdate) -> ControlFlow<()>,
+    ) -> Result<ControlFlow<()>, Failure> {
+        let (deadline, mut count) = (Instant::now() + INTERVAL, 0);
+        let Self { log, criteria, tally, .. } = self;
+        while let Some(limit) = deadline.checked_duration_since(Instant::now()) {
+            let (mut result, mut undecodable) = (Ok(ControlFlow::Continue(())), Vec::new());
+            log.poll(limit, &mut |partition, record, transaction| {
+                result = criteria.test(record, tally).and_then(|found| match found {
+                    Match::Yes => {
+                        count += 1;
+                        Ok(each(TailUpdate::Record {
+                            record: criteria.document(record, transaction)?,
+                            bytes: size(record),
+                        }))
+                    }
+                    Match::Undecodable => {
+                        undecodable.push((partition, record.place.offset));
+                        Ok(ControlFlow::Continue(()))
+                    }
+                    Match::No => Ok(ControlFlow::Continue(())),
+                });
+                match result {
+                    Ok(flow) if count < MAX_RECORDS_PER_SECOND => flow,
+                    _ => ControlFlow::Break(()),
+                }
+            })
+            .await;
+            for (partition, offset) in undecodable {
+                log.partitions[partition].omit(OmissionReason::Undecodable, offset..offset + 1);
+            }
+            if result?.is_break() {
+                return Ok(ControlFlow::Break(()));
+            }
+            if count >= MAX_RECORDS_PER_SECOND {
+                log.partitions.iter_mut().for_each(PartitionScan::skip_backlog);
+                tokio::time::sleep_until(deadline.into()).await;
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    fn status(&self) -> Result<TailUpdate, Failure> {
+        self.criteria.check_times()?;
+        if let Some(why) = self.log.partitions.iter().find_map(PartitionScan::permanent_error) {
+            return Err(Failure::environment(why));
+        }
+        let mut status = TailStatus::default();
+        status.omissions = log_scan::omissions(&self.log.partitions);
+        (status.filter_error, status.filter_warning) = (self.tally.error(), self.tally.warning());
+        Ok(TailUpdate::Status(status))
+    }
+
+    /// Takes over the partitions that the previous discovery has looked up, and starts the next one.
+    async fn discover(&mut self) {
+        if let Some(finished) = self.discovery.take_if(|task| task.is_finished()) {
+            for mut found in finished.await.expect("a lookup does not panic") {
+                found.follow();
+                match self.log.partitions.iter_mut().find(|known| known.id == found.id) {
+                    Some(known) => *known = found,
+                    None => self.log.partitions.push(found),
+                }
+            }
+        }
+        if self.discovery.is_none() {
+            self.discovery = Some(tokio::spawn(self.next_discovery()));
+        }
+    }
+
+    fn next_discovery(&self) -> impl Future<Output = Vec<PartitionScan>> + use<> {
+        let (client, request) = (self.client.clone(), self.request.clone());
+        let known: Vec<_> =
+            self.log.partitions.iter().map(|known| (known.id.clone(), known.readable.is_some())).collect();
+        let original = self.selections.clone();
+        async move {
+            tokio::time::sleep(DISCOVERY_INTERVAL).await;
+            let existing = client.leaders(&request.scan.topics).await.unwrap_or_default().into_keys();
+            let unread = existing.filter(|id| match known.iter().find(|(known, _)| known == id) {
+                Some((_, is_looked_up)) => !is_looked_up,
+                None => request.scan.partitions.is_empty(),
+            });
+            let select = |id| {
+                let original = original.iter().find(|selection| selection.id == id).cloned();
+                original.unwrap_or(Selection { id, start: Point::Earliest, end: i64::MAX })
+            };
+            let selections = unread.map(select).collect();
+            log_scan::look_up(client, request.isolation, selections).await
+        }
+    }
 }

@@ -99,6 +99,11 @@ impl<'a> TopicScan<'a> {
         self.ranges.len()
     }
 
+    /// The number of offsets to read; `None` if the scan follows the topic.
+    pub fn offset_count(&self) -> Option<u64> {
+        self.ranges.values().map(|range| Some(u64::try_from(range.to? - range.from).unwrap_or_default())).sum()
+    }
+
     /// Calls `each` with at most `limit` matching records and their JSON. Stops early on `Break` or a signal.
     pub fn run(
         self,

@@ -3,6 +3,7 @@
 //! Its rules come from the database that is bundled with this crate. They are copied into generated code, so that all
 //! instances agree on them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -44,6 +45,24 @@ impl TimeZone {
     /// Its offsets from UTC since 1970, as pairs of the transition time and the offset, both in seconds.
     pub fn transitions(&self) -> &[(i64, i32)] {
         &self.transitions
+    }
+
+    /// Its offset from UTC in seconds, at a time in epoch milliseconds.
+    pub fn offset_at(&self, millis: i64) -> i32 {
+        let later = self.transitions.partition_point(|(time, _)| *time <= millis.div_euclid(1000));
+        self.transitions[later.saturating_sub(1)].1
+    }
+
+    /// The instants, in epoch milliseconds and in order, at which the zone's clocks show `local`, which counts
+    /// milliseconds as if the zone were UTC. A clock change can skip a local time or repeat it.
+    pub fn instants(&self, local: i64) -> Vec<i64> {
+        let candidates =
+            self.transitions.iter().map(|(_, offset)| (local.saturating_sub(i64::from(*offset) * 1000), *offset));
+        let instants: BTreeSet<i64> = candidates
+            .filter(|(instant, offset)| self.offset_at(*instant) == *offset)
+            .map(|(instant, _)| instant)
+            .collect();
+        instants.into_iter().collect()
     }
 
     /// The difference between the zone's highest and lowest offset. A window can be longer than its size by at most

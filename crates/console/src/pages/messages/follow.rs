@@ -1,141 +1,135 @@
 //! Follows a key: its records from all downstream topics on one timeline, and what was searched in each topic.
+//!
+//! * `timeline`: the records, the time between them, and the groups that have consumed them.
+
+mod timeline;
 
 use axum::response::Html;
 use maud::{Markup, html};
 use monitoring::messages::TopicReport;
-use serde_json::Value;
+use monitoring::omission::{Omission, OmissionReason};
 use topology::Topology;
 
-use super::{progress, record};
-use crate::lineage::{LineageTopic, TopicRole};
+use super::{form, omissions, progress};
+use crate::consumption::Readers;
+use crate::lineage::LineageTopic;
 use crate::scans::{ScanStatus, Snapshot};
-use crate::ui::{self, Page, Section, Tone, View, badge, card, empty, encode, json, notice, units};
+use crate::ui::{self, Page, Section, Tone, View, badge, card, empty, notice, units};
 
-/// Renders the page. `scan` is `None` until there is both a key and a topic to search.
+/// A search for a key, with the groups that read its topics.
+pub(crate) struct Followed<'a> {
+    pub(crate) lineage: &'a [LineageTopic],
+    pub(crate) scan: &'a Snapshot,
+    pub(crate) readers: Readers<'a>,
+    /// When the offsets of the groups were polled, in epoch milliseconds.
+    pub(crate) polled_at: Option<u64>,
+}
+
+/// Renders the page. `followed` is `None` until there is a key.
 pub(crate) fn page(
     view: &View,
     topology: Option<&Topology>,
-    lineage: &[LineageTopic],
-    scan: Option<&Result<Snapshot, String>>,
+    followed: Option<&Result<Followed<'_>, String>>,
 ) -> Html<String> {
     let (key, start) = (view.get("key"), view.get("topic"));
     let is_declared = topology.is_some_and(|topology| topology.topics.iter().any(|topic| topic.name.as_str() == start));
+    let everywhere = view.with(&[("topic", ""), ("scan", ""), ("cancel", "")]);
     let content = html! {
-        (form(view, topology, is_declared))
+        (key_form(view, topology, is_declared))
         @if !start.is_empty() && !is_declared {
-            (notice(Tone::Info, html! { "No manifest declares " code { (start) } ", so its downstream topics are unknown and are not searched." }))
+            (notice(Tone::Info, html! {
+                "No manifest declares " code { (start) } ", so its downstream topics are unknown and are not searched. "
+                @if topology.is_none() { "Name them too, or " a href=(everywhere) { "search all topics" } "." }
+            }))
         }
-        @match scan {
-            None if key.is_empty() => (empty("Enter a key", "Its records in all topics of the data flow appear on one timeline.")),
-            None => (empty("Enter a topic", "No manifest declares any topics to search.")),
+        @match followed {
+            None => (empty("Enter a key", "Its records in all the topics appear on one timeline, with the groups that have consumed them.")),
             Some(Err(why)) => (progress::scan_error(why)),
-            Some(Ok(scan)) => (progress::region(view, scan, &html! { (timeline(view, lineage, scan)) (coverage(key, lineage, scan)) })),
+            Some(Ok(followed)) => (progress::region(view, followed.scan, &html! {
+                (timeline::render(view, followed)) (coverage(view, followed))
+            })),
         }
     };
     let title = if key.is_empty() { "Follow a key".to_owned() } else { format!("Follow key {key}") };
     let page = Page::new(view, Section::Topics, title);
-    let is_running = matches!(scan, Some(Ok(scan)) if scan.status == ScanStatus::Running);
+    let is_running = matches!(followed, Some(Ok(followed)) if followed.scan.status == ScanStatus::Running);
     if is_running { page.live() } else { page }.render(content)
 }
 
-fn form(view: &View, topology: Option<&Topology>, is_declared: bool) -> Markup {
+fn key_form(view: &View, topology: Option<&Topology>, is_declared: bool) -> Markup {
     let start = view.get("topic");
     html! {
-        form .message-form action="/follow" aria-label="Follow a key" {
-            label .field-filter { span { "Key" } input name="key" value=(view.get("key")) required autocomplete="off" spellcheck="false"; }
-            label .field-topic {
-                span { "Start at topic" }
+        form .message-form .search-form action="/follow" aria-label="Follow a key" {
+            div .form-row {
+                label .field-filter { span { "Key" } input name="key" value=(view.get("key")) required autocomplete="off" spellcheck="false"; }
                 @match topology {
-                    None => { input name="topic" value=(start) required; },
-                    Some(topology) => select name="topic" {
-                        option value="" { "All declared topics" }
-                        @if !start.is_empty() && !is_declared { option selected { (start) } }
-                        @for topic in topology.existing_topics() { option selected[topic.name.as_str() == start] { (topic.name) } }
+                    None => (form::text_field(view, "Topics", "topic", "all, or orders, payments-*")),
+                    Some(topology) => label .field-topic {
+                        span { "Start at topic" }
+                        select name="topic" {
+                            option value="" { "All declared topics" }
+                            @if !start.is_empty() && !is_declared { option selected { (start) } }
+                            @for topic in topology.existing_topics() { option selected[topic.name.as_str() == start] { (topic.name) } }
+                        }
                     },
                 }
+                div .message-buttons { button .primary { "Follow" } }
             }
-            div .message-buttons { button .primary { "Follow" } }
+            div .form-row { (form::range_fields(view)) }
+            (form::options(view))
         }
     }
 }
 
-fn timeline(view: &View, lineage: &[LineageTopic], scan: &Snapshot) -> Markup {
-    let records = scan.timeline();
-    let topics = scan.report.topics.iter().filter(|topic| !topic.records.is_empty()).count();
-    let location = |record: &Value| {
-        let topic = json::text(&record["topic"]);
-        let role = lineage.iter().find(|known| known.topic == topic).map(|known| known.role);
-        let tone = match role {
-            Some(TopicRole::DeadLetters) => Tone::Bad,
-            Some(TopicRole::Retry) => Tone::Warning,
-            Some(TopicRole::Topic) | None => Tone::Neutral,
-        };
-        html! { (badge(tone, topic)) " " (record::position(record)) }
-    };
-    let is_finished = scan.status == ScanStatus::Finished;
-    html! {
-        @if is_finished && !scan.is_complete() {
-            (notice(Tone::Warning, html! { strong { "The timeline is incomplete. " } "The table below shows which topics are affected." }))
-        }
-        section #scan-results .card .records-card .timeline aria-label="Timeline" {
-            div #scan-summary .records-bar {
-                p { strong { (units::plural(records.len(), "record")) } " in " (units::plural(topics, "topic")) ", oldest first." }
-                (progress::downloads(view, "/follow/download", scan))
-            }
-            @if !records.is_empty() {
-                div .records-head aria-hidden="true" { span { "Time (UTC)" } span { "Topic, partition:offset" } span { "Key" } span { "Value" } }
-                ol .records aria-label="Records" { @for record in records { (record::row(record, &html! {}, &location(record), record::Fold::Collapsed)) } }
-            } @else if is_finished {
-                (empty("No record with this key was found", "The key must match exactly; write it as JSON if keys have a schema."))
-            }
-        }
-    }
-}
-
-fn coverage(key: &str, lineage: &[LineageTopic], scan: &Snapshot) -> Markup {
+fn coverage(view: &View, Followed { lineage, scan, .. }: &Followed<'_>) -> Markup {
     let table = html! {
         div .scroll tabindex="0" role="region" aria-label="Topics searched" {
             table .coverage {
                 thead { tr { th { "Topic" } th .number { "Found" } th { "Searched" } th { "Limits of this result" } } }
                 tbody {
                     @for (index, topic) in lineage.iter().enumerate() {
-                        @let report = scan.report.topics.get(index);
+                        @let report = scan.topics().get(index);
+                        @let omitted: Vec<_> = scan.report.omissions.iter().filter(|omission| omission.topic == topic.topic).collect();
+                        @let browser = View { path: ui::path("/topics", &topic.topic), ..view.clone() };
                         tr {
-                            th scope="row" { a href={ (ui::path("/topics", &topic.topic)) "?key=" (encode(key)) } { (topic.topic) } }
+                            th scope="row" { a href=(browser.with(&[("topic", ""), ("scan", ""), ("cancel", "")])) { (topic.topic) } }
                             td .number { (report.map_or(0, |report| report.records.len())) }
-                            td { (searched(report)) }
-                            td { (limits(topic, report)) }
+                            td { div { (searched(view, report, &omitted)) } }
+                            td { div { (limits(topic, &omitted)) } }
                         }
                     }
                 }
             }
         }
-        p .muted { "The internal topics of processors are not searched." }
+        @if view.site.has_manifest { p .muted { "The internal topics of processors are not searched." } }
     };
     card("Topics searched", table)
 }
 
-fn searched(report: Option<&TopicReport>) -> Markup {
+fn searched(view: &View, report: Option<&TopicReport>, omitted: &[&Omission]) -> Markup {
     let Some(report) = report else { return badge(Tone::Warning, "Not searched") };
-    let partitions = units::plural(report.partitions, "partition");
+    let hiding: Vec<_> = omitted.iter().filter(|omission| omission.may_hide_matches).collect();
+    let scanned = usize::try_from(report.records_scanned).unwrap_or(usize::MAX);
     html! {
         @if let Some(why) = &report.error { (badge(Tone::Bad, "Failed")) " " (why) }
-        @else if report.next.is_some() {
-            (badge(Tone::Warning, "Partial")) " only the newest matches are shown; open the topic for older ones"
-        } @else if !report.is_finished {
+        @else if !report.is_finished {
             (badge(Tone::Warning, "Partial")) " " (units::count(report.offsets_scanned)) " of " (units::count(report.offsets)) " offsets"
-        } @else if report.undecodable > 0 {
-            (badge(Tone::Warning, "Partial")) " " (units::count(report.undecodable)) " of " (units::count(report.records_scanned))
-            " keys cannot be decoded"
+        } @else if hiding.is_empty() {
+            (badge(Tone::Good, "Complete")) " " (units::plural(scanned, "record")) " in " (units::plural(report.partitions, "partition"))
         } @else {
-            (badge(Tone::Good, "Complete")) " " (units::count(report.records_scanned))
-            @if report.records_scanned == 1 { " record in " } @else { " records in " } (partitions)
+            (badge(Tone::Warning, "Partial"))
+            @for omission in hiding {
+                " "
+                @if omission.reason == OmissionReason::Limit { "Stopped at the limit of the timeline; open the topic for more matches." }
+                @else { (omission.message) " " (omissions::uncommitted_link(view, omission)) }
+            }
         }
     }
 }
 
 /// Explains why a topic might show no record for the key even though one reached it.
-fn limits(topic: &LineageTopic, report: Option<&TopicReport>) -> Markup {
+fn limits(topic: &LineageTopic, omitted: &[&Omission]) -> Markup {
+    let notes = omitted.iter().filter(|omission| !omission.may_hide_matches);
     html! {
         @for change in &topic.key_changes {
             (ui::service_link(&change.service))
@@ -145,7 +139,6 @@ fn limits(topic: &LineageTopic, report: Option<&TopicReport>) -> Markup {
             }
         }
         @if !topic.key_changes.is_empty() { "Absence here proves nothing. " }
-        @if topic.is_compacted { "Compaction removes earlier records of a key. " }
-        @if report.is_some_and(|report| report.has_deleted_records) { "Older records have been deleted." }
+        @for omission in notes.filter(|omission| omission.reason != OmissionReason::TransactionMarker) { (omission.message) " " }
     }
 }

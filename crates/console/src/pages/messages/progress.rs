@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use crate::scans::{ScanStatus, Snapshot};
 use crate::ui::{Tone, View, notice, unavailable, units};
+use crate::zone::Zone;
 
 /// A finished scan shows its age once it is this old.
 const STALE_SECONDS: u64 = 30;
@@ -14,7 +15,7 @@ pub(crate) fn region(view: &View, scan: &Snapshot, content: &Markup) -> Markup {
     html! {
         div #scan data-poll=[poll] {
             (status(view, scan))
-            @if let Some(why) = &scan.report.registry_problem {
+            @if let Some(why) = &scan.report.scan.registry_problem {
                 (notice(Tone::Warning, html! {
                     strong { "The schema registry is unavailable, so records with a schema cannot be decoded. " } (why)
                 }))
@@ -36,8 +37,18 @@ pub(crate) fn downloads(view: &View, path: &str, scan: &Snapshot) -> Markup {
     }
 }
 
+/// The times that limit a scan, as the search has understood them, for use after a count of records.
+pub(crate) fn range(scan: &Snapshot, zone: &Zone) -> Markup {
+    let (from, to) = (scan.report.from_ms, scan.report.to_ms);
+    html! {
+        @for (word, time) in [(" from ", from), (if from.is_some() { " to " } else { " up to " }, to)] {
+            @if let Some(time) = time { (word) span .range-time { (zone.format(time)) @if zone.is_utc() { " UTC" } } }
+        }
+    }
+}
+
 fn status(view: &View, scan: &Snapshot) -> Markup {
-    let topics = &scan.report.topics;
+    let topics = scan.topics();
     let scanned: u64 = topics.iter().map(|topic| topic.offsets_scanned).sum();
     let total: u64 = topics.iter().map(|topic| topic.offsets).sum();
     let extent = format!("{} of {} offsets", units::count(scanned), units::count(total));
@@ -50,6 +61,7 @@ fn status(view: &View, scan: &Snapshot) -> Markup {
                 span #scan-extent {
                     strong { "Scanning: " } @if topics.is_empty() { "looking up offsets" } @else { (extent) }
                     ". The result is incomplete."
+                    @if scan.report.to_ms.is_some() { " Later offsets are read too, since timestamps can be out of order." }
                 }
                 noscript { a .button .small href=(view.with(&[("scan", &scan.id)])) { "Update" } }
                 a #scan-cancel .button .small href=(view.with(&[("scan", &scan.id), ("cancel", "yes")])) { "Cancel" }

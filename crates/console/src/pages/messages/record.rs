@@ -7,10 +7,13 @@ mod part;
 use maud::{Markup, html};
 use monitoring::content::{Content, MAX_UNHASHED_BYTES, bounded_json, hex};
 use monitoring::messages::DETAILS;
+use monitoring::search::TRANSACTION;
 use serde_json::Value;
 
 use self::part::PREVIEW_BYTES;
-use crate::ui::{self, Tone, badge, encode, json, units};
+use crate::search_query::DESERIALIZER_PARAMETERS;
+use crate::ui::{self, Tone, View, badge, encode, json, units};
+use crate::zone::{Zone, epoch_millis};
 
 /// The number of bytes in a hex dump of a record that has a page of its own.
 const EXPANDED_DUMP_BYTES: usize = 16_384;
@@ -28,34 +31,66 @@ pub(crate) enum Fold {
     Expanded,
 }
 
+/// How a page shows its records.
+pub(crate) struct Presentation {
+    pub(crate) fold: Fold,
+    pub(crate) zone: Zone,
+    /// The parameters that a link from a record passes on, each preceded by `&`.
+    inherited: String,
+}
+
+impl Presentation {
+    /// An unknown time zone fails a search, so no record is then shown in the default one.
+    pub(crate) fn of(view: &View) -> Self {
+        let names = ["zone", "isolation"].into_iter().chain(DESERIALIZER_PARAMETERS.map(|(name, _)| name));
+        let set = names.filter(|name| !matches!(view.get(name), "" | "auto"));
+        Self {
+            fold: if view.get("offset").is_empty() { Fold::Collapsed } else { Fold::Expanded },
+            zone: Zone::named(view.get("zone")).unwrap_or_default(),
+            inherited: set.map(|name| format!("&{name}={}", encode(view.get(name)))).collect(),
+        }
+    }
+}
+
 /// The list of records of one topic.
-pub(crate) fn list<'a>(records: impl IntoIterator<Item = &'a Value>, fold: Fold) -> Markup {
+pub(crate) fn list<'a>(records: impl IntoIterator<Item = &'a Value>, presentation: &Presentation) -> Markup {
     html! {
         div .records-head aria-hidden="true" {
-            span { "Time (UTC)" } span { "Partition:offset" } span { "Key" } span { "Value" }
+            span { "Time (" (presentation.zone.name()) ")" } span { "Partition:offset" } span { "Key" } span { "Value" }
         }
-        ol .records aria-label="Records" { @for record in records { (row(record, &html! {}, &position(record), fold)) } }
+        ol .records aria-label="Records" {
+            @for record in records { (row(record, &html! {}, &position(record), presentation)) }
+        }
     }
 }
 
 /// Renders a record as a list item. `control`, such as a checkbox, precedes it; `location` is its second column.
-pub(crate) fn row(record: &Value, control: &Markup, location: &Markup, fold: Fold) -> Markup {
-    let id = format!("record:{}:{}:{}", json::text(&record["topic"]), record["partition"], record["offset"]);
+pub(crate) fn row(record: &Value, control: &Markup, location: &Markup, presentation: &Presentation) -> Markup {
     html! {
-        li .record id=(id) {
+        li .record id=(id(record)) {
             (control)
-            details open[fold == Fold::Expanded] {
+            details open[presentation.fold == Fold::Expanded] {
                 summary {
-                    (time(&record["timestamp"]))
+                    (time(&record["timestamp"], &presentation.zone))
                     span .record-location { (location) }
                     span .record-key { (part::line(Content::key(record))) }
                     span .record-value { (preview(record)) }
                 }
-                div .record-body { (failure(record)) (columns(record, fold)) (buttons(record)) }
+                (body(record, presentation))
             }
-            (follow_link(record))
+            (follow_link(record, presentation))
         }
     }
+}
+
+/// The id of a record's element.
+pub(crate) fn id(record: &Value) -> String {
+    format!("record:{}:{}:{}", json::text(&record["topic"]), record["partition"], record["offset"])
+}
+
+/// What a record shows when it is expanded.
+pub(crate) fn body(record: &Value, presentation: &Presentation) -> Markup {
+    html! { div .record-body { (failure(record)) (columns(record, presentation.fold)) (buttons(record, presentation)) } }
 }
 
 /// The partition and the offset, such as `3:1234`.
@@ -64,10 +99,12 @@ pub(crate) fn position(record: &Value) -> Markup {
 }
 
 /// Renders an RFC 3339 timestamp as a `<time>` element.
-pub(crate) fn time(timestamp: &Value) -> Markup {
+pub(crate) fn time(timestamp: &Value, zone: &Zone) -> Markup {
     html! {
         @match timestamp.as_str() {
-            Some(text) => time datetime=(text) { (text.replace('T', " ").trim_end_matches('Z')) },
+            Some(text) => time datetime=(text) {
+                (epoch_millis(text).map_or_else(|| text.to_owned(), |millis| zone.format(millis)))
+            },
             None => span .muted { (units::UNKNOWN) },
         }
     }
@@ -149,6 +186,12 @@ fn schema(id: u64, version: &Value) -> Markup {
 
 fn labels(record: &Value) -> Markup {
     html! {
+        @match record[DETAILS][TRANSACTION].as_str() {
+            Some("aborted") => { (badge(Tone::Bad, "aborted")) " " },
+            Some("undecided") => { (badge(Tone::Warning, "commit not confirmed")) " " },
+            Some(_) => { (badge(Tone::Info, "behind an open transaction")) " " },
+            None => {},
+        }
         @if record["dead_letter"]["replayed"] == true { (badge(Tone::Good, "Replayed")) " " }
         // The dead-letter page already shows the error as a heading, so it is not repeated there.
         @if let (Some(error), Value::Null) = (record["headers"]["topology-error"].as_str(), &record["dead_letter"]) {
@@ -188,8 +231,9 @@ fn failure(record: &Value) -> Markup {
     }
 }
 
-fn buttons(record: &Value) -> Markup {
-    let link = permalink(&json::text(&record["topic"]), &record["partition"], &record["offset"]);
+fn buttons(record: &Value, presentation: &Presentation) -> Markup {
+    let link =
+        permalink(&json::text(&record["topic"]), &record["partition"], &record["offset"]) + &presentation.inherited;
     let is_small = record[DETAILS]["bytes"].as_u64().is_none_or(|bytes| bytes <= MAX_COPY_BYTES as u64);
     // The server writes the JSON, because JavaScript would round 64-bit integers.
     let copy = |value: &Value| is_small.then(|| bounded_json(value, MAX_COPY_BYTES).ok()).flatten();
@@ -216,13 +260,13 @@ fn input_text(content: Content<'_>) -> Option<String> {
     }
 }
 
-fn follow_link(record: &Value) -> Markup {
+fn follow_link(record: &Value, presentation: &Presentation) -> Markup {
     let key = input_text(Content::key(record)).filter(|key| !key.is_empty());
     // The lineage of a retried or dead-lettered record is that of its original topic.
     let topic = record["headers"]["topology-topic"].as_str().or(record["topic"].as_str()).unwrap_or_default();
     html! {
         @if let Some(key) = key {
-            a .record-follow href={ "/follow?key=" (encode(&key)) "&topic=" (encode(topic)) }
+            a .record-follow href={ "/follow?key=" (encode(&key)) "&topic=" (encode(topic)) (presentation.inherited) }
                 aria-label={ "Follow key " (key.chars().take(PREVIEW_BYTES).collect::<String>()) } { "Follow" }
         }
     }

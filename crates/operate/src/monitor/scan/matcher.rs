@@ -42,7 +42,6 @@ impl Matcher {
     }
 
     /// Sets the zone of the filter's times: it converts milliseconds on a local clock to epoch milliseconds.
-    #[expect(dead_code, reason = "the scan does not have a time zone yet")]
     pub(in crate::monitor) fn in_zone(self, zone: impl Fn(i64) -> i64 + 'static) -> Self {
         Self { filter: self.filter.map(|filter| filter.in_zone(zone)), ..self }
     }

@@ -6,11 +6,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use monitoring::search::TransactionState;
 use records::Record;
 use serde_json::Value;
 
+use super::criteria::Criteria;
 use crate::failure::Failure;
-use crate::monitor::decoding::{RecordDecoder, size};
+use crate::monitor::decoding::size;
 
 /// The order in which a scan visits records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +37,7 @@ pub(super) struct Page {
 
 struct Entry {
     record: Record,
+    transaction: Option<TransactionState>,
     decoded: Option<Arc<Value>>,
 }
 
@@ -76,27 +79,27 @@ impl Page {
     }
 
     /// Adds a match that is not [beyond](Self::is_beyond) the page.
-    pub(super) fn insert(&mut self, record: Record) {
+    pub(super) fn insert(&mut self, record: Record, transaction: Option<TransactionState>) {
         self.records += 1;
         self.bytes += size(&record);
         let entries = self.partitions.entry(record.place.partition).or_default();
-        entries.insert(self.direction.rank(record.place.offset), Entry { record, decoded: None });
+        entries.insert(self.direction.rank(record.place.offset), Entry { record, transaction, decoded: None });
         while self.records > 1 && (self.records > self.max_records || self.bytes > self.max_bytes) {
             self.evict();
         }
     }
 
     /// The decoded records, in the direction of the scan.
-    pub(super) fn records(&mut self, decoder: &mut RecordDecoder<'_>) -> Result<Vec<Arc<Value>>, Failure> {
+    pub(super) fn records(&mut self, criteria: &mut Criteria<'_>) -> Result<Vec<Arc<Value>>, Failure> {
         let mut ranked = Vec::new();
         for entries in self.partitions.values_mut() {
             // The running maximum keeps a partition in offset order, even if its timestamps are out of order.
             let mut rank = i64::MIN;
-            for Entry { record, decoded } in entries.values_mut() {
+            for Entry { record, transaction, decoded } in entries.values_mut() {
                 rank = rank.max(self.direction.time_rank(record));
                 let document = match decoded {
                     Some(document) => document,
-                    None => decoded.insert(Arc::new(decoder.detailed(record)?)),
+                    None => decoded.insert(Arc::new(criteria.document(record, *transaction)?)),
                 };
                 ranked.push((rank, Arc::clone(document)));
             }

@@ -1,18 +1,19 @@
 //! Tracks which offsets of a topic a scan has read, and which remain for the next round or the next page.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use monitoring::messages::{ScanRequest, TopicReport};
+use monitoring::omission::{Omission, OmissionReason, OmittedOffsets};
+use monitoring::search::{SearchReport, TransactionState};
+use records::Record;
 use records::internal::Tally;
-use records::partitions::PartitionId;
-use records::{Point, Record, read};
 
-use super::matcher::{Match, Matcher};
+use super::criteria::Criteria;
+use super::matcher::Match;
 use super::page::{Direction, Page};
-use crate::context::ClusterContext;
+use super::range::{LOG_START, ScanRange};
 use crate::failure::Failure;
-use crate::monitor::decoding::RecordDecoder;
+use crate::monitor::log_scan::{self, PartitionScan, Selection, omitted};
 
 /// The maximum size of the records of a scan, shared by its topics.
 const MAX_BYTES: usize = 24_000_000;
@@ -20,21 +21,27 @@ const MAX_BYTES: usize = 24_000_000;
 /// The state of a scan in one topic.
 pub(super) struct TopicProgress {
     direction: Direction,
-    partitions: BTreeMap<i32, PartitionProgress>,
+    /// The indexes of its partitions among those of all topics.
+    indexes: Range<usize>,
+    partitions: Vec<PartitionProgress>,
     page: Page,
     tally: Tally,
     /// The part of the report that is updated as the scan proceeds. `report` computes the rest.
     summary: TopicReport,
 }
 
+#[derive(Default)]
 struct PartitionProgress {
+    number: i32,
+    /// The requested offsets, including those behind an open transaction.
     requested: Range<i64>,
     /// The offsets that have not been assigned to a round yet.
     remaining: Range<i64>,
-    /// The offsets that the current round has not reached.
-    window: Range<i64>,
+    /// The end of the latest window.
+    window_end: i64,
     /// The highest time rank of the records that were read.
     reached: Option<i64>,
+    undecodable: OmittedOffsets,
     is_finished: bool,
 }
 
@@ -42,150 +49,183 @@ impl TopicProgress {
     pub(super) fn new(name: &str, request: &ScanRequest, direction: Direction, tally: Tally) -> Self {
         Self {
             direction,
-            partitions: BTreeMap::new(),
+            indexes: 0..0,
+            partitions: Vec::new(),
             page: Page::new(direction, request.limit, MAX_BYTES / request.topics.len()),
             tally,
             summary: TopicReport { topic: name.to_owned(), ..TopicReport::default() },
         }
     }
 
-    pub(super) fn name(&self) -> &str {
-        &self.summary.topic
-    }
-
-    /// Looks up the offsets to scan, and records any failure in the report.
-    pub(super) fn look_up(&mut self, context: &ClusterContext, request: &ScanRequest, from: Option<Point>) {
-        if let Err(failure) = self.try_look_up(context, request, from) {
-            self.fail(&failure);
-        }
-    }
-
-    fn try_look_up(
-        &mut self,
-        context: &ClusterContext,
-        request: &ScanRequest,
-        from: Option<Point>,
-    ) -> Result<(), Failure> {
-        let cursor = parse_cursor(&request.cursor)?;
-        let bounds = context.client.bounds(&context.select_partitions(self.name(), &request.partitions)?)?;
-        let starts = context.client.resolve(from.unwrap_or(Point::Earliest), &bounds)?;
-        for (id, bounds) in bounds {
-            let requested = match &cursor {
-                None => starts.get(&id).copied().unwrap_or(bounds.end)..bounds.end,
-                Some(cursor) => {
-                    let clamp = |offset: i64| offset.min(bounds.end).max(bounds.first);
-                    cursor.get(&id.1).map_or(0..0, |range| clamp(range.start)..clamp(range.end))
-                }
-            };
-            self.summary.has_deleted_records |= bounds.first > 0;
+    /// Appends the selections of this topic to those of the earlier topics.
+    pub(super) fn select(&mut self, own: impl Iterator<Item = Option<Selection>>, all: &mut Vec<Selection>) {
+        let first = all.len();
+        for selection in own {
             self.summary.partitions += 1;
-            self.summary.offsets += length(&requested);
-            let (remaining, is_finished) = (requested.clone(), requested.is_empty());
-            let progress = PartitionProgress { requested, remaining, window: 0..0, reached: None, is_finished };
-            self.partitions.insert(id.1, progress);
+            all.extend(selection);
         }
-        Ok(())
+        self.indexes = first..all.len();
+        let progress = |selection: &Selection| PartitionProgress {
+            number: selection.id.1,
+            requested: selection.first_offset().unwrap_or(LOG_START)..selection.end,
+            ..PartitionProgress::default()
+        };
+        self.partitions = all[first..].iter().map(progress).collect();
     }
 
-    pub(super) fn fail(&mut self, failure: &Failure) {
-        self.summary.error = Some(failure.sentence());
+    /// Records why the topic has no selections. `index` is the number of those of the earlier topics.
+    pub(super) fn fail(&mut self, why: String, index: usize) {
+        (self.summary.error, self.indexes) = (Some(why), index..index);
+    }
+
+    /// Takes over the result of the lookup.
+    pub(super) fn start(&mut self, scans: &[PartitionScan]) {
+        for (partition, scan) in self.partitions.iter_mut().zip(&scans[self.indexes.clone()]) {
+            if let Some(readable) = &scan.readable {
+                let is_open_ended = self.direction == Direction::Backward && readable.start == scan.log_start();
+                let start = if is_open_ended { LOG_START } else { readable.start };
+                partition.requested = start..partition.requested.end.min(scan.log_end());
+                partition.remaining = readable.clone();
+            }
+            partition.is_finished = partition.remaining.is_empty();
+            self.summary.offsets += length(&partition.remaining);
+            self.summary.has_deleted_records |= scan.log_start() > 0;
+        }
+    }
+
+    /// Whether all partitions of this topic come before the partition with this index.
+    pub(super) fn precedes(&self, index: usize) -> bool {
+        self.indexes.end <= index
     }
 
     pub(super) fn is_finished(&self) -> bool {
-        self.summary.error.is_some() || self.partitions.values().all(|partition| partition.is_finished)
+        self.partitions.iter().all(|partition| partition.is_finished)
     }
 
     /// Takes the next `size` offsets of each unfinished partition.
-    pub(super) fn begin_round(&mut self, size: i64) -> Vec<(PartitionId, read::Range)> {
-        let mut ranges = Vec::new();
-        for (number, partition) in self.partitions.iter_mut().filter(|(_, partition)| !partition.is_finished) {
+    pub(super) fn begin_round(&mut self, scans: &mut [PartitionScan], size: i64) {
+        let partitions = self.partitions.iter_mut().zip(&mut scans[self.indexes.clone()]);
+        for (partition, scan) in partitions.filter(|(partition, _)| !partition.is_finished) {
             let Range { start, end } = partition.remaining;
             let size = size.min(end - start);
-            (partition.window, partition.remaining) = match self.direction {
+            (scan.window, partition.remaining) = match self.direction {
                 Direction::Forward => (start..start + size, start + size..end),
                 Direction::Backward => (end - size..end, start..end - size),
             };
-            let range = read::Range { from: partition.window.start, to: Some(partition.window.end) };
-            ranges.push(((self.summary.topic.clone(), *number), range));
+            partition.window_end = scan.window.end;
         }
-        ranges
     }
 
     /// Tests a record of the current round.
     pub(super) fn offer(
         &mut self,
-        record: Record,
-        matcher: &Matcher,
-        decoder: &mut RecordDecoder<'_>,
+        index: usize,
+        record: &Record,
+        transaction: Option<TransactionState>,
+        criteria: &mut Criteria<'_>,
     ) -> Result<(), Failure> {
-        let partition = self.partitions.get_mut(&record.place.partition);
-        // Ignore records outside the window: after a log truncation, the consumer restarts from the earliest offset.
-        let Some(partition) = partition.filter(|partition| partition.window.contains(&record.place.offset)) else {
-            return Ok(());
-        };
-        partition.window.start = record.place.offset + 1;
-        partition.reached = partition.reached.max(Some(self.direction.time_rank(&record)));
+        let partition = &mut self.partitions[index - self.indexes.start];
+        partition.reached = partition.reached.max(Some(self.direction.time_rank(record)));
         self.summary.records_scanned += 1;
-        if !self.page.is_beyond(&record) {
-            match matcher.test(&record, decoder, &mut self.tally)? {
-                Match::Yes => self.page.insert(record),
-                Match::Undecodable => self.summary.undecodable += 1,
+        if !self.page.is_beyond(record) {
+            match criteria.test(record, &mut self.tally)? {
+                Match::Yes => self.page.insert(record.clone(), transaction),
+                Match::Undecodable => partition.undecodable.add(omitted(partition.number, &single(record))),
                 Match::No => {}
             }
         }
         Ok(())
     }
 
-    /// Marks partitions as finished if they cannot improve the page.
-    pub(super) fn end_round(&mut self) {
+    /// Marks partitions as finished if they have failed or cannot improve the page.
+    pub(super) fn end_round(&mut self, scans: &[PartitionScan]) {
         let threshold = self.page.threshold();
-        for (number, partition) in &mut self.partitions {
-            partition.window = 0..0;
+        for (partition, scan) in self.partitions.iter_mut().zip(&scans[self.indexes.clone()]) {
             let is_past_page = threshold.is_some() && partition.reached >= threshold;
+            let has_overflow = self.page.overflow(partition.number).is_some();
             partition.is_finished |=
-                partition.remaining.is_empty() || self.page.overflow(*number).is_some() || is_past_page;
+                partition.remaining.is_empty() || has_overflow || is_past_page || scan.is_abandoned();
         }
     }
 
-    pub(super) fn report(&mut self, decoder: &mut RecordDecoder<'_>) -> Result<TopicReport, Failure> {
-        let unread = self.partitions.values().map(|partition| length(&partition.remaining) + length(&partition.window));
-        let is_finished = self.is_finished() && self.summary.error.is_none();
-        Ok(TopicReport {
+    /// Adds the progress, the matches and the omissions of this topic to a report.
+    pub(super) fn report(
+        &mut self,
+        scans: &[PartitionScan],
+        range: &ScanRange,
+        criteria: &mut Criteria<'_>,
+        report: &mut SearchReport,
+    ) -> Result<(), Failure> {
+        let scans = &scans[self.indexes.clone()];
+        let unapplied = || self.tally.error().filter(|_| self.is_finished() && range.is_first_page());
+        let failed = || scans.iter().find_map(PartitionScan::permanent_error).map(str::to_owned);
+        let error = self.summary.error.clone().or_else(failed).or_else(unapplied);
+        let is_finished = self.is_finished() && error.is_none();
+        let left = if is_finished { self.left_for_next_page(scans) } else { Vec::new() };
+        let unread = self.partitions.iter().zip(scans).map(|(own, scan)| length(&own.remaining) + length(&scan.window));
+        report.scan.topics.push(TopicReport {
+            error,
             offsets_scanned: self.summary.offsets - unread.sum::<u64>(),
+            undecodable: self.partitions.iter().map(|partition| partition.undecodable.count).sum(),
             missing_fields: self.tally.missing_fields().iter().map(ToString::to_string).collect(),
-            error: self.summary.error.clone().or_else(|| self.tally.error().filter(|_| is_finished)),
             is_finished,
-            next: is_finished.then(|| self.cursor()).filter(|cursor| !cursor.is_empty()),
-            records: self.page.records(decoder)?,
+            next: (!left.is_empty()).then(|| range.cursor(self.rest(scans))),
+            records: self.page.records(criteria)?,
             ..self.summary.clone()
-        })
+        });
+        report.filter_warning = report.filter_warning.take().or_else(|| self.tally.warning());
+        report.omissions.extend(self.omissions(scans, left));
+        Ok(())
     }
 
-    /// The cursor of the next page: the offsets that remain in each partition.
-    fn cursor(&self) -> String {
-        let ranges = self.partitions.iter().filter_map(|(number, partition)| {
-            let rest = match (self.page.overflow(*number), self.direction) {
-                (Some(offset), Direction::Forward) => offset..partition.requested.end,
-                (Some(offset), Direction::Backward) => partition.requested.start..offset + 1,
-                (None, _) => partition.remaining.clone(),
-            };
-            (!rest.is_empty()).then(|| ScanRequest::cursor_of(*number, rest))
+    fn omissions(&self, scans: &[PartitionScan], left: Vec<OmittedOffsets>) -> Vec<Omission> {
+        let mut omissions = log_scan::omissions(scans);
+        // Deleted records are a matter for the last page of a backward scan.
+        let is_far_from_start = self.direction == Direction::Backward && !left.is_empty();
+        omissions.retain(|omission| omission.reason != OmissionReason::Retention || !is_far_from_start);
+        let undecodable = self.partitions.iter().map(|partition| partition.undecodable);
+        let undecodable: Vec<_> = undecodable.filter(|offsets| offsets.count > 0).collect();
+        for (reason, offsets) in [(OmissionReason::Undecodable, undecodable), (OmissionReason::Limit, left)] {
+            if !offsets.is_empty() {
+                omissions.push(Omission::new(&self.summary.topic, reason, offsets, None));
+            }
+        }
+        omissions.sort_by_key(|omission| omission.reason);
+        omissions
+    }
+
+    /// The readable offsets that did not fit on the page.
+    fn left_for_next_page(&self, scans: &[PartitionScan]) -> Vec<OmittedOffsets> {
+        let left = self.partitions.iter().zip(scans).filter_map(|(partition, scan)| {
+            let is_limited = !scan.is_abandoned() || self.page.overflow(partition.number).is_some();
+            let (rest, readable) = (self.rest_of(partition, scan), scan.readable.as_ref().filter(|_| is_limited)?);
+            Some(omitted(partition.number, &(rest.start.max(readable.start)..rest.end.min(readable.end))))
         });
-        ranges.collect::<Vec<_>>().join("_")
+        left.filter(|offsets| offsets.count > 0).collect()
+    }
+
+    /// The range of the next page in each partition. It includes what could not be read, which that page tries again.
+    fn rest(&self, scans: &[PartitionScan]) -> impl Iterator<Item = (i32, Range<i64>)> {
+        let rest = self.partitions.iter().zip(scans).map(|(own, scan)| (own.number, self.rest_of(own, scan)));
+        rest.filter(|(_, offsets)| !offsets.is_empty())
+    }
+
+    fn rest_of(&self, partition: &PartitionProgress, scan: &PartitionScan) -> Range<i64> {
+        let Range { start, end } = partition.requested;
+        match (self.page.overflow(partition.number), self.direction) {
+            _ if scan.readable.is_none() => start..end,
+            (Some(offset), Direction::Forward) => offset..end,
+            (None, Direction::Forward) if scan.is_abandoned() => scan.window.start..end,
+            (None, Direction::Forward) => partition.remaining.start..end,
+            (_, Direction::Backward) if scan.is_abandoned() => start..partition.window_end,
+            (Some(offset), Direction::Backward) => start..offset + 1,
+            (None, Direction::Backward) => partition.remaining.clone(),
+        }
     }
 }
 
-fn parse_cursor(text: &str) -> Result<Option<BTreeMap<i32, Range<i64>>>, Failure> {
-    if text.is_empty() {
-        return Ok(None);
-    }
-    let range = |text: &str| {
-        let (partition, offsets) = text.split_once('.')?;
-        let (start, end) = offsets.split_once('.')?;
-        Some((partition.parse().ok()?, start.parse().ok()?..end.parse().ok()?))
-    };
-    let ranges: Option<_> = text.split('_').map(range).collect();
-    ranges.map(Some).ok_or_else(|| Failure::usage("the page cursor in the URL is malformed").help("search again"))
+fn single(record: &Record) -> Range<i64> {
+    record.place.offset..record.place.offset + 1
 }
 
 fn length(range: &Range<i64>) -> u64 {

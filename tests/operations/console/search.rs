@@ -1,0 +1,225 @@
+//! Checks that a search says what it did not read, on a cluster without a manifest.
+//!
+//! * `ranges`: the start, the end and the time zone; `follow`: the timeline of a key.
+
+mod ranges;
+mod follow;
+
+use std::time::Duration;
+
+use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::client::DefaultClientContext;
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::error::KafkaError;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use rdkafka::{Message as _, Offset, TopicPartitionList};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use topology_tests::admin::block_on;
+use topology_tests::cluster::Cluster;
+use topology_tests::{binary, poll};
+
+use super::Console;
+use crate::project::TestProject;
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A cluster of three brokers with a console.
+struct Fixture {
+    console: Console,
+    producer: BaseProducer,
+    admin: AdminClient<DefaultClientContext>,
+    cluster: Cluster,
+    folder: TempDir,
+}
+
+impl Fixture {
+    fn start(topics: &[NewTopic<'_>]) -> Self {
+        let (cluster, folder) = (Cluster::start(), tempfile::tempdir().expect("a temporary directory"));
+        let admin: AdminClient<_> = cluster.client_config().create().expect("a valid client config");
+        let created = block_on(admin.create_topics(topics, &AdminOptions::new())).expect("the cluster responds");
+        assert!(created.iter().all(Result::is_ok), "{created:?}");
+        let producer = cluster.client_config().set("compression.type", "lz4").create().expect("a valid client config");
+        let console = Console::start_in(folder.path(), &["--bootstrap-servers", &cluster.servers], &[]);
+        Self { console, producer, admin, cluster, folder }
+    }
+
+    /// The result of a search, once it has ended.
+    fn search(&self, path: &str) -> Value {
+        let id = self.console.document(path)["scan"].as_str().map(str::to_owned).unwrap_or_default();
+        poll::until("the search ends", 60, || {
+            let scan = self.console.document(&format!("{path}&scan={id}"));
+            if scan["status"] == "running" { Err(scan["topics"].to_string()) } else { Ok(scan) }
+        })
+    }
+
+    /// The page of a search, once that has ended.
+    fn page(&self, path: &str) -> String {
+        let api = path.replacen("/topics", "/api/topics", 1).replacen("/follow?", "/api/follow?", 1);
+        let scan = self.search(&if path.starts_with("/topics") { api.replacen('?', "/scan?", 1) } else { api });
+        self.console.get(&format!("{path}&scan={}", scan["scan"].as_str().unwrap_or_default()), None).1
+    }
+
+    fn download_name(&self, path: &str) -> String {
+        let response = ureq::get(format!("{}{path}", self.console.address)).call().expect("the console responds");
+        response.headers()["content-disposition"].to_str().unwrap_or_default().replace("attachment; filename=", "")
+    }
+
+    /// The offsets that a plain consumer receives from partition 0.
+    fn consume(&self, topic: &str, isolation: &str) -> Vec<i64> {
+        let mut config = self.cluster.client_config();
+        config.set("group.id", "reference").set("enable.auto.commit", "false").set("enable.partition.eof", "true");
+        let consumer: BaseConsumer = config.set("isolation.level", isolation).create().expect("a valid client config");
+        consumer.assign(&at(topic, Offset::Beginning)).expect("a valid assignment");
+        let next = || match consumer.poll(TIMEOUT).expect("the cluster responds") {
+            Err(KafkaError::PartitionEOF(_)) => None,
+            message => Some(message.expect("the record is readable").offset()),
+        };
+        std::iter::from_fn(next).collect()
+    }
+}
+
+fn topic(name: &str, partitions: i32) -> NewTopic<'_> {
+    NewTopic::new(name, partitions, TopicReplication::Fixed(3)).set("retention.ms", "-1")
+}
+
+fn at(topic: &str, offset: Offset) -> TopicPartitionList {
+    let mut list = TopicPartitionList::new();
+    list.add_partition_offset(topic, 0, offset).expect("a valid offset");
+    list
+}
+
+fn send<'a>(producer: &BaseProducer, records: impl IntoIterator<Item = BaseRecord<'a, str, str>>) {
+    for record in records {
+        producer.send(record).map_err(|(error, _)| error).expect("the queue has room");
+    }
+    producer.flush(TIMEOUT).expect("the records are delivered");
+}
+
+fn record<'a>(topic: &'a str, key: &'a str) -> BaseRecord<'a, str, str> {
+    BaseRecord::to(topic).partition(0).key(key).payload("value")
+}
+
+/// A producer whose transaction has these records and is still open.
+fn transaction<'a>(
+    config: &mut rdkafka::ClientConfig,
+    records: impl IntoIterator<Item = BaseRecord<'a, str, str>>,
+) -> BaseProducer {
+    let producer: BaseProducer = config.set("transactional.id", "slow").create().expect("a valid client config");
+    producer.init_transactions(TIMEOUT).and_then(|()| producer.begin_transaction()).expect("a transaction begins");
+    send(&producer, records);
+    producer
+}
+
+fn offsets(scan: &Value) -> Vec<i64> {
+    let records = scan["records"].as_array().unwrap_or_else(|| panic!("the search has no records: {scan:#}"));
+    records.iter().filter_map(|record| record["offset"].as_i64()).collect()
+}
+
+/// The count of each reason for omitting offsets.
+fn omitted(scan: &Value) -> Value {
+    let omissions = scan["omissions"].as_array().into_iter().flatten();
+    let count =
+        |omission: &Value| (omission["reason"].as_str().unwrap_or_default().to_owned(), omission["count"].clone());
+    Value::Object(omissions.map(count).collect())
+}
+
+#[test]
+fn records_behind_an_open_transaction_are_reported_or_read_with_a_label() {
+    let fixture = Fixture::start(&[topic("orders", 1)]);
+    // The log: 0 and 1 are aborted, 2 is a marker, 3 is committed, 4 is a marker, 5 is open, and 6 is plain.
+    let producer = transaction(&mut fixture.cluster.client_config(), [record("orders", "a"), record("orders", "a")]);
+    producer.abort_transaction(TIMEOUT).and_then(|()| producer.begin_transaction()).expect("the transaction aborts");
+    send(&producer, [record("orders", "b")]);
+    producer.commit_transaction(TIMEOUT).and_then(|()| producer.begin_transaction()).expect("the transaction commits");
+    send(&producer, [record("orders", "c")]);
+    send(&fixture.producer, [record("orders", "d")]);
+
+    let committed = fixture.search("/api/topics/orders/scan?from=earliest");
+    assert_eq!(offsets(&committed), fixture.consume("orders", "read_committed"));
+    assert_eq!(omitted(&committed), json!({ "open_transaction": 2, "aborted": 2, "transaction_marker": 2 }));
+    assert_eq!(committed["is_complete"], false);
+    let all = fixture.search("/api/topics/orders/scan?from=earliest&isolation=read_uncommitted");
+    assert_eq!((offsets(&all), &all["is_complete"]), (fixture.consume("orders", "read_uncommitted"), &json!(true)));
+    let labels: Value = (0..5).map(|index| all["records"][index]["details"]["transaction"].clone()).collect();
+    assert_eq!(labels, json!(["aborted", "aborted", null, "undecided", "behind_open"]));
+
+    for (path, text) in [
+        ("/topics/orders?key=d", "An open transaction hides 2 offsets in partition 0 (offsets 5 to 6)"),
+        ("/topics/orders?key=d&isolation=read_uncommitted", "behind an open transaction"),
+        ("/follow?key=d&topic=orders", "An open transaction hides 2 offsets"),
+        ("/topics/orders?partition=0&offset=1", "This record was aborted"),
+        ("/topics/orders?partition=0&offset=2", "It holds a transaction marker"),
+        ("/topics/orders?partition=0&offset=6", "This offset is behind an open transaction"),
+        ("/topics/orders?partition=0&offset=7", "the end offset of partition 0 is 7"),
+    ] {
+        let page = fixture.page(path);
+        assert!(page.contains(text), "{path}: {page}");
+    }
+    fixture.console.wait_for_text("/topics/orders?live=yes", "An open transaction hides 2 offsets");
+    fixture.console.wait_for_text("/api/topics/orders/records", "An open transaction hides 2 offsets");
+    assert_eq!(fixture.download_name("/topics/orders/download?format=csv"), "\"orders-partial.csv\"");
+    let tail = ["topic", "tail", "orders", "--until-end", "--bootstrap-servers", &fixture.cluster.servers];
+    let tail = binary::run_with(fixture.folder.path(), &tail, &[]).expect_code(0);
+    assert!(tail.stderr.contains("pen transaction hides 2 offsets"), "{}", tail.transcript());
+
+    producer.commit_transaction(TIMEOUT).expect("the transaction commits");
+    fixture.console.wait_for_text("/topics/orders?live=yes", "3 so far");
+    assert_eq!(fixture.download_name("/topics/orders/download?format=csv"), "\"orders.csv\"");
+}
+
+#[test]
+fn deleted_and_compacted_offsets_are_told_apart() {
+    let fixture = Fixture::start(&[topic("orders", 1), topic("latest", 1).set("cleanup.policy", "compact")]);
+    send(&fixture.producer, (0..10).map(|second| record("orders", "k").timestamp(1_700_000_000_000 + second * 1000)));
+    send(&fixture.producer, ["a", "b", "a", "c", "b", "a"].map(|key| record("latest", key)));
+    let deleted = fixture.admin.delete_records(&at("orders", Offset::Offset(4)), &AdminOptions::new());
+    block_on(deleted).expect("the records are deleted");
+    fixture.cluster.fault(&["clean"]);
+
+    for (query, reasons, is_complete) in [
+        ("key=k", json!({ "retention": 4 }), true),
+        ("from=1", json!({ "deleted": 3 }), false),
+        ("from=2023-11-14T22:13:21Z", json!({ "deleted": 4 }), false),
+        ("from=2023-11-14T22:13:26Z", json!({}), true),
+        ("limit=2", json!({ "limit": 4 }), false),
+    ] {
+        let scan = fixture.search(&format!("/api/topics/orders/scan?{query}"));
+        assert_eq!((omitted(&scan), &scan["is_complete"]), (reasons, &json!(is_complete)), "{query}");
+    }
+    let compacted = fixture.search("/api/topics/latest/scan?from=earliest");
+    assert_eq!(
+        (offsets(&compacted), omitted(&compacted)),
+        (fixture.consume("latest", "read_committed"), json!({ "compacted": 3 }))
+    );
+    assert!(fixture.page("/topics/latest?partition=0&offset=1").contains("Compaction has removed it"));
+    assert!(fixture.page("/topics/orders?partition=0&offset=1").contains("below the log start offset"));
+}
+
+#[test]
+fn the_other_partitions_are_read_while_one_is_offline() {
+    let fixture = Fixture::start(&[NewTopic::new("orders", 2, TopicReplication::Variable(&[&[1], &[2]]))]);
+    send(&fixture.producer, [record("orders", "k"), record("orders", "k").partition(1)]);
+    fixture.cluster.fault(&["stop", "2"]);
+    let scan = fixture.search("/api/topics/orders/scan?key=k");
+    assert_eq!(
+        (offsets(&scan), omitted(&scan), &scan["is_complete"]),
+        (vec![0], json!({ "offline": 0 }), &json!(false))
+    );
+    assert_eq!(scan["omissions"][0]["partitions"][0]["partition"], 1);
+
+    fixture.console.wait_for_text("/topics/orders?live=yes", "no leader is available: partition 1");
+    fixture.cluster.fault(&["start", "2"]);
+    assert!(!fixture.console.wait_for_text("/topics/orders?live=yes", "2 so far").contains("no leader is available"));
+}
+
+#[test]
+fn dead_letters_behind_an_open_transaction_make_the_queue_incomplete() {
+    let project = TestProject::start();
+    let _open = transaction(&mut project.client(), [record("shop-billing-dead-letters", "k")]);
+    let console = Console::start(&project, &[]);
+    let queue = console.document("/api/dead-letters/errors")["services"][0].take();
+    assert_eq!((omitted(&queue), &queue["is_complete"]), (json!({ "open_transaction": 1 }), &json!(false)));
+    assert_eq!(console.document("/api/dead-letters")["services"][0]["is_whole"], false);
+    assert!(!console.wait_for_text("/dead-letters", "An open transaction hides").contains("No dead letters."));
+}
