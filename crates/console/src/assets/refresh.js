@@ -24,7 +24,7 @@
   };
 
   /** @param {Node} node What a node of the next response must have in common with it to replace it. */
-  const identity = (node) => `${node.nodeName}#${node.id || ""}.${node.id ? "" : (node.classList?.[0] ?? "")}`;
+  const identity = (node) => `${node.nodeName}#${node.id || ""}.${node.id ? "" : (node.classList?.[0] ?? "")}[${node.getAttribute?.("name")}]`;
 
   /** @param {Node} old @param {Node} next */
   const patch = (old, next) => {

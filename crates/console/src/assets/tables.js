@@ -14,7 +14,7 @@
     for (const cell of table.querySelectorAll(":scope > tbody > tr > *")) {
       const [text, title] = [cell.textContent, titles[cell.cellIndex] ?? ""];
       cell.toggleAttribute("data-long", LONG_WORD.test(text));
-      cell.toggleAttribute("data-wide", text.length > SHORT_TEXT);
+      cell.toggleAttribute("data-wide", text.length > SHORT_TEXT && !cell.querySelector("svg"));
       if (cell.dataset.label !== title) cell.dataset.label = title;
     }
   };

@@ -46,7 +46,7 @@ pub struct NodeOverlay {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct EdgeOverlay {
-    /// Replaces [`Edge::amount`]. Up to nine characters fit without moving any node.
+    /// Replaces [`Edge::amount`]. Up to eight characters fit without moving any node.
     pub amount: String,
     /// A second line, such as the lag; empty for none.
     pub footnote: String,

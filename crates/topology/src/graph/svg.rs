@@ -44,7 +44,7 @@ pub(super) enum Embedding {
 }
 
 pub(super) fn write(graph: &Graph, overlay: &Overlay, embedding: Embedding, direction: Direction) -> String {
-    let Blocks { flowing, apart, edges } = Blocks::of(graph, overlay);
+    let Blocks { flowing, apart, edges } = Blocks::of(graph, overlay, direction);
     let chains: Vec<Vec<usize>> = edges.iter().map(|(_, ends)| ends.to_vec()).collect();
     let edges: Vec<&Edge> = edges.into_iter().map(|(edge, _)| edge).collect();
     let label = arrows::label_size(&edges, overlay).map(|size| direction.turn(size));
@@ -109,7 +109,7 @@ struct Blocks<'g> {
 }
 
 impl<'g> Blocks<'g> {
-    fn of(graph: &'g Graph, overlay: &Overlay) -> Self {
+    fn of(graph: &'g Graph, overlay: &Overlay, direction: Direction) -> Self {
         let flow: BTreeSet<&str> = graph
             .edges
             .iter()
@@ -125,7 +125,7 @@ impl<'g> Blocks<'g> {
             if is_whole(group) {
                 places.insert(group.id, blocks.len());
                 places.extend(group.nodes.iter().map(|node| (node.id.as_str(), blocks.len())));
-                blocks.push(Block::group(group, overlay));
+                blocks.push(Block::group(group, overlay, direction));
             } else {
                 places.extend(group.nodes.iter().zip(blocks.len()..).map(|(node, index)| (node.id.as_str(), index)));
                 blocks.extend(group.nodes.iter().map(|node| Block::node(node, overlay)));

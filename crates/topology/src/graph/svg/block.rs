@@ -37,10 +37,12 @@ impl<'g> Block<'g> {
         Self { width: card.width(), height: card.height() + 2 * card.footnote_height(), content: Content::Node(card) }
     }
 
-    pub(super) fn group(group: &'g Group, overlay: &Overlay) -> Self {
+    pub(super) fn group(group: &'g Group, overlay: &Overlay, direction: Direction) -> Self {
         let title = group.title.as_deref().unwrap_or_default();
         let nodes: Vec<Block<'g>> = group.nodes.iter().map(|node| Block::node(node, overlay)).collect();
-        let columns = if nodes.len() <= 4 {
+        let columns = if direction == Direction::Down {
+            nodes.len().clamp(1, 2)
+        } else if nodes.len() <= 4 {
             nodes.len().max(1)
         } else {
             // Make the grid roughly square, which is easy to place. A card is about three times as wide as it is high.

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::block::Point;
 use super::{Embedding, Escaped, line};
-use crate::graph::text_width::{Line, lines};
+use crate::graph::text_width::{self, Line, lines};
 use crate::graph::{Health, Mark, Node, NodeKind, NodeOverlay};
 
 const NAME: Font =
@@ -51,14 +51,20 @@ pub(in crate::graph) fn kind(node: &Node, overlay: &NodeOverlay) -> &'static str
 
 impl<'g> Card<'g> {
     pub(super) fn new(node: &'g Node, overlay: NodeOverlay) -> Self {
-        let detail = lines(&overlay.detail.clone().unwrap_or_else(|| node.about()), DETAIL.size);
         let (name, footnote) = (lines(&node.label[0], NAME.size), lines(&overlay.footnote, DETAIL.size));
+        let detail = overlay.detail.clone().unwrap_or_else(|| node.about());
+        // The width of a diagram limits its scale, so a detail that would widen its card gets a line for each part.
+        let room = (widest(&name) + 2 * SIDE_PADDING).max(widest(&footnote)).max(MIN_WIDTH) - detail_padding(node);
+        let detail = if text_width::width(&detail, DETAIL.size) <= room {
+            lines(&detail, DETAIL.size)
+        } else {
+            detail.split(" · ").flat_map(|part| lines(part, DETAIL.size)).collect()
+        };
         Self { node, overlay, name, detail, footnote }
     }
 
     pub(super) fn width(&self) -> i64 {
-        let widest = |lines: &[Line]| lines.iter().map(|line| line.width).max().unwrap_or_default();
-        let details = (widest(&self.detail) + SIDE_PADDING).max(widest(&self.footnote));
+        let details = (widest(&self.detail) + detail_padding(self.node)).max(widest(&self.footnote));
         let stepped = (details + WIDTH_STEP - 1) / WIDTH_STEP * WIDTH_STEP;
         stepped.max(widest(&self.name) + 2 * SIDE_PADDING).max(MIN_WIDTH)
     }
@@ -83,9 +89,9 @@ impl<'g> Card<'g> {
         };
         let below_name = y + TOP_PADDING + self::height(&self.name, NAME);
         let content = [
-            text(&self.name, NAME, Point { x: centre, y: y + TOP_PADDING }),
-            text(&self.detail, DETAIL, Point { x: centre, y: below_name }),
-            text(&self.footnote, DETAIL, Point { x: centre, y: y + height + 4 }),
+            text(&self.name, NAME, Point { x: centre, y: y + TOP_PADDING }, width - SIDE_PADDING),
+            text(&self.detail, DETAIL, Point { x: centre, y: below_name }, width - detail_padding(node)),
+            text(&self.footnote, DETAIL, Point { x: centre, y: y + height + 4 }, width),
             icon(self.overlay.health, Point { x: x + width - radius / 3, y: y + radius / 4 }),
         ];
         let (element, attributes) = match embedding {
@@ -124,18 +130,28 @@ pub(super) fn health_attribute(health: Health) -> String {
     if health == Health::Unknown { String::new() } else { format!(" data-health=\"{}\"", health.word()) }
 }
 
+/// The padding of the detail line, on both sides together. The round ends of a topic need more.
+fn detail_padding(node: &Node) -> i64 {
+    if node.kind == NodeKind::Topic { 22 } else { 8 }
+}
+
+fn widest(lines: &[Line]) -> i64 {
+    lines.iter().map(|line| line.width).max().unwrap_or_default()
+}
+
 fn height(lines: &[Line], font: Font) -> i64 {
     i64::try_from(lines.len()).unwrap_or_default() * font.line_height
 }
 
-/// Lines of text, centred below a point.
-fn text(lines: &[Line], font: Font, Point { x, y }: Point) -> String {
+/// Lines of text, centred below a point. No line gets wider than `room`.
+fn text(lines: &[Line], font: Font, Point { x, y }: Point, room: i64) -> String {
     let mut out = String::new();
     for (line, number) in lines.iter().zip(1..) {
         let (baseline, text) = (y + number * font.line_height - 4, Escaped(&line.text));
-        // The width estimate is unreliable beyond Latin-1, so make the viewer scale such text to the estimated width.
+        // The width estimate is unreliable beyond Latin-1, and a fallback font can be a fifth wider. In both cases the
+        // viewer must scale the text to the estimated width.
         let is_latin = line.text.chars().all(|character| character <= 'ÿ');
-        let fit = if is_latin {
+        let fit = if is_latin && line.width * 6 / 5 <= room {
             String::new()
         } else {
             format!(" textLength=\"{}\" lengthAdjust=\"spacingAndGlyphs\"", line.width)
