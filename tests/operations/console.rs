@@ -10,6 +10,7 @@ mod manifest;
 mod messages;
 mod navigation;
 mod proxy;
+mod refresh;
 mod muting;
 mod search;
 mod services;
