@@ -1,4 +1,5 @@
-//! Runs the commands for records, offsets and dead letters on Apache Kafka, with SASL authentication.
+//! Runs the commands for records, offsets and dead letters on Apache Kafka, with SASL authentication, and compares the
+//! figures of the console with plain consumers there.
 
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use crate::console::Console;
+use crate::console::histories::compare_histories;
 use crate::project::TestProject;
 
 #[test]
@@ -55,6 +57,12 @@ fn records_and_offsets_on_apache_kafka() {
     assert!(controllers["voters"].as_array().is_some_and(|all| all.contains(&controllers["leader"])), "{controllers}");
     // This scenario needs several brokers. It runs here to avoid starting another cluster.
     topology_tests::scenarios::risks::an_operators_throttle_survives(&kafka.addresses()[0]);
+}
+
+#[test]
+fn the_figures_of_the_console_match_a_plain_consumer_on_apache_kafka() {
+    let mut kafka = Kafka::shared_exclusively(SharedCluster::Replicated);
+    compare_histories(&kafka.addresses().join(","), || kafka.stop(2));
 }
 
 /// Asserts that a reset fails and names the member while the group has one, and succeeds once the group is empty.

@@ -19,10 +19,11 @@ pub(super) const CARGO: &str = "cargo";
 
 /// The environment variables that scale tests up in the soak tier: more random seeds, longer runs and more process
 /// kills.
-const SOAK: [(&str, &str); 6] = [
+const SOAK: [(&str, &str); 7] = [
     ("TOPOLOGY_TEST_INPUTS", "100"),
     ("TOPOLOGY_SIMULATION", "0..500"),
     ("TOPOLOGY_SEQUENCES", "0..100"),
+    ("TOPOLOGY_TEST_HISTORIES", "0..10"),
     ("TOPOLOGY_STORM_SECONDS", "120"),
     ("TOPOLOGY_TEST_KILLS", "200"),
     ("TOPOLOGY_REGISTRY_KILLS", "200"),
