@@ -15,6 +15,7 @@
 //! * [`convert`]: conversions to and from `chrono`, `rust_decimal` and `uuid`, each behind a feature of that name.
 //! * [`duration`]: the parser of durations such as `1h30m`.
 //! * [`offset_metadata`]: the description of its flow that a processor commits with each offset.
+//! * [`flow_record`]: the description of its flow that a processor records in its changelogs.
 //! * `text`: Serde support, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
@@ -40,6 +41,7 @@ pub mod contract;
 pub mod convert;
 pub mod duration;
 pub mod offset_metadata;
+pub mod flow_record;
 #[cfg(feature = "serde")]
 pub mod text;
 #[cfg(feature = "dynamic")]

@@ -6,9 +6,11 @@
 //! all call [`PendingResults::stranded`] to decide whether a flow can continue from the offsets.
 //!
 //! The metadata has four parts: the address of the instance, the changelog ids, the list of pending results that this
-//! module writes, and the ids of `retired` changelogs.
+//! module writes, and the ids of `retired` changelogs. A stateless processor has only the last, followed by its
+//! [`sinks`]. The runtime inserts the id of the offset's topic after the changelog ids.
 
 mod retired;
+pub mod sinks;
 
 use std::collections::BTreeSet;
 
@@ -17,6 +19,8 @@ pub use retired::{RetiredChangelogs, changelog_id};
 
 /// Precedes the ids of the changelogs. Each has 16 hexadecimal digits, of which the first 8 are the [`hash`] of its name.
 pub const CHANGELOGS_LABEL: &str = " changelogs1=";
+/// The maximum number of changelog ids in the metadata, which brokers limit to 4096 bytes by default.
+pub const MAX_CHANGELOG_IDS: usize = 200;
 /// Precedes the list of pending results. The number is the format version. Earlier releases skip the label, because it
 /// is not hexadecimal.
 const PENDING_LABEL: &str = " pending2=";

@@ -2,6 +2,7 @@
 //! transactions.
 //!
 //! * [`application`]: a service's declaration and startup. [`policy`]: its start offset and error handling.
+//!   [`flow_check`]: compares the flow of a processor with its earlier flows.
 //! * [`group`]: the group member, which gives each assigned partition to a [`Route`].
 //! * [`worker`]: the loop that runs a [`Task`] for one partition. [`key_parallelism`]: several workers that divide its
 //!   keys. [`offline`]: a task outside any group. [`stateless`]: the task of a stateless flow.
@@ -17,6 +18,7 @@ pub(crate) mod application;
 pub(crate) mod enrich;
 pub(crate) mod failure;
 pub(crate) mod failure_router;
+pub(crate) mod flow_check;
 pub(crate) mod flow_settings;
 pub(crate) mod group;
 pub(crate) mod header;

@@ -29,6 +29,8 @@ mod variant {
 
 use std::fmt;
 
+use topology_codec::flow_record::FlowRecord;
+
 use crate::engine::application::{Application, common_settings};
 use crate::engine::enrich::Bounds;
 use crate::engine::failure_router::FailureTopics;
@@ -75,6 +77,15 @@ impl Processor {
     #[must_use]
     pub fn former_sinks(mut self, names: &'static [&'static str]) -> Self {
         self.application.pending.get_or_insert_default().former_sinks = prefix::topics(names);
+        self
+    }
+
+    /// Describes the flow and its place in the manifest, in the lines that `topology generate` writes. The processor
+    /// then refuses to start after an edit that would lose pending results or process records twice.
+    #[must_use]
+    pub fn flow_record(mut self, lines: &[&str]) -> Self {
+        let declared = FlowRecord::from_lines(lines.iter().copied());
+        self.application.flow = Some(FlowRecord { prefix: prefix::PREFIX.clone(), ..declared });
         self
     }
 

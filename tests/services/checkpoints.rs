@@ -479,7 +479,7 @@ fn run_admin(cluster: &dyn Servers, role: &str, (variable, request): (&str, &Val
 }
 
 /// Deletes the group, as the broker does after `offsets.retention.minutes`.
-fn delete_group(cluster: &dyn Servers, group: &str) {
+pub(crate) fn delete_group(cluster: &dyn Servers, group: &str) {
     poll::until("the group is deleted", 60, || {
         let deleted = administer(cluster, async |admin, _| admin.delete_groups(&[group], &AdminOptions::new()).await);
         match deleted.map_err(|error| error.to_string())?.remove(0) {

@@ -81,6 +81,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "census" => crate::budget::census(info("census")).run(),
         "delaying counter" => counts::counter(info("counter")).holds_back(&[("counts", "stage `seldom`")]).run(),
         "counter without counts" => counts::without_counts(info("counter")).holds_back(&[]).run(),
+        crate::flow_edits::stand_in::ROLE => crate::flow_edits::stand_in::processor(info).run(),
         "stateless counter" => counts::stateless(info("counter")).run(),
         "stateless counter once" => counts::stateless(info("counter")).exactly_once().run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),

@@ -24,6 +24,7 @@ mod exit_codes;
 mod failures;
 mod fixtures;
 mod fleet;
+mod flow_edits;
 mod flow_settings;
 mod gaps;
 mod group_protocol;
@@ -141,6 +142,16 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_backlog_does_not_starve_the_application,
         failures_reach_the_application,
         an_outbox_relays_inside_an_application,
+    }
+    flow_edits as "flow_edits::" {
+        a_holding_stage_cannot_leave_with_all_sources,
+        a_holding_stage_cannot_leave_after_the_offsets_have_expired,
+        a_removed_stage_cannot_return_after_the_offsets_have_expired,
+        a_renamed_processor_cannot_skip_pending_results,
+        a_new_group_cannot_leave_rows_in_a_compacted_topic,
+        a_sink_cannot_move_even_after_its_processor_has_dropped_it,
+        held_back_results_cannot_be_rerouted,
+        a_count_can_switch_to_other_records_but_not_to_a_copy,
     }
     evolution as "evolution::" {
         a_rolling_upgrade_converts_state_on_apache_kafka,

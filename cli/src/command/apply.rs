@@ -38,6 +38,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     };
     let PlanReport { plan, desired, observed, .. } =
         unresponsive::block_on(&connection, terminal, request.plan(&connection))?;
+    plan::refuse_conflicts(topology, &plan)?;
     let plan = if let Some(saved) = &saved {
         plan::remaining_steps(saved, plan.placed_as(saved))?
     } else {

@@ -195,6 +195,7 @@ impl Job<'_> {
                     | Notice::StageOutdated { .. }
                     | Notice::RebuildRequired { .. }
                     | Notice::ResultsStranded { .. }
+                    | Notice::RecordsRepeated { .. }
                     | Notice::StateIdentityNotChecked { .. }
                     | Notice::EmptyGroupsRemain { .. }
                     | Notice::StateSchemaChanged { .. }

@@ -7,14 +7,15 @@
 
 use std::fmt::Write as _;
 
+use super::sinks::SINKS_LABEL;
 use super::{CHANGELOGS_LABEL, hash, ids_after};
 
-/// Precedes the ids, at the end of the metadata. The number is the version of the format.
+/// Precedes the ids, after the pending results. The number is the version of the format.
 pub(super) const RETIRED_LABEL: &str = " retired1=";
 /// The maximum number of ids beside the other parts. Beyond it, the service detects stale state from checkpoints.
 const MAX_IDS: usize = 16;
 /// The maximum number of ids without other parts: more than the metadata lists for any flow.
-const MAX_IDS_ALONE: usize = 250;
+const MAX_IDS_ALONE: usize = 220;
 
 /// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and the hash of its topic id in
 /// the lower half.
@@ -59,9 +60,11 @@ impl RetiredChangelogs {
         metadata
     }
 
-    /// Whether the metadata lists only retired changelogs, which means that a stateless processor committed it.
+    /// Whether the metadata lists only retired changelogs and sinks, which means that a stateless processor committed it.
     pub fn is_only_part(metadata: &str) -> bool {
-        metadata.strip_prefix(CHANGELOGS_LABEL).is_some_and(|rest| rest.starts_with(RETIRED_LABEL))
+        metadata
+            .strip_prefix(CHANGELOGS_LABEL)
+            .is_some_and(|rest| rest.starts_with(RETIRED_LABEL) || rest.starts_with(SINKS_LABEL))
     }
 
     /// Whether the changelog with this [id](changelog_id) is retired.

@@ -7,12 +7,15 @@
 //! Every identifier that derives from a stage starts with [`PREFIX`], and no other generated name does. A stage
 //! therefore cannot collide with a current or future variable or function of generated code.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 
+use codec::flow_record::FlowRecord;
 use proc_macro2::Ident;
 use topology::Topology;
 use topology::ir::{FlowRole, Payload, Processor, TopicId};
+use topology::name::ServiceName;
 use topology::rust::{RustTypes, ident as rust_ident};
 
 use crate::events::catalog::Catalog;
@@ -29,6 +32,7 @@ pub(crate) struct Names<'a> {
     /// The views and constructor structs of the Avro types.
     pub(super) companions: Companions,
     topics: Vec<String>,
+    flow_records: OnceCell<BTreeMap<ServiceName, FlowRecord>>,
 }
 
 impl<'a> Names<'a> {
@@ -38,7 +42,12 @@ impl<'a> Names<'a> {
         let types = RustTypes::new(&topology.avro);
         let catalog = Catalog::new(topology, &types);
         let companions = Companions::new(&topology.avro, &types, &catalog.names_at_root());
-        Self { topology, types, catalog, companions, topics }
+        Self { topology, types, catalog, companions, topics, flow_records: OnceCell::new() }
+    }
+
+    /// The flow record of a processor. All are derived at once, because each depends on the whole manifest.
+    pub(super) fn flow_record(&self, service: &ServiceName) -> Option<&FlowRecord> {
+        self.flow_records.get_or_init(|| self.topology.flow_records()).get(service)
     }
 
     /// The names that a glob import of the events crate brings into scope.

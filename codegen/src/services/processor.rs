@@ -44,11 +44,7 @@ fn library(
             pub use topology_runtime::stream::Rejection;
         )
     });
-    let commands = aggregate.and_then(|_| service.reads().next()).map(|topic| {
-        let constant = names.constant(topic.value);
-        quote!(.commands(topics::#constant))
-    });
-    let sources = flow.inputs();
+    let (commands, sources) = (commands(names, service), flow.inputs());
     let enricher = flow.enricher();
     let usage = match (&enricher, aggregate) {
         (Some((name, _)), _) => format!("Implement [`{name}`] and pass it to [`run`]."),
@@ -78,6 +74,7 @@ fn library(
     let globals_on_disk =
         service.processor().is_some_and(Processor::has_globals_on_disk).then(|| quote!(.globals_on_disk()));
     let (replay_scope, holds_back) = (replay_scope(names, service), holds_back(names, service));
+    let [flow_record, declares_flow] = flow_record(names, service).unwrap_or_default();
     let stages = flow.counted();
     let others = others.iter().filter_map(|(path, _)| Some(ident(path.strip_prefix("src/")?.strip_suffix(".rs")?)));
     let others = others.map(|name| quote!(mod #name;));
@@ -113,6 +110,8 @@ fn library(
 
         #failures
 
+        #flow_record
+
         #enricher
 
         /// Runs the service until the process receives a shutdown signal or a failed record stops it.
@@ -141,6 +140,7 @@ fn library(
                 #globals_on_disk
                 #replay_scope
                 #holds_back
+                #declares_flow
                 .stages(&[#(#stages),*])
                 #(.global(topics::#globals))*
                 #(.sink(topics::#sinks))*
@@ -165,6 +165,22 @@ fn holds_back(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
         service.writes().filter_map(|topic| Some(names.topology[topic.value].was.as_ref()?.value.as_str())).collect();
     let former = (!former.is_empty()).then(|| quote!(.former_sinks(&[#(#former),*])));
     Some(quote!(#holders #former))
+}
+
+/// The constant with the flow record, and the builder call that declares it. An aggregate has none.
+fn flow_record(names: &Names<'_>, service: &Service) -> Option<[TokenStream; 2]> {
+    let lines = names.flow_record(&service.name).filter(|_| !service.is_aggregate())?.to_lines();
+    let constant = quote! {
+        /// What the processor compares with its earlier flows when it starts.
+        const FLOW_RECORD: &[&str] = &[#(#lines),*];
+    };
+    Some([constant, quote!(.flow_record(FLOW_RECORD))])
+}
+
+/// The builder call that declares the command topic of an aggregate.
+fn commands(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
+    let constant = names.constant(service.reads().next().filter(|_| service.is_aggregate())?.value);
+    Some(quote!(.commands(topics::#constant)))
 }
 
 /// The code for a service that takes a handler: the trait, the parameter, the argument, and the `Arc` that shares it.

@@ -14,7 +14,8 @@
 //! * [`replicas`]: leader elections and partition reassignments.
 //! * [`testing`]: the tests that a manifest declares.
 //! * [`monitor`]: the data that the console shows; [`schema_diff`]: the differences between two schemas.
-//! * [`text`]: making untrusted text safe to print; `git`: reading files at a revision.
+//! * [`text`]: making untrusted text safe to print; `git`: reading files at a revision;
+//!   `flow_records`: reading the flows that changelogs have recorded.
 //! * `internal`: what only the command line needs; `aliases`: the earlier names of public items.
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
 
@@ -40,6 +41,7 @@ pub mod testing;
 pub mod monitor;
 pub mod schema_diff;
 pub mod text;
+mod flow_records;
 mod git;
 #[doc(hidden)]
 pub mod internal;

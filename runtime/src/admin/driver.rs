@@ -22,6 +22,7 @@ use super::connection;
 use super::reader::MergingReader;
 use super::terminal::{self, Printable, Terminal};
 use crate::client::config;
+use crate::client::standalone::for_bulk_reads;
 use crate::engine::{Failure, RawRecord};
 use crate::processor::Processor;
 use crate::record::error::Chain;
@@ -29,7 +30,6 @@ use crate::schema::topic_schemas::SideSchemas;
 use crate::service::settings::Settings;
 use crate::service::{self, Service, ServiceError};
 use crate::streams::operator::global_table::follow::fetch_schema;
-use crate::streams::state::restore::for_bulk_reads;
 
 /// The number of records that [`Scan::next_batch`] reads.
 pub(super) const RECORDS_PER_BATCH: usize = 1000;

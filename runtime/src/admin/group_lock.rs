@@ -6,9 +6,9 @@ use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 
 use super::driver::{error, interrupted};
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// How long to wait for all partitions. Killed members stay in the group until their session times out.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);

@@ -8,9 +8,9 @@ use topology_codec::admin::Operation;
 use super::driver::{Driver, blocking, error};
 use super::reader::REQUEST_TIMEOUT;
 use super::terminal::note;
+use crate::client::standalone::QuietContext;
 use crate::librdkafka::group_members;
 use crate::service::ServiceError;
-use crate::streams::state::restore::QuietContext;
 
 /// How long the operator may take to stop the instances.
 const MANUAL_STOP_TIMEOUT: Duration = Duration::from_mins(15);

@@ -13,11 +13,11 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionLi
 use tokio::time::timeout;
 
 use super::driver::error;
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::RawRecord;
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::librdkafka::{Batch, PartitionQueue};
 use crate::service::Shutdown;
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 const BATCH_SIZE: usize = 1000;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

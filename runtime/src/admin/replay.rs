@@ -131,6 +131,7 @@ impl<'d> Replay<'d> {
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
         let recovered = blocking(|| recovery.offsets())?;
         let stranded = recovered.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata));
+        // This also derives the flow record that a swap writes, so it must run in any case.
         let stranded = stranded.or(blocking(|| recovery.outdated())?);
         let outputs = offline.application.written;
         Ok(Self {

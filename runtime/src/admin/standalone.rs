@@ -18,12 +18,12 @@ use super::driver::{Driver, blocking, error, send_line};
 use super::reader::REQUEST_TIMEOUT;
 use super::terminal::{OutputFormat, Terminal, note};
 use super::{history, repartition, replay};
+use crate::client::standalone::QuietContext;
 use crate::processor::Processor;
 use crate::processor::stateful::ReplayScope;
 use crate::record::error::Chain;
 use crate::service::settings::{Settings, SettingsError};
 use crate::service::{self, ServiceError};
-use crate::streams::state::restore::QuietContext;
 
 /// The same exit codes as the CLI's.
 const USAGE_ERROR: u8 = 2;

@@ -11,11 +11,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::block_in_place;
+use topology_codec::flow_record::FlowRecord;
 use topology_codec::offset_metadata::PendingResults;
 
 use super::Route;
 use super::enrich::{EnrichConfig, Enrichment};
 use super::failure_router::{FailureRouter, FailureTopics};
+use super::flow_check::{AddIdentities, FlowCheck};
 use super::flow_settings::FlowSettings;
 use super::group::{self, GroupHooks, Membership};
 use super::offset_metadata::OffsetMetadata;
@@ -123,6 +125,8 @@ pub(crate) struct Application<R = TaskResources> {
     pub(crate) exactly_once: bool,
     /// The declaration of the results that a processor holds back. `None` for a consumer.
     pub(crate) pending: Option<DeclaredPending>,
+    /// The description of a processor's flow. `None` in code from earlier releases.
+    pub(crate) flow: Option<FlowRecord>,
     pub(crate) stages: &'static [&'static str],
     pub(crate) enrich_config: EnrichConfig,
     /// The service's repartition topics, which no other service reads.
@@ -159,6 +163,7 @@ impl<R: Clone> Application<R> {
             concurrency: None,
             exactly_once: false,
             pending: None,
+            flow: None,
             stages: &[],
             enrich_config: EnrichConfig::default(),
             own_topics: Vec::new(),
@@ -200,6 +205,12 @@ impl<R: Clone> Application<R> {
         }
     }
 
+    /// The startup check of a processor's flow.
+    pub(crate) fn flow_check(&self, add_identities: AddIdentities) -> Option<Arc<FlowCheck>> {
+        let inputs = self.inputs.iter().map(|schemas| schemas.topic).collect();
+        Some(Arc::new(FlowCheck::new(self.flow.clone()?, inputs, add_identities)))
+    }
+
     /// Connects a producer for `topics` once they and their schemas exist; none if there are no topics.
     pub(crate) async fn connect(
         &self,
@@ -228,7 +239,8 @@ impl<R: Clone> Application<R> {
         metadata: &str,
         service: &Service,
     ) -> Result<Membership, ServiceError> {
-        let offset_metadata = Arc::new(OffsetMetadata::new(metadata));
+        let sinks = self.flow.as_ref().filter(|flow| flow.changelogs.is_empty()).map(|flow| flow.sinks.clone());
+        let offset_metadata = Arc::new(OffsetMetadata::new(metadata).with_sinks(sinks));
         let begin = |producer| {
             block_in_place(|| Transactions::begin(producer, service.shutdown(), Arc::clone(&offset_metadata)))
         };
@@ -243,6 +255,7 @@ impl<R: Clone> Application<R> {
             failure_router: producer.cloned().and_then(failure_router),
             own_topics: self.own_topics.clone(),
             pending: self.pending_results(),
+            flow_check: self.flow_check(Box::new(|_| {})),
             offset_metadata,
             hooks: GroupHooks::default(),
         })

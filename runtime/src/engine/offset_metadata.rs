@@ -2,9 +2,10 @@
 
 pub(crate) mod topic_id;
 
+use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs};
+use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs, sinks};
 
 use crate::librdkafka::TopicId;
 use topic_id::TopicIdPart;
@@ -16,12 +17,18 @@ pub(crate) struct OffsetMetadata {
     /// Empty unless the service is a stateful processor.
     own: String,
     retired: Mutex<RetiredChangelogs>,
+    /// The declared sinks, if the service is a stateless processor.
+    sinks: Option<BTreeSet<String>>,
     pub(crate) topic_ids: TopicIdPart,
 }
 
 impl OffsetMetadata {
     pub(crate) fn new(own: &str) -> Self {
         Self { own: own.to_owned(), ..Self::default() }
+    }
+
+    pub(crate) fn with_sinks(self, sinks: Option<BTreeSet<String>>) -> Self {
+        Self { sinks, ..self }
     }
 
     /// Whether the metadata describes this instance.
@@ -41,7 +48,9 @@ impl OffsetMetadata {
 
     /// The parts that all offsets have in common.
     pub(crate) fn text(&self) -> String {
-        self.retired().to_metadata(&self.own)
+        let mut text = self.retired().to_metadata(&self.own);
+        self.sinks.iter().for_each(|own| sinks::append(&mut text, own));
+        text
     }
 
     fn retired(&self) -> MutexGuard<'_, RetiredChangelogs> {

@@ -19,6 +19,7 @@ use super::forward::post;
 use super::gateway::Command;
 use crate::client::config;
 use crate::client::producer::Producer;
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::partitions::{offset_metadata, partition_of};
 use crate::producer_service::ProducerService;
 use crate::record::error::SendError;
@@ -28,7 +29,6 @@ use crate::schema::topic::Topic;
 use crate::service::token::HttpTokens;
 use crate::service::{Service, ServiceError};
 use crate::streams::query::address::InstanceAddress;
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// How long a command is retried if it was not sent or its outcome is unknown.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);

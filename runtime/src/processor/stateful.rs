@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::Processor;
 use crate::engine::Route;
+use crate::engine::flow_check::AddIdentities;
 use crate::engine::stateless::{RecordFn, StatelessTask};
 use crate::eventsourcing::event_log::EventLog;
 use crate::eventsourcing::gateway::CommandTopic;
@@ -207,6 +208,16 @@ impl Processor {
             internal: application.own_topics.clone(),
             repair: Repair { service: application.info.name, is_aggregate },
             pending: application.pending_results(),
+            flow_check: application.flow_check(self.identities_for_record()),
+        })
+    }
+
+    fn identities_for_record(&self) -> AddIdentities {
+        let Self { application, streams, .. } = self;
+        let (stores, settings, group) =
+            (streams.identities.clone(), application.enrich_config.settings.clone(), application.group);
+        Box::new(move |record| {
+            stores.iter().for_each(|store| record.add_identity((store.changelog, group), store.resolve(&settings)));
         })
     }
 }

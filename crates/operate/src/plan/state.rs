@@ -66,32 +66,31 @@ pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, con
                 .then_some(Notice::RetractionsMissing { processor, stage })
         }));
     }
-    let may_have_records =
-        |topic: &str| latest.contains_key(topic) || stores.iter().all(|store| store.changelog.as_str() != topic);
-    let topics = observed.topics.keys().map(String::as_str);
-    let changelogs: Vec<&str> =
-        topics.filter(|topic| topic.ends_with("-changelog") && may_have_records(topic)).collect();
-    notices.extend(Box::pin(pending::stranded(topology, (observed, &changelogs), connection)).await);
+    notices.extend(Box::pin(pending::conflicts(request, (observed, &latest), connection)).await);
     notices.extend(denied);
     notices
 }
 
-/// Fails if a service would refuse its state, unless the manifest allows that. `apply` does not check this, because a rebuild needs
-/// the new schemas and topics.
+/// Fails if a processor would lose results or process records twice, unless the manifest allows that. `apply` checks this too: ACLs
+/// can hide the evidence from the service, so it must not get its new topics and ACLs unnoticed.
+pub fn refuse_conflicts(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
+    let is_allowed = |processor: &str| {
+        topology.services.iter().any(|own| own.name.as_str() == processor && allows_stranded_results(topology, own))
+    };
+    let refused = plan.notices.iter().filter_map(conflict).find(|conflict| !is_allowed(conflict.processor));
+    let Some(FlowConflict { processor, consequence, reason, remedy }) = refused else { return Ok(()) };
+    Err(Failure::findings(format!("processor `{processor}` {consequence}: {reason}")).help(format!(
+        "revert the edit. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`. \
+         Then {remedy}"
+    )))
+}
+
+/// Fails if a service would refuse its state, unless the manifest allows that. `apply` checks only [conflicts](refuse_conflicts),
+/// because a rebuild needs the new schemas and topics, and the service finds the rest in its own changelogs.
 pub(super) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
     refuse_incompatible_schemas(topology, plan)?;
+    refuse_conflicts(topology, plan)?;
     for notice in &plan.notices {
-        if let Notice::ResultsStranded { processor, remedy, .. } = notice
-            && topology
-                .services
-                .iter()
-                .any(|own| own.name.as_str() == processor && !allows_stranded_results(topology, own))
-        {
-            return Err(Failure::findings(format!("processor `{processor}` would lose results")).help(format!(
-                "revert the edit. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run \
-                 `topology apply`. Then {remedy}"
-            )));
-        }
         let Notice::RebuildRequired { processor, stage, .. } = notice else { continue };
         let flows = topology.processors().filter(|(service, _)| service.name.as_str() == processor);
         let mut stages = flows.flat_map(|(_, processor)| &processor.flow);
@@ -124,6 +123,25 @@ fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), F
     )))
 }
 
+/// The fields of a notice about a flow that conflicts with an earlier one.
+struct FlowConflict<'n> {
+    processor: &'n str,
+    consequence: &'static str,
+    reason: &'n str,
+    remedy: &'n str,
+}
+
+fn conflict(notice: &Notice) -> Option<FlowConflict<'_>> {
+    let (consequence, processor, reason, remedy) = match notice {
+        Notice::ResultsStranded { processor, reason, remedy } => ("would lose results", processor, reason, remedy),
+        Notice::RecordsRepeated { processor, reason, remedy } => {
+            ("would process records twice", processor, reason, remedy)
+        }
+        _ => return None,
+    };
+    Some(FlowConflict { processor, consequence, reason, remedy })
+}
+
 /// The end of a changelog partition.
 struct ChangelogTail<'r> {
     /// The id of the schemas of the last commit, if the writer recorded one.
@@ -151,12 +169,11 @@ fn notice(store: &Store<'_>) -> Notice {
 
 /// Fails before anything is changed if a new version of a service cannot read its state, so that the old version keeps running.
 pub fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
-    for notice in &plan.notices {
-        if let Notice::ResultsStranded { processor, remedy, .. } = notice {
-            let message =
-                format!("the new version of `{processor}` would lose results; nothing was changed or restarted");
-            return Err(Failure::findings(message).help(format!("run `topology apply`, then {remedy}")));
-        }
+    if let Some(FlowConflict { processor, consequence, remedy, .. }) = plan.notices.iter().find_map(conflict) {
+        let message = format!("the new version of `{processor}` {consequence}; nothing was changed or restarted");
+        return Err(Failure::findings(message).help(format!(
+            "add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`. Then {remedy}"
+        )));
     }
     let repair = plan.notices.iter().find_map(|notice| match notice {
         Notice::StateOutdated { aggregate } => Some((aggregate, "aggregates rebuild")),

@@ -10,9 +10,9 @@ use topology::name::TopicName;
 use super::placement;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
-use crate::interrupt;
 use crate::offsets::{self, OffsetChange, Offsets, Selection};
 use crate::pause::{ChangeOptions, while_inactive};
+use crate::{flow_records, interrupt};
 
 /// A reset that has been validated but not applied.
 #[derive(Debug)]
@@ -75,6 +75,7 @@ impl<'a> ProcessorReset<'a> {
             let group = context.group(self.service.name.as_str()).map_err(incomplete)?;
             let offsets = self.start_offsets(&group).map_err(incomplete)?;
             offsets::commit(context, &group, &offsets).map_err(incomplete)?;
+            flow_records::note_reset(context, self.topology, self.service)?;
             Ok(self.report(&group, &offsets, options))
         })
     }

@@ -106,9 +106,9 @@ impl Cluster {
     /// The distinct topics and metadata of each group's committed offsets. Groups that cannot be read are omitted.
     pub(super) async fn offset_metadata(&self, names: &[&str]) -> BTreeMap<String, BTreeSet<(String, String)>> {
         let with_metadata = |offsets: OffsetResults| -> BTreeSet<(String, String)> {
-            let all =
-                offsets.into_iter().filter_map(|(partition, offset)| Some((partition.topic, offset.ok()?.metadata?)));
-            all.filter(|(_, metadata)| !metadata.is_empty()).collect()
+            let all = offsets.into_iter().filter_map(|(partition, offset)| Some((partition.topic, offset.ok()?)));
+            let all = all.filter(|(_, committed)| committed.offset.is_some());
+            all.map(|(topic, committed)| (topic, committed.metadata.unwrap_or_default())).collect()
         };
         let groups = committed(&self.admin, names).await.into_iter();
         groups.filter_map(|(name, offsets)| Some((name, with_metadata(offsets.ok()?)))).collect()

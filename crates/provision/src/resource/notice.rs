@@ -155,11 +155,20 @@ pub enum Notice {
         /// What has changed.
         reason: String,
     },
-    /// A stage was removed from a flow before it emitted all its results, so the processor will not start.
+    /// An edit would lose the pending results or the state of a stage, so the processor will not start.
     ResultsStranded {
         /// The processor.
         processor: String,
         /// Which results are affected.
+        reason: String,
+        /// What to do so that the processor can start.
+        remedy: String,
+    },
+    /// A stateful stage has a new source that repeats the records of its earlier source, so the processor will not start.
+    RecordsRepeated {
+        /// The processor.
+        processor: String,
+        /// Which stage and topics are affected.
         reason: String,
         /// What to do so that the processor can start.
         remedy: String,
@@ -517,7 +526,7 @@ impl Display for Notice {
             "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \
              when you deploy this change (add `--restart` under `topology up`)"
         ),
-        Notice::ResultsStranded { processor, reason, remedy } => {
+        Notice::ResultsStranded { processor, reason, remedy } | Notice::RecordsRepeated { processor, reason, remedy } => {
             format!("Processor {processor} will not start, because {reason}. Revert the edit, or {remedy}")
         }
         Notice::StateIdentityNotChecked { processor } => format!(

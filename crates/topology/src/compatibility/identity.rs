@@ -135,25 +135,6 @@ pub(super) fn row_holders(topology: &Topology, service: &Service) -> BTreeMap<St
     analysis.stages().filter(stores_rows).map(holders).collect()
 }
 
-/// The reason why a processor that starts with empty state would not delete the rows that an earlier processor wrote;
-/// `None` if it would delete them.
-pub(super) fn undeleted_rows(
-    (new, service): (&Topology, &Service),
-    (old, earlier): (&Topology, &Service),
-) -> Option<String> {
-    let (processor, before) = service.processor().zip(earlier.processor())?;
-    let deletions = |identity: &StateIdentity| {
-        let mut dependencies = identity.dependencies.clone();
-        dependencies.retain(|_, one| matches!(one.kind, DependencyKind::Deletions | DependencyKind::Topic));
-        StateIdentity { dependencies, ..StateIdentity::default() }
-    };
-    let recorded = old.state_identities(earlier, None);
-    new.state_identities(service, None).into_iter().find_map(|(id, own)| {
-        let stored = recorded.get(&same_stage(before, processor.stage(id))?)?;
-        deletions(&own).adopt(&deletions(stored)).err().map(|edit| edit.reason)
-    })
-}
-
 /// A copy of `old` in which the functions of each aggregation are in the same order as in `new`.
 pub(super) fn aligned(old: &Topology, new: &Topology) -> Topology {
     let mut aligned = old.clone();

@@ -88,8 +88,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         edits.retain(|(_, stage, _)| error.labels.iter().all(|label| label.location != stage.declared));
     }
     found.extend(edits.into_iter().map(|(service, stage, reason)| needs_rebuild(service, stage, &reason)));
-    found.extend(super::pending::stranded(new, &old));
-    found.extend(super::reprocessing::duplicates(new, &old));
+    found.extend(super::conflicts::between(new, &old));
     found
 }
 

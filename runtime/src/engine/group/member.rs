@@ -28,6 +28,7 @@ use super::handle::GroupHandle;
 use super::recreated::{TopicHistory, TopicIdentity};
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
+use crate::engine::flow_check::FlowCheck;
 use crate::engine::offset_metadata::OffsetMetadata;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::{OnError, Start};
@@ -61,6 +62,7 @@ pub(crate) struct Membership {
     pub(crate) own_topics: Vec<&'static str>,
     /// The results that the processor holds back, for comparison with the metadata of its committed offsets.
     pub(crate) pending: PendingResults,
+    pub(crate) flow_check: Option<Arc<FlowCheck>>,
     pub(crate) offset_metadata: Arc<OffsetMetadata>,
     pub(crate) hooks: GroupHooks,
 }
@@ -103,6 +105,7 @@ pub(crate) struct Member {
     pub(super) transactions: Option<Arc<Transactions>>,
     pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
     pub(super) pending: PendingResults,
+    pub(super) flow_check: Option<Arc<FlowCheck>>,
     pub(super) offset_metadata: Arc<OffsetMetadata>,
     on_gap: OnGap,
     protocol: GroupProtocol,
@@ -156,6 +159,7 @@ impl Member {
             transactions,
             checkpointer: membership.hooks.checkpointer,
             pending: membership.pending,
+            flow_check: membership.flow_check,
             offset_metadata: membership.offset_metadata,
             on_gap: service.settings().on_gap(),
             protocol: GroupProtocol::of(service.settings()),

@@ -22,14 +22,17 @@ use crate::service::{Service, ServiceError};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Verifies the checkpoints of a stateful processor. With `Start::Latest`, also commits the end offsets of every topic
-/// that the group has never read.
+/// Checks the flow of a processor, and verifies its checkpoints. With `Start::Latest`, also commits the end offsets of
+/// every topic that the group has never read.
 pub(crate) async fn position(
     service: &Service,
     client: &Arc<Authenticated<Client>>,
     start: Start,
     topics: &[&'static str],
 ) -> Result<(), ServiceError> {
+    if let Some(flow_check) = &client.context().flow_check {
+        flow_check.admit(service, client.context().group).await?;
+    }
     let checkpointed = verify(service, client).await?;
     if start == Start::Earliest {
         return Ok(());

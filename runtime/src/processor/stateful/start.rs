@@ -7,6 +7,7 @@ use auth::kafka::ClientConfig;
 
 use crate::client::config;
 use crate::client::producer::Producer;
+use crate::client::standalone::for_bulk_reads;
 use crate::engine::application::{self, TaskResources};
 use crate::engine::group::{self, GroupHooks};
 use crate::engine::reply::PendingReplies;
@@ -28,7 +29,7 @@ use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::local::service_error;
-use crate::streams::state::restore::{ClusterChangelogs, for_bulk_reads};
+use crate::streams::state::restore::ClusterChangelogs;
 use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::Ends;
 use crate::streams::watermark::poller;
@@ -78,6 +79,8 @@ impl Processor {
         let metadata =
             endpoints.accept_queries(streams.catalogs, guard.as_deref().filter(|_| calls.is_none()), service);
         let mut membership = application.membership(producer.as_ref(), &metadata, service)?;
+        // The checkpoints use the outcome of the check, so both must share it.
+        membership.flow_check = recovery.and_then(|recovery| recovery.flow_check()).or(membership.flow_check);
         membership.hooks = GroupHooks {
             checkpointer: guard.clone().map(|guard| guard as _),
             handle: Arc::clone(&endpoints.queries.group),

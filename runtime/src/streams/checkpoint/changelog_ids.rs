@@ -5,13 +5,12 @@
 
 use std::fmt::Write as _;
 
-use topology_codec::offset_metadata::{CHANGELOGS_LABEL, RetiredChangelogs, changelog_id, hash, ids_after};
+use topology_codec::offset_metadata::{
+    CHANGELOGS_LABEL, MAX_CHANGELOG_IDS, RetiredChangelogs, changelog_id, hash, ids_after,
+};
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use crate::librdkafka::TopicId;
-
-/// The maximum number of ids in the metadata of an offset, which brokers limit to 4096 bytes by default.
-const MAX_IN_METADATA: usize = 200;
 
 /// The [`changelog_id`] of each changelog.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,7 +33,7 @@ impl ChangelogIds {
     /// The part of the offset metadata that follows the address.
     pub(crate) fn to_metadata(&self) -> String {
         let mut text = CHANGELOGS_LABEL.to_owned();
-        for entry in self.0.iter().take(MAX_IN_METADATA) {
+        for entry in self.0.iter().take(MAX_CHANGELOG_IDS) {
             // Writing to a String cannot fail.
             write!(text, "{entry:016x}").ok();
         }
@@ -44,7 +43,7 @@ impl ChangelogIds {
     /// The changelog ids in the metadata of an offset; `None` if the list is missing or may be truncated. An empty
     /// list counts as missing, because `offsets reset` and `processors reset` write one too.
     pub(super) fn listed_in(metadata: &str) -> Option<Self> {
-        Some(Self::split(metadata).1).filter(|ids| (1..MAX_IN_METADATA).contains(&ids.0.len()))
+        Some(Self::split(metadata).1).filter(|ids| (1..MAX_CHANGELOG_IDS).contains(&ids.0.len()))
     }
 
     pub(super) fn contains(&self, changelog: &str) -> bool {

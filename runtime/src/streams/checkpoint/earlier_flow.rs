@@ -29,8 +29,13 @@ impl Recovery {
         Ok(self.refusal(ids, offsets)?.map_or(Ok(()), |reason| Err(self.layout.repair.outdated_state(&reason))))
     }
 
-    /// Why the state cannot continue from the group's offsets; `None` if it can.
+    /// Why the flow cannot continue from its state and the group's offsets; `None` if it can.
     pub(crate) fn outdated(&self) -> KafkaResult<Option<String>> {
+        if let Some(flow_check) = &self.layout.flow_check
+            && let Some(conflict) = flow_check.conflict(&self.config, &self.shutdown)?
+        {
+            return Ok(Some(conflict.to_string()));
+        }
         self.refusal(&self.changelog_ids()?, &self.probe.committed(&self.layout.inputs)?)
     }
 

@@ -147,6 +147,13 @@ pub(super) fn store_record(changelog: &'static str, partition: i32, value: Vec<u
     Broadcast { topic: changelog, partitions: partition..partition + 1, sender: (0, partition), content }
 }
 
+/// The [flow record](topology_codec::flow_record) of a changelog.
+pub(super) fn flow_record(changelog: &'static str, value: &[u8]) -> Broadcast {
+    let content = BroadcastContent::Keyed { key: topology_codec::flow_record::KEY.to_vec(), value: value.to_vec() };
+    // All tasks share this sender, so a transaction writes the record once.
+    Broadcast { topic: changelog, partitions: 0..1, sender: (0, -1), content }
+}
+
 /// Whether two ids are known to belong to different topics.
 pub(super) fn differ(one: Option<TopicId>, other: Option<TopicId>) -> bool {
     let known = |id: Option<TopicId>| id.filter(|id| *id != NO_TOPIC_ID);

@@ -1,6 +1,7 @@
 //! Verifies a service's checkpoints at startup, recovers its offsets on assignment, and records them on commit.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use rdkafka::error::KafkaResult;
 use tokio::task::spawn_blocking;
 
 use super::changelog_ids::ChangelogIds;
-use super::format::{FlowSummary, InputOffset};
+use super::format::{FlowSummary, InputOffset, flow_record};
 use super::loss::Loss;
 use super::monitor::Monitor;
 use super::placement::{Placement, StateTopics};
@@ -24,6 +25,10 @@ use crate::streams::operator::global_table::follow::join_blocking;
 /// How often a service that waits for its topics checks whether a changelog was deleted.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The flow record is repeated after this many checkpoints of stateless tasks, so that it stays near the end of the
+/// first changelog.
+const CHECKPOINTS_PER_FLOW_RECORD: usize = 50;
+
 /// The checkpoint state that all tasks of a stateful processor share.
 #[derive(Debug)]
 pub(crate) struct CheckpointGuard {
@@ -34,6 +39,8 @@ pub(crate) struct CheckpointGuard {
     pub(super) monitor: Arc<Monitor>,
     /// Caches `narrowest_placement` by the first input topic and its partition count.
     placements: Mutex<BTreeMap<(&'static str, i32), Option<Placement>>>,
+    /// The number of checkpoints that stateless tasks have written to partition 0 of the first changelog.
+    first_partition_checkpoints: AtomicUsize,
 }
 
 impl CheckpointGuard {
@@ -130,13 +137,23 @@ impl CheckpointGuard {
     /// The changelogs in `written` receive the offset with every commit.
     ///
     /// If a later flow removes a stage, it stops writing to that stage's changelog. These records then still show which
-    /// input partitions the stage depends on.
+    /// input partitions the stage depends on. That commit also writes the flow record to all changelogs.
     pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
         if end.partition_state.has_committed() {
             return;
         }
-        for changelog in self.recovery.layout.changelogs.iter().filter(|changelog| !written.contains(changelog)) {
-            acks.broadcast(self.flow.announcement(InputOffset::of(end), changelog));
+        for changelog in &self.recovery.layout.changelogs {
+            if !written.contains(changelog) {
+                acks.broadcast(self.flow.announcement(InputOffset::of(end), changelog));
+            }
+            self.record_flow(changelog, acks);
+        }
+    }
+
+    /// Adds the flow record of a changelog to a transaction.
+    pub(super) fn record_flow(&self, changelog: &'static str, acks: &mut AckTracker) {
+        if let Some(record) = self.recovery.flow_record() {
+            acks.broadcast(flow_record(changelog, record));
         }
     }
 
@@ -145,7 +162,15 @@ impl CheckpointGuard {
         let first = recovery.layout.changelogs[0];
         let partitions = recovery.probe.partitions(&[first])?.last().map_or(0, |(_, last)| last + 1);
         let monitor = Arc::new(Monitor::new(flow.changelogs.clone()));
-        Ok(Self { recovery, flow, first_changelog: (first, partitions), monitor, placements: Mutex::default() })
+        let (placements, first_partition_checkpoints) = Default::default();
+        Ok(Self {
+            recovery,
+            flow,
+            first_changelog: (first, partitions),
+            monitor,
+            placements,
+            first_partition_checkpoints,
+        })
     }
 }
 
@@ -164,7 +189,12 @@ impl Checkpointer for CheckpointGuard {
 
     fn record(&self, end: &ProcessedOffset, acks: &mut AckTracker) {
         let (first, _) = self.first_changelog;
-        acks.broadcast(self.flow.input_record(InputOffset::of(end), self.first_changelog));
+        let checkpoint = self.flow.input_record(InputOffset::of(end), self.first_changelog);
+        let count = || self.first_partition_checkpoints.fetch_add(1, Ordering::Relaxed);
+        if checkpoint.partitions.start == 0 && count().is_multiple_of(CHECKPOINTS_PER_FLOW_RECORD) {
+            self.record_flow(first, acks);
+        }
+        acks.broadcast(checkpoint);
         self.announce(end, &[first], acks);
     }
 }

@@ -10,10 +10,10 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::engine::offset_metadata::topic_id::TopicIdPart;
 use crate::librdkafka::{TopicId, TopicIds};
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 

@@ -5,7 +5,7 @@
 //! methods block.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use auth::kafka::ClientConfig;
 use rdkafka::error::KafkaResult;
@@ -18,6 +18,7 @@ use super::loss::{Loss, Repair};
 use super::placement::{Placement, StateTopics};
 use super::probe::Probe;
 use super::scan::Scan;
+use crate::engine::flow_check::FlowCheck;
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::service::{ServiceError, Shutdown};
 
@@ -31,6 +32,8 @@ pub(crate) struct Layout {
     pub(crate) internal: Vec<&'static str>,
     pub(crate) repair: Repair,
     pub(crate) pending: PendingResults,
+    /// `None` for an aggregate, and in code from earlier releases.
+    pub(crate) flow_check: Option<Arc<FlowCheck>>,
 }
 
 /// Reads the checkpoints of one processor.
@@ -59,6 +62,15 @@ impl Recovery {
     pub(crate) fn new(layout: Layout, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
         let (probe, shutdown, config) = (Probe::new(config)?, shutdown.clone(), config.clone());
         Ok(Self { layout, probe, shutdown, config, scan: Mutex::default(), added: Mutex::default() })
+    }
+
+    pub(crate) fn flow_check(&self) -> Option<Arc<FlowCheck>> {
+        self.layout.flow_check.clone()
+    }
+
+    /// The flow record to write to the changelogs, once the flow has been checked.
+    pub(super) fn flow_record(&self) -> Option<&[u8]> {
+        self.layout.flow_check.as_ref()?.record()
     }
 
     /// The offsets at which the processor continues in all its input partitions.
@@ -108,7 +120,8 @@ impl Recovery {
             (scan.checkpoints(), scan.has_state)
         };
         let is_known = |topic: &&str| checkpoints.iter().any(|checkpoint| self.covers(checkpoint, topic));
-        let (known, unknown): (Vec<&'static str>, Vec<_>) = inputs.iter().copied().partition(is_known);
+        let (known, mut unknown): (Vec<&'static str>, Vec<_>) = inputs.iter().copied().partition(is_known);
+        unknown.retain(|topic| !self.layout.flow_check.as_ref().is_some_and(|check| check.is_new_source(topic)));
         // If the group's other offsets are intact, a topic without offsets is new in the flow. Offsets that a tool has
         // set are not enough to prove that they are intact.
         let is_intact = offsets.iter().any(|offset| {

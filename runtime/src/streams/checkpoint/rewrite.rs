@@ -6,7 +6,7 @@
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
 
-use super::format::{FlowSummary, InputOffset, LogIdentity, STORE_KEY, StoreSummary, store_record};
+use super::format::{FlowSummary, InputOffset, LogIdentity, STORE_KEY, StoreSummary, flow_record, store_record};
 use super::recovery::Recovery;
 use super::task::loss;
 use crate::client::producer::{Broadcast, BroadcastContent};
@@ -67,7 +67,8 @@ impl<'r> Rewrite<'r> {
             records
         });
         let stores = self.logs.iter().map(|(tp, log)| self.store_record(*tp, *log, &Vec::new()));
-        Ok(stores.chain(inputs).filter_map(CheckpointRecord::of).collect())
+        let flows = layout.changelogs.iter().filter_map(|topic| Some(flow_record(topic, self.recovery.flow_record()?)));
+        Ok(stores.chain(inputs).chain(flows).filter_map(CheckpointRecord::of).collect())
     }
 
     /// Checkpoint records that retain the input offsets of the existing checkpoints, if there are any.

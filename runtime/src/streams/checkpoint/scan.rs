@@ -12,10 +12,10 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::format::{InputOffset, OffsetCheckpoint, is_announcement, is_reserved};
 use super::placement::{self, Placement};
+use crate::client::standalone::QuietContext;
 use crate::librdkafka::{Fetched, PartitionQueue};
 use crate::service::Shutdown;
 use crate::streams::state::evolution::is_schema_key;
-use crate::streams::state::restore::QuietContext;
 use crate::streams::watermark;
 
 /// How many partitions are read at a time. Each prefetches several megabytes.

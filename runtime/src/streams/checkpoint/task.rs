@@ -85,6 +85,10 @@ impl TaskCheckpoint {
         if let Some(guard) = &self.guard {
             let own: Vec<&str> = sizes.iter().map(|(changelog, _)| *changelog).collect();
             ends.iter().for_each(|end| guard.announce(end, &own, acks));
+            if partition == 0 {
+                // Like the identity, the flow record must stay near the end of the changelog.
+                stores.with_repeated_identity().for_each(|changelog| guard.record_flow(changelog, acks));
+            }
         }
         for (((changelog, keys), stored), log) in sizes.into_iter().zip(&mut stores.offsets).zip(&self.logs) {
             let value = flow.checkpoint(Some(StoreSummary { log: *log, keys: Some(keys) }), &self.inputs);

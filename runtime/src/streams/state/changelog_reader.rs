@@ -10,8 +10,9 @@ use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::task::spawn_blocking;
 
-use super::restore::{QuietContext, REQUEST_TIMEOUT, StandaloneConsumer, ids};
+use super::restore::{REQUEST_TIMEOUT, ids};
 use super::store::ChangeSink;
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::streams::operator::global_table::follow::join_blocking;
 

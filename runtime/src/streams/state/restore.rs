@@ -12,11 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use auth::kafka::{Authenticated, ClientConfig};
-use rdkafka::Statistics;
-use rdkafka::client::ClientContext;
-use rdkafka::config::RDKafkaLogLevel;
-use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+use auth::kafka::ClientConfig;
+use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use tokio::sync::Semaphore;
 use tokio::task::yield_now;
@@ -30,7 +27,7 @@ use super::local::position_of;
 use super::snapshot::{ChangelogPosition, Snapshot, Snapshots};
 use super::standby::Replica;
 use super::store::{IncompatibleState, Store};
-use crate::client::config;
+use crate::client::standalone::StandaloneConsumer;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::worker::TaskContext;
 use crate::librdkafka::{TopicId, TopicIds};
@@ -107,21 +104,6 @@ impl ClusterChangelogs {
     fn report_waiting(&self) {
         self.readiness.set_waiting(Need::State, "restoring state from the changelogs");
     }
-}
-
-/// Configures a consumer to read existing records as fast as possible.
-pub(crate) fn for_bulk_reads(mut config: ClientConfig) -> ClientConfig {
-    config
-        .set("enable.auto.commit", "false")
-        .set("enable.partition.eof", "true")
-        .set("statistics.interval.ms", "0")
-        // The end of a partition is signalled by an empty fetch response, which should not take the default 500 ms.
-        .set("fetch.wait.max.ms", "10")
-        // No records are processed meanwhile, so the memory is available for larger fetch queues.
-        .set("queued.min.messages", "100000")
-        .set("queued.max.messages.kbytes", "16384")
-        .set("fetch.message.max.bytes", "1048576");
-    config
 }
 
 /// Marks a partition whose state is not restored yet. The service is not ready while any such marker exists.
@@ -257,32 +239,6 @@ pub(crate) fn of_store(
         }
     });
     outcome.map_err(|_| ServiceError::Foreign { topic: changelog.to_owned() })
-}
-
-/// A client context that only forwards librdkafka's log.
-pub(crate) struct QuietContext;
-
-impl ClientContext for QuietContext {
-    fn log(&self, level: RDKafkaLogLevel, facility: &str, line: &str) {
-        config::log_line(level, facility, line);
-    }
-
-    fn error(&self, _: KafkaError, reason: &str) {
-        tracing::debug!(target: "kafka", "{reason}");
-    }
-
-    /// The default implementation would log the statistics.
-    fn stats(&self, _: Statistics) {}
-}
-
-impl ConsumerContext for QuietContext {}
-
-pub(crate) type StandaloneConsumer = Authenticated<BaseConsumer<QuietContext>>;
-
-impl QuietContext {
-    pub(crate) fn consumer(config: &ClientConfig) -> Result<StandaloneConsumer, KafkaError> {
-        config.create_with_context(Self)
-    }
 }
 
 struct PartitionRestore {

@@ -19,10 +19,9 @@ use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::Sealed;
 use super::identity::describes_values;
 use super::local::{position_of, service_error};
-use super::restore::{
-    ClusterChangelogs, QuietContext, REQUEST_TIMEOUT, RestorePositions, StandaloneConsumer, ids, of_store,
-};
+use super::restore::{ClusterChangelogs, REQUEST_TIMEOUT, RestorePositions, ids, of_store};
 use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::{Batch, PartitionQueue, TopicId};
 use crate::record::error::Chain;
 use crate::service::backoff::Backoff;

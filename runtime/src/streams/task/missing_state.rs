@@ -11,6 +11,7 @@ use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::task::spawn_blocking;
 
+use crate::client::standalone::QuietContext;
 use crate::engine::RawRecord;
 use crate::engine::partition_state::PartitionState;
 use crate::librdkafka::PartitionQueue;
@@ -18,7 +19,7 @@ use crate::record::headers::VERSION;
 use crate::service::ServiceError;
 use crate::streams::erased::AnyState;
 use crate::streams::operator::global_table::follow::join_blocking;
-use crate::streams::state::restore::{ClusterChangelogs, QuietContext, REQUEST_TIMEOUT};
+use crate::streams::state::restore::{ClusterChangelogs, REQUEST_TIMEOUT};
 
 const BATCH_SIZE: usize = 100;
 

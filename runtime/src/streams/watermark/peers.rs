@@ -15,10 +15,10 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::ends::{Ends, Snapshot};
 use super::plan::Plan;
+use crate::client::standalone::StandaloneConsumer;
 use crate::engine::{Failure, RawRecord};
 use crate::record::owned::OwnedRecord;
 use crate::schema::topic_schemas::SideSchemas;
-use crate::streams::state::restore::StandaloneConsumer;
 
 /// How many offsets are read at the end of each partition. Some of them can be transaction markers.
 const TAIL: i64 = 16;

@@ -14,10 +14,10 @@ use tokio::runtime::Handle;
 
 use super::ends::{Ends, History, Offsets, Snapshot};
 use super::peers::{FetchSchema, PeerReader};
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::record::time::milliseconds;
 use crate::service::{Service, ServiceError, Shutdown};
 use crate::streams::operator::global_table::follow::{count_within, fetch_schema};
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// The shortest time between two requests.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

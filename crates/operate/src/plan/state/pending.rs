@@ -1,48 +1,104 @@
-//! Checks the flow of each processor against the metadata of its committed offsets, as the service does when a
-//! partition is assigned.
+//! Checks the flow of each processor against the metadata of its committed offsets and the flow records in changelogs,
+//! as the service does when it starts.
 
-use codec::offset_metadata::{RetiredChangelogs, changelog_id};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, FlowRecord, History};
+use codec::offset_metadata::{PendingResults, RetiredChangelogs, changelog_id};
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use topology::Topology;
+use topology::ir::Service;
 
-/// A notice for each processor that would strand results, or use a retired changelog. If this principal cannot read the
-/// offsets, the check is left to the service.
-///
-/// Only groups that have one of the `changelogs` are queried, because the first such request makes a cluster create its
-/// offsets topic.
-pub(super) async fn stranded(
-    topology: &Topology,
-    (observed, changelogs): (&Observed, &[&str]),
+use crate::flow_records;
+use crate::plan::PlanRequest;
+use crate::plan::sample::Sample;
+
+/// The distinct topics and metadata of a group's committed offsets.
+type Offsets = BTreeSet<(String, String)>;
+
+/// A notice for each processor that would lose results, process records twice, or use an outdated changelog. If this
+/// principal cannot read the offsets, the check is left to the service. `latest` samples the declared changelogs.
+pub(super) async fn conflicts(
+    request: &PlanRequest<'_>,
+    (observed, latest): (&Observed, &Sample),
     connection: &Connection,
 ) -> Vec<Notice> {
-    let groups = topology.processors().map(|(_, processor)| processor.reading.group.as_str());
-    let groups: Vec<&str> = groups.filter(|group| changelogs.iter().any(|topic| topic.starts_with(group))).collect();
-    if groups.is_empty() {
+    let (topology, cluster) = (request.topology, crate::context::cluster(connection));
+    let mut flows = topology.flow_records();
+    let declared: BTreeSet<&str> = flows.values().flat_map(|flow| &flow.changelogs).map(String::as_str).collect();
+    let is_declared =
+        |topic: &String| topic.strip_prefix(topology.prefix()).is_some_and(|name| declared.contains(name));
+    let changelogs = observed.topics.keys().filter(|topic| topic.ends_with(CHANGELOG_SUFFIX)).cloned();
+    let (mut used, mut others): (Vec<String>, Vec<String>) = changelogs.partition(is_declared);
+    used.retain(|topic| latest.contains_key(topic));
+    others.retain(|topic| topic.starts_with(topology.prefix()));
+    let groups: Vec<&str> = topology.processors().map(|(_, processor)| processor.reading.group.as_str()).collect();
+    // Avoid a needless offset fetch, because the first one makes a cluster create its offsets topic.
+    if groups.is_empty() || (used.is_empty() && others.is_empty()) {
         return Vec::new();
     }
     let committed = provision::status::offset_metadata(connection, &groups).await.unwrap_or_default();
-    let notices = topology.processors().filter_map(|(service, processor)| {
-        let offsets = committed.get(processor.reading.group.as_str()).filter(|offsets| !offsets.is_empty())?;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_millis().try_into().unwrap_or(0));
+    let mut history = History { offsets: Vec::new(), records: sampled(latest), now };
+    used.retain(|topic| !history.records.contains_key(topic));
+    history.records.extend(flow_records::last(&cluster, used).await);
+    let mut notices = Vec::new();
+    for (service, processor) in topology.processors() {
+        let Some(offsets) = committed.get(processor.reading.group.as_str()) else { continue };
         let own = topology.pending_results(service, processor);
-        // The offsets under a renamed topic's earlier name are never overwritten.
-        let is_superseded = |name: &str| {
-            let mut sources = service.reads_as_group().map(|topic| &topology[topic.value]);
-            let renamed = sources.find(|topic| topic.was.as_ref().is_some_and(|was| was.value.as_str() == name));
-            renamed.is_some_and(|renamed| offsets.iter().any(|(topic, _)| topic == renamed.name.as_str()))
-        };
-        let outdated = |topic: &str, metadata: &str| {
-            let retired = own.inputs.contains(topic).then(|| RetiredChangelogs::of(metadata))?;
-            own.outputs.iter().find_map(|name| {
-                let id = u128::from_str_radix(observed.topics.get(name.as_str())?.id.as_deref()?, 16).ok()?;
-                retired.contains(changelog_id(name, id.to_be_bytes())).then(|| RetiredChangelogs::reason(name))
-            })
-        };
-        let reason = offsets
-            .iter()
-            .filter(|(topic, _)| !is_superseded(topic))
-            .find_map(|(topic, metadata)| own.stranded(topic, metadata).or_else(|| outdated(topic, metadata)))?;
-        Some(Notice::ResultsStranded { remedy: own.remedy(), processor: own.service, reason })
+        let offsets = current(offsets, &own, (topology, service));
+        if let Some(reason) = offsets.iter().find_map(|(topic, metadata)| refusal(&own, (topic, metadata), observed)) {
+            notices.push(Notice::ResultsStranded { remedy: own.remedy(), processor: own.service, reason });
+            continue;
+        }
+        let Some(flow) = flows.remove(&service.name).filter(|_| !service.is_aggregate()) else { continue };
+        let mut flow = FlowRecord { prefix: topology.prefix().to_owned(), ..flow };
+        history.offsets = offsets.into_iter().map(|(_, metadata)| metadata).collect();
+        if flow.needs_other_changelogs(&history) {
+            history.records.extend(flow_records::last(&cluster, std::mem::take(&mut others)).await);
+            topology.add_identities(&mut flow, Some(request.environment));
+        }
+        notices.extend(flow.continue_from(&history).conflict.map(|conflict| notice(&flow, &conflict)));
+    }
+    notices
+}
+
+/// The flow records that are in the sample.
+fn sampled(latest: &Sample) -> BTreeMap<String, FlowRecord> {
+    let records = latest.iter().filter_map(|(topic, partitions)| {
+        let last = partitions.get(&0)?.iter().rfind(|record| record.key.as_deref() == Some(codec::flow_record::KEY))?;
+        Some((topic.clone(), FlowRecord::read(last.value.as_deref()?)?))
     });
-    notices.collect()
+    records.collect()
+}
+
+/// The offsets from which a processor would continue. Those under a renamed topic's earlier name are never overwritten.
+fn current(offsets: &Offsets, own: &PendingResults, (topology, service): (&Topology, &Service)) -> Offsets {
+    let is_superseded = |name: &str| {
+        let mut sources = service.reads_as_group().map(|topic| &topology[topic.value]);
+        let renamed = sources.find(|topic| topic.was.as_ref().is_some_and(|was| was.value.as_str() == name));
+        renamed.is_some_and(|renamed| offsets.iter().any(|(topic, _)| topic == renamed.name.as_str()))
+    };
+    offsets.iter().filter(|(topic, _)| own.inputs.contains(topic) && !is_superseded(topic)).cloned().collect()
+}
+
+/// Why a flow cannot continue from one offset.
+fn refusal(own: &PendingResults, (topic, metadata): (&str, &str), observed: &Observed) -> Option<String> {
+    let retired = RetiredChangelogs::of(metadata);
+    own.stranded(topic, metadata).or_else(|| {
+        own.outputs.iter().find_map(|name| {
+            let id = u128::from_str_radix(observed.topics.get(name.as_str())?.id.as_deref()?, 16).ok()?;
+            retired.contains(changelog_id(name, id.to_be_bytes())).then(|| RetiredChangelogs::reason(name))
+        })
+    })
+}
+
+fn notice(flow: &FlowRecord, conflict: &Conflict) -> Notice {
+    let (processor, reason, remedy) = (flow.service.clone(), conflict.to_string(), flow.remedy(conflict));
+    match conflict {
+        Conflict::Repeated(_) => Notice::RecordsRepeated { processor, reason, remedy },
+        _ => Notice::ResultsStranded { processor, reason, remedy },
+    }
 }

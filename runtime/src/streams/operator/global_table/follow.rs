@@ -12,6 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::{GlobalTable, Globals};
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::PartitionQueue;
 use crate::schema::registry::{Registry, RegistryError};
@@ -21,7 +22,6 @@ use crate::service::drops::DropReason;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::{Need, Readiness};
 use crate::service::{Service, Shutdown};
-use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 const BATCH_SIZE: usize = 1000;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

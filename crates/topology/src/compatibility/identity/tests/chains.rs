@@ -35,7 +35,7 @@ fn expect_one(old: &[&str], new: &[&str], parts: &[&str]) {
 fn a_stateful_stage_cannot_switch_to_a_topic_that_repeats_its_records() {
     let [direct, chained, sibling] = ["a", "y", "z"].map(|source| processor("p", source, COUNT, "x"));
     let (copy, other) = (processor("q", "a", COPY, "y"), processor("r", "a", COPY, "z"));
-    let refusal = ["Error: stage `middle` of `p` would process records twice", "`topology processors reset p`"];
+    let refusal = ["Error: processor `p` would process records twice", "stage `middle`", "`topology replay p`"];
     expect_one(&[&direct], &[&chained, &copy], &refusal);
     expect_one(&[&direct, &copy], &[&chained, &copy], &refusal);
     expect_one(&[&chained, &copy], &[&direct], &refusal);
@@ -71,13 +71,22 @@ fn held_back_results_must_reach_the_sink_of_a_downstream_processor() {
 }
 
 #[test]
-fn the_remedy_for_a_moved_sink_resets_the_processors_that_newly_feed_it() {
+fn a_moved_sink_is_refused_by_each_processor_that_has_to_compute_its_results_again() {
     let (old, rest) = (processor("p", "a", HOLD, "x"), processor("p", "a", COPY, "y"));
     let [beside, behind] = ["a", "y"].map(|source| processor("q", source, HOLD, "x"));
-    expect_one(&[&old], &[&rest, &beside], &["run `topology processors reset q` before"]);
-    expect_one(
-        &[&old],
-        &[&rest, &behind],
-        &["run `topology processors reset p` and `topology processors reset q` before"],
-    );
+    expect_one(&[&old], &[&rest, &beside], &["takes over a sink of group `shop-p`", "`topology processors reset q`"]);
+    let found = reported(&[&old], &[&rest, &behind]);
+    assert!(matches!(&found[..], [p, q] if p.contains("reset p") && q.contains("reset q")), "{found:?}");
+    assert_eq!(reported(&[&old], &[&old, &beside]), [""; 0]);
+}
+
+#[test]
+fn a_renamed_topic_is_neither_a_new_source_nor_a_new_sink() {
+    let manifest = [TOPICS, &processor("q", "a", HOLD, "y"), &processor("p", "y", COUNT, "x")].concat();
+    let renamed = manifest
+        .replace("y: *t", "w: { <<: *t, was: y }")
+        .replace(": y }\n      ", ": w }\n      ")
+        .replace("sink: y", "sink: w");
+    let [old, new] = [manifest, renamed].map(|manifest| load(&manifest, &str::to_owned));
+    assert_eq!(findings(&new, &old, &[Severity::Error]), [""; 0]);
 }

@@ -106,7 +106,7 @@ fn lint_finds_a_sink_that_moves_to_another_processor() {
     let other = "  other: { flow: { s: { source: middle }, out: { from: s, sink: events } } }\n";
     let found = findings(&loaded(&(rest + other)), &old, &[Severity::Error]);
     assert!(
-        matches!(&found[..], [error] if error.contains("`held`") && error.contains("Another processor")),
+        matches!(&found[..], [own, other] if own.contains("`held`") && other.contains("takes over a sink")),
         "{found:?}"
     );
 }
@@ -120,7 +120,7 @@ fn lint_finds_a_sink_that_outlives_its_processor() {
         &old,
         &[Severity::Error],
     );
-    assert!(matches!(&found[..], [error] if error.contains("removing processor `second`")), "{found:?}");
+    assert!(matches!(&found[..], [error] if error.contains("a sink of group `shop-second`")), "{found:?}");
     assert_eq!(findings(&loaded(&flow("s: { to_stream: a }", "middle")), &old, &[Severity::Error]), [""; 0]);
 }
 
@@ -141,7 +141,7 @@ fn a_new_group_does_not_hide_an_edit_that_leaves_rows_or_pending_results() {
         (errors(&held, &held, "latest"), "stage `held` has held back"),
     ] {
         assert!(
-            matches!(&found[..], [error] if error.contains("replaces group") && error.contains(cause)),
+            matches!(&found[..], [error] if error.contains("takes over a sink") && error.contains(cause)),
             "{found:?}"
         );
     }

@@ -1,0 +1,158 @@
+//! The description of its whole flow that a stateful processor records in partition 0 of each changelog.
+//!
+//! The identity of a store protects that store, and the [offset metadata](crate::offset_metadata) protects the inputs
+//! that a flow still reads. Neither covers an edit that replaces the sources, the group or the writer of a topic, or
+//! that spans several processors. A changelog outlives all of these, so it records the flow and its place in the
+//! manifest. `lint --against`, `plan` and the service all call [`FlowRecord::conflict`] to compare two flows.
+//!
+//! All names are those of the manifest, without the prefix of the environment.
+//!
+//! * `format`: the lines of a record.
+//! * `graph`: follows records from topic to topic.
+//! * `conflict`: compares a flow with earlier ones.
+//! * `history`: finds the earlier flows among the offsets and records of a cluster.
+//! * `search`: finds the last record in a changelog.
+
+mod format;
+mod graph;
+mod conflict;
+mod history;
+mod search;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use conflict::{Conflict, SourceSwitch};
+pub use graph::TopicGraph;
+pub use history::{Continuation, History};
+pub use search::TailSearch;
+
+use crate::offset_metadata::PendingResults;
+#[cfg(feature = "admin")]
+use crate::state_identity::{DependencyKind, StateIdentity};
+
+/// The record key of a [`FlowRecord`]. It shares the prefix of recorded offsets, which earlier releases skip during a
+/// restore.
+pub const KEY: &[u8] = b"\xff\xfftopology-offsets-flow";
+
+/// The suffix of every changelog's name.
+pub const CHANGELOG_SUFFIX: &str = "-changelog";
+
+/// What a processor reads, stores and writes, and how its topics relate to those of other processors.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FlowRecord {
+    /// The name of the topology.
+    pub topology: String,
+    /// The name of the processor.
+    pub service: String,
+    /// Its consumer group.
+    pub group: String,
+    /// Whether it has `start: latest`.
+    pub starts_at_end: bool,
+    /// The declared topics that it reads as a member of its group.
+    pub sources: BTreeSet<String>,
+    /// The declared topics that it writes.
+    pub sinks: BTreeSet<String>,
+    /// Its changelogs.
+    pub changelogs: BTreeSet<String>,
+    /// The [holders](PendingResults::holders) of its pending results.
+    pub holders: BTreeSet<(String, String)>,
+    /// Pairs of a stage that accumulates records, and a source of those records.
+    pub stage_sources: BTreeSet<(String, String)>,
+    /// The links between all topics that share an origin with its sources, and the links into and from its sinks.
+    pub links: BTreeSet<Link>,
+    /// The current name of each renamed topic, by its earlier name.
+    pub renames: BTreeMap<String, String>,
+    /// The prefix of its environment. The manifest does not determine this field and the following ones.
+    pub prefix: String,
+    /// For each store, by the name of its changelog after the group, the part of its identity that decides which rows
+    /// it deletes.
+    pub deletions: BTreeMap<String, String>,
+    /// When the writer of the record started, in milliseconds since the Unix epoch.
+    pub started: i64,
+    /// The sources of its earlier flows. The group may still have offsets in them.
+    pub former_sources: BTreeSet<String>,
+    /// The holders that were removed together with their sink, each with the time of the removal.
+    pub removed_holders: BTreeMap<(String, String), i64>,
+    /// The groups that were reset after the changelog was abandoned, and may therefore ignore this record.
+    pub reset_groups: BTreeSet<String>,
+}
+
+/// A pair of topics, of which a processor derives the second from the first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Link {
+    /// The topic that the processor reads.
+    pub input: String,
+    /// The topic that it writes.
+    pub output: String,
+    /// Its consumer group.
+    pub group: String,
+    /// Whether it has `start: latest`.
+    pub starts_at_end: bool,
+}
+
+impl FlowRecord {
+    /// Adds the identity of a store. `changelog` and `group` are both declared names, or both names on the cluster.
+    #[cfg(feature = "admin")]
+    pub fn add_identity(&mut self, (changelog, group): (&str, &str), identity: StateIdentity) {
+        let mut dependencies = identity.dependencies;
+        dependencies.retain(|_, one| matches!(one.kind, DependencyKind::Deletions | DependencyKind::Topic));
+        if let Some(store) = changelog.strip_prefix(group).filter(|_| !dependencies.is_empty())
+            && let Ok(json) = serde_json::to_string(&StateIdentity { dependencies, ..StateIdentity::default() })
+        {
+            self.deletions.insert(store.to_owned(), json);
+        }
+    }
+
+    /// Tells the user how to start this flow despite a [`Conflict`].
+    pub fn remedy(&self, conflict: &Conflict) -> String {
+        let service = &self.service;
+        match conflict {
+            Conflict::Repeated(SourceSwitch { to, .. }) => format!(
+                "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds the state \
+                 from `{to}`. `topology processors reset {service}` does so too, but repeats earlier results"
+            ),
+            _ => self.pending().remedy(),
+        }
+    }
+
+    /// Whether `other` was recorded for the same manifest and environment.
+    pub fn shares_manifest_with(&self, other: &Self) -> bool {
+        (&self.topology, &self.prefix) == (&other.topology, &other.prefix)
+    }
+
+    fn pending(&self) -> PendingResults {
+        PendingResults {
+            service: self.service.clone(),
+            has_state: !self.changelogs.is_empty(),
+            outputs: &self.sinks | &self.changelogs,
+            holders: self.holders.clone(),
+            ..PendingResults::default()
+        }
+    }
+
+    /// A copy of `earlier` in which the topics have the names that this flow uses.
+    fn with_current_names(&self, earlier: &Self) -> Self {
+        let name = |topic: &String| self.renames.get(topic).unwrap_or(topic).clone();
+        let names = |topics: &BTreeSet<String>| topics.iter().map(name).collect();
+        let held = |(topic, holder): &(String, String)| (name(topic), holder.clone());
+        let link = |link: &Link| Link { input: name(&link.input), output: name(&link.output), ..link.clone() };
+        Self {
+            sources: names(&earlier.sources),
+            sinks: names(&earlier.sinks),
+            holders: earlier.holders.iter().map(held).collect(),
+            stage_sources: earlier.stage_sources.iter().map(|(stage, topic)| (stage.clone(), name(topic))).collect(),
+            links: earlier.links.iter().map(link).collect(),
+            former_sources: names(&earlier.former_sources),
+            removed_holders: earlier.removed_holders.iter().map(|(holder, time)| (held(holder), *time)).collect(),
+            ..earlier.clone()
+        }
+    }
+
+    /// Whether this flow's manifest has a processor in `group` that writes `topic`.
+    fn knows_writer(&self, group: &str, topic: &str) -> bool {
+        self.links.iter().any(|link| link.group == group && link.output == topic)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,197 @@
+//! Decides whether a flow can follow the earlier flows of its manifest.
+//!
+//! Pending results must reach their topics for as long as any processor writes those topics, and no record may reach a
+//! store twice. A source that is only added is accepted: a fresh computation would also read both topics.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use super::{FlowRecord, Link, TopicGraph};
+use crate::offset_metadata::{PendingResults, RetiredChangelogs, rows_of};
+#[cfg(feature = "admin")]
+use crate::state_identity::StateIdentity;
+
+/// Why a flow cannot start. `Display` gives the reason as a clause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Conflict {
+    /// Pending results of its earlier flow would not reach a topic that it writes.
+    Stranded(String),
+    /// They would not reach a topic that it feeds through other processors.
+    Rerouted(String),
+    /// It writes a topic in place of another processor, whose pending results it lacks.
+    TakenOver {
+        /// The consumer group of that processor.
+        group: String,
+        /// Which results are affected.
+        reason: String,
+    },
+    /// A stage would process records twice.
+    Repeated(SourceSwitch),
+    /// This changelog belongs to a stage that was removed and has returned.
+    Outdated(String),
+    /// A store was removed, and the offsets have expired. Its changelog may have the only copy of some of them.
+    LostCheckpoint,
+}
+
+/// A stateful stage that no longer reads one topic, and instead reads another whose records have the same origin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SourceSwitch {
+    /// The stage.
+    pub stage: String,
+    /// Its earlier source.
+    pub from: String,
+    /// Its new source.
+    pub to: String,
+    /// A topic that the records of both come from.
+    pub origin: String,
+}
+
+impl FlowRecord {
+    /// Why this flow cannot start; `None` if it can. `earlier` is the last flow of its group, unless the group is new.
+    /// `others` are the last flows of other groups.
+    pub fn conflict(&self, earlier: Option<&Self>, others: &[&Self]) -> Option<Conflict> {
+        let earlier = earlier.map(|earlier| self.with_current_names(earlier));
+        let own = earlier.as_ref().and_then(|earlier| self.conflict_in_group(earlier));
+        own.or_else(|| self.takeover(earlier.as_ref(), others))
+    }
+
+    /// A new source that `start: latest` protects only if it is filled before this flow starts.
+    pub fn racing_source(&self, earlier: &Self) -> Option<SourceSwitch> {
+        let earlier = self.with_current_names(earlier);
+        let before = TopicGraph::upstream(&earlier.links);
+        let is_unfilled = |switch: &SourceSwitch| {
+            before.reachable([switch.to.as_str()]).is_disjoint(&before.reachable([switch.from.as_str()]))
+        };
+        self.switches(&earlier).into_iter().filter(|_| self.starts_at_end).find(is_unfilled)
+    }
+
+    fn conflict_in_group(&self, earlier: &Self) -> Option<Conflict> {
+        if let Some(reason) = self.pending().stranded_among(pairs(&earlier.holders)) {
+            return Some(Conflict::Stranded(reason));
+        }
+        if let Some(reason) = self.chained().stranded_among(pairs(&earlier.chained().holders)) {
+            return Some(Conflict::Rerouted(reason));
+        }
+        // `start: latest` does not apply to a topic in which the group has offsets.
+        let is_read = |switch: &SourceSwitch| !self.starts_at_end || earlier.former_sources.contains(&switch.to);
+        self.switches(earlier).into_iter().find(is_read).map(Conflict::Repeated)
+    }
+
+    /// The sinks and the buffering stages, extended to the topics that other processors derive from those sinks. Output
+    /// rows are omitted, because the identity of a downstream table protects them.
+    fn chained(&self) -> PendingResults {
+        let downstream = TopicGraph::downstream(&self.links);
+        let outputs = downstream.reachable(self.sinks.iter().map(String::as_str));
+        let mut holders = BTreeSet::new();
+        for (topic, holder) in pairs(&self.holders).filter(|(_, holder)| !has_rows(holder)) {
+            holders.extend(downstream.reachable([topic]).into_iter().map(|it| (it.to_owned(), holder.to_owned())));
+        }
+        PendingResults { outputs: outputs.into_iter().map(str::to_owned).collect(), holders, ..Default::default() }
+    }
+
+    fn switches(&self, earlier: &Self) -> Vec<SourceSwitch> {
+        // A new link passes on the existing records of its input only if it reads that topic from the beginning.
+        let backfills = self.links.iter().filter(|link| {
+            let has_offsets = |known: &Link| (&known.group, &known.input) == (&link.group, &link.input);
+            !link.starts_at_end && !earlier.links.iter().any(has_offsets)
+        });
+        let mut found = Vec::new();
+        let after = TopicGraph::upstream(earlier.links.iter().chain(backfills));
+        let before = TopicGraph::upstream(&earlier.links);
+        for (stage, from) in earlier.stage_sources.difference(&self.stage_sources) {
+            let processed = before.reachable([from.as_str()]);
+            for (_, to) in self.stage_sources.iter().filter(|(own, to)| own == stage && !earlier.sources.contains(to)) {
+                if let Some(origin) = after.reachable([to.as_str()]).intersection(&processed).next() {
+                    let (stage, from, to) = (stage.clone(), from.clone(), to.clone());
+                    found.push(SourceSwitch { stage, from, to, origin: (*origin).to_owned() });
+                }
+            }
+        }
+        found
+    }
+
+    fn takeover(&self, earlier: Option<&Self>, others: &[&Self]) -> Option<Conflict> {
+        let is_new = |topic: &&String| earlier.is_none_or(|earlier| !earlier.sinks.contains(*topic));
+        let new_sinks: Vec<&String> = self.sinks.iter().filter(is_new).collect();
+        let others = others.iter().filter(|other| !new_sinks.is_empty() && other.group != self.group);
+        let others: Vec<Self> = others.map(|other| self.with_current_names(other)).collect();
+        others.iter().find_map(|other| {
+            let is_taken = |topic: &String| {
+                let has_replaced = |later: &Self| {
+                    later.started > other.started
+                        && later.sinks.contains(topic)
+                        && !later.knows_writer(&other.group, topic)
+                };
+                new_sinks.contains(&topic)
+                    && !self.knows_writer(&other.group, topic)
+                    && !other.knows_writer(&self.group, topic)
+                    && !others.iter().any(has_replaced)
+            };
+            let holders = other.holders.iter().chain(other.removed_holders.keys());
+            let holders: BTreeSet<_> = holders.filter(|(topic, _)| is_taken(topic)).cloned().collect();
+            let reason = if earlier.is_none() && self.recomputes(other) {
+                self.undeleted_rows(other, &holders)
+            } else {
+                PendingResults { holders: BTreeSet::new(), ..self.pending() }.stranded_among(pairs(&holders))
+            };
+            Some(Conflict::TakenOver { group: other.group.clone(), reason: reason? })
+        })
+    }
+
+    /// Whether a new group with this flow computes the results of a removed processor again. If that processor remains,
+    /// its sink has moved, and a recomputation would repeat results without notice.
+    fn recomputes(&self, other: &Self) -> bool {
+        !self.starts_at_end && self.links.iter().all(|link| link.group != other.group)
+    }
+
+    /// A processor that starts with empty state deletes only the rows that it has written itself.
+    fn undeleted_rows(&self, other: &Self, holders: &BTreeSet<(String, String)>) -> Option<String> {
+        let mut rows = pairs(holders).filter(|(_, holder)| has_rows(holder)).peekable();
+        rows.peek()?;
+        let reason = self.pending().stranded_among(rows);
+        #[cfg(feature = "admin")]
+        let reason = reason.or_else(|| {
+            self.deletions.iter().find_map(|(store, own)| {
+                let read = |json: &str| serde_json::from_str::<StateIdentity>(json).ok();
+                read(own)?.adopt(&read(other.deletions.get(store)?)?).err().map(|edit| edit.reason)
+            })
+        });
+        // Without that feature, this flow has no stores to compare.
+        #[cfg(not(feature = "admin"))]
+        let _ = other;
+        reason
+    }
+}
+
+impl Conflict {
+    /// What the processor would do if it started, as a predicate.
+    pub fn consequence(&self) -> &'static str {
+        if matches!(self, Self::Repeated(_)) { "would process records twice" } else { "would lose results" }
+    }
+}
+
+impl fmt::Display for Conflict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Stranded(reason) | Self::Rerouted(reason) => f.write_str(reason),
+            Self::TakenOver { group, reason } => write!(f, "it takes over a sink of group `{group}`, and {reason}"),
+            Self::Repeated(SourceSwitch { stage, from, to, origin }) => write!(
+                f,
+                "the source of stage `{stage}` changes from topic `{from}` to `{to}`, which repeats records of `{origin}` that its \
+                 state already includes"
+            ),
+            Self::Outdated(changelog) => f.write_str(&RetiredChangelogs::reason(changelog)),
+            Self::LostCheckpoint => f.write_str(
+                "the flow no longer has a state store of its last checkpoint, and the group's offsets have expired or were reset",
+            ),
+        }
+    }
+}
+
+fn pairs(holders: &BTreeSet<(String, String)>) -> impl Iterator<Item = (&str, &str)> {
+    holders.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str()))
+}
+
+fn has_rows(holder: &str) -> bool {
+    holder.starts_with(&rows_of(""))
+}

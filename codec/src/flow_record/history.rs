@@ -1,0 +1,155 @@
+//! Decides from the offsets and the flow records of a cluster which flows have run before, for `plan` and the service.
+//!
+//! The last flow of a group is the one in its own changelogs. Without such a record, it is the one in the changelogs that
+//! the group has abandoned, unless a stateless flow or a reset has committed offsets since. Offsets that describe no
+//! flow, such as those of a reset or of an earlier release, are adopted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord};
+use crate::offset_metadata::{CHANGELOGS_LABEL, MAX_CHANGELOG_IDS, hash, ids_after, sinks};
+
+/// How long a record lists a holder that was removed together with its sink: 7 days, in milliseconds. A processor that
+/// starts to write the sink within this time counts as part of the same edit.
+const REMOVED_HOLDER_RETENTION: i64 = 7 * 24 * 60 * 60 * 1000;
+
+/// What a cluster has recorded about earlier flows.
+#[derive(Clone, Debug, Default)]
+pub struct History {
+    /// The metadata of each committed offset in the processor's current inputs.
+    pub offsets: Vec<String>,
+    /// The last flow record of each changelog that was searched, by the changelog's name on the cluster.
+    pub records: BTreeMap<String, FlowRecord>,
+    /// The current time, in milliseconds since the Unix epoch.
+    pub now: i64,
+}
+
+/// How a flow continues from its [`History`].
+#[derive(Clone, Debug)]
+pub struct Continuation {
+    /// Why it must not start.
+    pub conflict: Option<Conflict>,
+    /// The record to write from now on.
+    pub record: FlowRecord,
+    /// The sources that the state of the group is known not to include.
+    pub new_sources: BTreeSet<String>,
+}
+
+impl FlowRecord {
+    /// The names of its changelogs on the cluster.
+    pub fn changelogs_on_cluster(&self) -> impl Iterator<Item = String> {
+        self.changelogs.iter().map(|changelog| format!("{}{changelog}", self.prefix))
+    }
+
+    /// Whether a topic on the cluster may be another changelog of the same manifest and environment.
+    pub fn is_other_changelog(&self, topic: &str) -> bool {
+        topic
+            .strip_prefix(&self.prefix)
+            .is_some_and(|name| name.ends_with(CHANGELOG_SUFFIX) && !self.changelogs.contains(name))
+    }
+
+    /// Whether [`continue_from`](Self::continue_from) also needs the records of [other
+    /// changelogs](Self::is_other_changelog). `history` has those of this flow's own changelogs.
+    pub fn needs_other_changelogs(&self, history: &History) -> bool {
+        if self.own_record(history).is_none() && self.may_have_abandoned_stores(history) {
+            return true;
+        }
+        self.predecessor(history).is_none_or(|earlier| !self.sinks.is_subset(&earlier.sinks))
+    }
+
+    /// Compares this flow with the flows that have run before.
+    pub fn continue_from(&self, history: &History) -> Continuation {
+        let earlier = self.predecessor(history);
+        let mut others: BTreeMap<&str, Self> = BTreeMap::new();
+        for other in self.relevant(history) {
+            if others.get(other.group.as_str()).is_none_or(|known| known.started < other.started) {
+                let removed_holders = unexpired(&other.removed_holders, history.now);
+                others.insert(&other.group, Self { removed_holders, ..other.clone() });
+            }
+        }
+        let conflict = self.conflict(earlier.as_ref(), &Vec::from_iter(others.values()));
+        let conflict = conflict.or_else(|| self.store_conflict(history));
+        let earlier = earlier.unwrap_or_default();
+        let (mut removed_holders, read) = (earlier.removed_holders, &earlier.sources | &earlier.former_sources);
+        let held = earlier.holders.into_iter().filter(|(topic, _)| earlier.sinks.contains(topic));
+        removed_holders.extend(held.map(|holder| (holder, history.now)));
+        removed_holders.retain(|(topic, _), _| !self.sinks.contains(topic));
+        let record = Self {
+            // The order of the flows must not depend on the clocks of their hosts.
+            started: history.now.max(earlier.started.saturating_add(1)),
+            former_sources: &read - &self.sources,
+            removed_holders: unexpired(&removed_holders, history.now),
+            ..self.clone()
+        };
+        let new_sources = if self.own_record(history).is_some() { &self.sources - &read } else { BTreeSet::new() };
+        Continuation { conflict, record, new_sources }
+    }
+
+    /// The last flow of this group, as far as it is known; `None` if the group is new.
+    fn predecessor(&self, history: &History) -> Option<Self> {
+        let abandoned = || {
+            let of_group = self.relevant(history).filter(|record| record.group == self.group);
+            of_group.max_by_key(|record| record.started).filter(|_| self.may_have_abandoned_stores(history))
+        };
+        if let Some(record) = self.own_record(history).or_else(abandoned) {
+            return Some(self.with_current_names(record));
+        }
+        let lists: Vec<Vec<u32>> = history.offsets.iter().filter_map(|metadata| sinks::listed_in(metadata)).collect();
+        let is_listed = |name: &String| lists.iter().any(|list| list.contains(&hash(name.as_bytes())));
+        let was_written = |sink: &&String| {
+            let mut earlier_names = self.renames.iter().filter(|(_, current)| current == sink);
+            lists.is_empty() || is_listed(sink) || earlier_names.any(|(earlier, _)| is_listed(earlier))
+        };
+        let sinks = self.sinks.iter().filter(was_written).cloned().collect();
+        (!history.offsets.is_empty()).then(|| Self { sinks, ..Self::default() })
+    }
+
+    fn relevant<'h>(&self, history: &'h History) -> impl Iterator<Item = &'h Self> {
+        let applies = |record: &&Self| self.shares_manifest_with(record) && !record.reset_groups.contains(&self.group);
+        history.records.values().filter(applies)
+    }
+
+    /// The latest record in this flow's own changelogs.
+    fn own_record<'h>(&self, history: &'h History) -> Option<&'h Self> {
+        self.changelogs_on_cluster().filter_map(|name| history.records.get(&name)).max_by_key(|record| record.started)
+    }
+
+    /// Whether every offset, if there is any, was committed with a store that this flow lacks.
+    fn may_have_abandoned_stores(&self, history: &History) -> bool {
+        let own: Vec<u32> = self.changelogs_on_cluster().map(|name| hash(name.as_bytes())).collect();
+        history.offsets.iter().all(|metadata| changelogs_in(metadata).any(|listed| !own.contains(&listed)))
+    }
+
+    /// Finds a store that has missed records, or a removed store whose checkpoint is needed.
+    fn store_conflict(&self, history: &History) -> Option<Conflict> {
+        let last = self.own_record(history)?;
+        let describes_flow =
+            |metadata: &&String| changelogs_in(metadata).next().is_some() || sinks::listed_in(metadata).is_some();
+        let offsets: Vec<&String> = history.offsets.iter().filter(describes_flow).collect();
+        let is_current = |name: &String| {
+            let may_list = |metadata: &&String| {
+                let listed: Vec<u32> = changelogs_in(metadata).collect();
+                listed.len() >= MAX_CHANGELOG_IDS || listed.contains(&hash(name.as_bytes()))
+            };
+            offsets.iter().any(may_list) || (offsets.is_empty() && last.changelogs_on_cluster().any(|it| it == *name))
+        };
+        if let Some(name) =
+            self.changelogs_on_cluster().find(|name| history.records.contains_key(name) && !is_current(name))
+        {
+            return Some(Conflict::Outdated(name));
+        }
+        let needs_checkpoint = offsets.is_empty() && !self.with_current_names(last).sources.is_disjoint(&self.sources);
+        (needs_checkpoint && !last.changelogs.is_subset(&self.changelogs)).then_some(Conflict::LostCheckpoint)
+    }
+}
+
+/// The hashes of the names of the changelogs with which an offset was committed.
+fn changelogs_in(metadata: &str) -> impl Iterator<Item = u32> {
+    ids_after(CHANGELOGS_LABEL, metadata).filter_map(|id| u32::try_from(id >> 32).ok())
+}
+
+fn unexpired(holders: &BTreeMap<(String, String), i64>, now: i64) -> BTreeMap<(String, String), i64> {
+    let mut holders = holders.clone();
+    holders.retain(|_, removed| now.saturating_sub(*removed) < REMOVED_HOLDER_RETENTION);
+    holders
+}

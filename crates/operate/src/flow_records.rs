@@ -1,0 +1,101 @@
+//! Reads the [flow records](codec::flow_record) in changelogs, and marks those that a reset has made obsolete.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use codec::flow_record::{FlowRecord, KEY, TailSearch};
+use records::partitions::PartitionId;
+use records::read::Range;
+use records::write::NewRecord;
+use records::{Cluster, Partitions, Reader, Writer};
+use topology::Topology;
+use topology::ir::Service;
+
+use crate::context::ClusterContext;
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// The time limit of one search.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The last flow record of each of these changelogs that has one. Changelogs that this principal may not read are
+/// omitted, and so is everything that was not found in time: the service repeats the check.
+pub(crate) async fn last(cluster: &Cluster, changelogs: Vec<String>) -> BTreeMap<String, FlowRecord> {
+    let mut searches = BTreeMap::new();
+    let search_all = async {
+        let mut open = vec![changelogs.as_slice()];
+        while let Some(changelogs) = open.pop().filter(|changelogs| !changelogs.is_empty()) {
+            // One denied topic fails the whole read, so bisect to read the others.
+            let is_denied =
+                search(cluster, changelogs, &mut searches).await.is_err_and(|error| error.is_unauthorized());
+            if is_denied && changelogs.len() > 1 {
+                open.extend(<[_; 2]>::from(changelogs.split_at(changelogs.len() / 2)));
+            }
+        }
+    };
+    tokio::time::timeout(READ_TIMEOUT, search_all).await.ok();
+    searches.into_iter().filter_map(|(topic, search)| Some((topic, search.record()?))).collect()
+}
+
+/// Notes in the abandoned changelogs that a stateless processor has been reset. Only its offsets would show that
+/// otherwise, and they expire. A stateful processor needs no note, because the record in its own changelogs takes
+/// precedence.
+pub(crate) fn note_reset(context: &ClusterContext, topology: &Topology, service: &Service) -> Result<(), Failure> {
+    let mut flows = topology.flow_records();
+    let Some(flow) = flows.remove(&service.name).filter(|flow| flow.changelogs.is_empty()) else { return Ok(()) };
+    let flow = FlowRecord { prefix: topology.prefix().to_owned(), ..flow };
+    let is_declared = |topic: &str| {
+        let name = topic.strip_prefix(topology.prefix()).unwrap_or(topic);
+        flows.values().any(|other| other.changelogs.contains(name))
+    };
+    let mut abandoned = context.client.topics()?;
+    abandoned.retain(|topic| flow.is_other_changelog(topic) && !is_declared(topic));
+    let noted = |(topic, mut record): (String, FlowRecord)| {
+        let applies = flow.shares_manifest_with(&record)
+            && (record.group == flow.group || !record.sinks.is_disjoint(&flow.sinks));
+        (applies && record.reset_groups.insert(flow.group.clone())).then(|| NewRecord {
+            topic,
+            partition: Some(0),
+            key: Some(KEY.to_vec()),
+            value: Some(record.to_bytes()),
+            ..NewRecord::default()
+        })
+    };
+    interrupt::block_on(async {
+        let records: Vec<NewRecord> = last(&context.cluster, abandoned).await.into_iter().filter_map(noted).collect();
+        if records.is_empty() {
+            return Ok(());
+        }
+        match Writer::connect(&context.cluster)?.write(&records, |_| {}).await {
+            // The offsets are enough for the processor to start.
+            Err(error) if error.is_unauthorized() => Ok(()),
+            written => Ok(written?),
+        }
+    })
+}
+
+async fn search(
+    cluster: &Cluster,
+    changelogs: &[String],
+    searches: &mut BTreeMap<String, TailSearch>,
+) -> Result<(), records::Error> {
+    let partitions: Vec<PartitionId> = changelogs.iter().map(|topic| (topic.clone(), 0)).collect();
+    let bounds = tokio::task::block_in_place(|| Partitions::connect(cluster, None)?.bounds(&partitions))?;
+    searches.extend(bounds.into_iter().map(|((topic, _), bounds)| (topic, TailSearch::new(bounds.first..bounds.end))));
+    loop {
+        let next = |partition: &PartitionId| {
+            let offsets = searches.get_mut(&partition.0)?.next_range()?;
+            Some((partition.clone(), Range { from: offsets.start, to: Some(offsets.end) }))
+        };
+        let ranges: BTreeMap<PartitionId, Range> = partitions.iter().filter_map(next).collect();
+        if ranges.is_empty() {
+            return Ok(());
+        }
+        let mut reader = Reader::open(cluster, ranges)?;
+        while let Some(record) = reader.next().await? {
+            if let Some(search) = searches.get_mut(&record.place.topic) {
+                search.add(record.key.as_deref(), record.value.as_deref());
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Compares a processor's flow with the [flow records](topology_codec::flow_record) of the cluster, before the processor
+//! joins its group.
+//!
+//! A usual start reads the committed offsets and the end of one partition of each own changelog. Other changelogs are
+//! searched only after an edit or at a first start, and only as far as the ACLs of the service allow.
+
+mod reader;
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
+
+use auth::kafka::ClientConfig;
+use rdkafka::error::KafkaResult;
+use topology_codec::flow_record::{Conflict, Continuation, FlowRecord, History};
+
+use crate::client::config;
+use crate::client::standalone::for_bulk_reads;
+use crate::record::time::now;
+use crate::schema::prefix;
+use crate::service::backoff::Backoff;
+use crate::service::readiness::Need;
+use crate::service::{Service, ServiceError, Shutdown};
+use reader::{End, HistoryReader};
+
+/// Adds the identities of the stores to a flow record. They depend on settings, which are read only at startup.
+pub(crate) type AddIdentities = Box<dyn Fn(&mut FlowRecord) + Send + Sync>;
+
+/// The flow of this build, and how it continues from the earlier flows.
+pub(crate) struct FlowCheck {
+    declared: FlowRecord,
+    /// The source topics and the internal topics.
+    inputs: Vec<&'static str>,
+    add_identities: AddIdentities,
+    checked: OnceLock<Checked>,
+}
+
+struct Checked {
+    record: Vec<u8>,
+    new_sources: BTreeSet<String>,
+}
+
+impl FlowCheck {
+    pub(crate) fn new(declared: FlowRecord, inputs: Vec<&'static str>, add_identities: AddIdentities) -> Self {
+        Self { declared, inputs, add_identities, checked: OnceLock::new() }
+    }
+
+    /// Fails if the flow must not start. The inputs and the changelogs must exist.
+    pub(crate) async fn admit(self: &Arc<Self>, service: &Service, group: &str) -> Result<(), ServiceError> {
+        let config = for_bulk_reads(config::consumer_config(service, group));
+        service.set_waiting_quietly(Need::Topics, "comparing the flow with the earlier flows");
+        let mut backoff = Backoff::startup();
+        while !service.shutdown().is_set() {
+            let (check, config, shutdown) = (Arc::clone(self), config.clone(), service.shutdown().clone());
+            let result = tokio::task::spawn_blocking(move || check.conflict(&config, &shutdown)).await;
+            match result.map_err(ServiceError::client)? {
+                Ok(None) => break,
+                Ok(Some(conflict)) => return Err(self.refusal(&conflict)),
+                Err(error) => service.set_waiting(Need::Topics, &format!("waiting to read the earlier flows: {error}")),
+            }
+            service.pause(backoff.pause()).await;
+        }
+        service.readiness().mark_met(Need::Topics);
+        Ok(())
+    }
+
+    /// Why the flow must not start; `None` if it can. Blocks.
+    pub(crate) fn conflict(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Option<Conflict>> {
+        let (reader, mut flow) = (HistoryReader::new(config, shutdown)?, self.declared.clone());
+        (self.add_identities)(&mut flow);
+        let mut continuation = self.continuation(&flow, &reader, End::Stable)?;
+        if continuation.conflict.is_some() {
+            // An open transaction can hide the record of a replay that has just resolved the conflict.
+            continuation = self.continuation(&flow, &reader, End::Written)?;
+        }
+        let Continuation { conflict, record, new_sources } = continuation;
+        self.checked.set(Checked { record: record.to_bytes(), new_sources }).ok();
+        Ok(conflict)
+    }
+
+    /// The value to record in the changelogs, once the flow has been checked.
+    pub(crate) fn record(&self) -> Option<&[u8]> {
+        self.checked.get().map(|checked| checked.record.as_slice())
+    }
+
+    /// Whether the check has shown that the state includes no record of this topic.
+    pub(crate) fn is_new_source(&self, topic: &str) -> bool {
+        let is_it = |name: &String| topic.strip_prefix(prefix::of_topic(name)) == Some(name);
+        self.checked.get().is_some_and(|checked| checked.new_sources.iter().any(is_it))
+    }
+
+    fn continuation(&self, flow: &FlowRecord, reader: &HistoryReader, end: End) -> KafkaResult<Continuation> {
+        let records = reader.records(&Vec::from_iter(flow.changelogs_on_cluster()), end)?;
+        let mut history = History { offsets: reader.offset_metadata(&self.inputs)?, records, now: now() };
+        if flow.needs_other_changelogs(&history) {
+            let mut others = reader.topics()?;
+            others.retain(|topic| flow.is_other_changelog(topic));
+            history.records.extend(reader.records(&others, End::Stable)?);
+        }
+        Ok(flow.continue_from(&history))
+    }
+
+    fn refusal(&self, conflict: &Conflict) -> ServiceError {
+        ServiceError::Record {
+            record: format!("processor `{}` {}: {conflict}", self.declared.service, conflict.consequence()),
+            help: format!("roll back to the previous flow, or {}", self.declared.remedy(conflict)),
+        }
+    }
+}
+
+impl fmt::Debug for FlowCheck {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("FlowCheck").field("declared", &self.declared).finish_non_exhaustive()
+    }
+}

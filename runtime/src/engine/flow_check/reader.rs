@@ -1,0 +1,170 @@
+//! Reads the committed offsets of a group and the last flow records of changelogs. All methods block.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use auth::kafka::ClientConfig;
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use topology_codec::flow_record::{FlowRecord, TailSearch};
+
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
+use crate::librdkafka::PartitionQueue;
+use crate::service::Shutdown;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// How many changelogs are read at a time. Each can prefetch several megabytes.
+const MAX_CONCURRENT_PARTITIONS: usize = 16;
+const BATCH_SIZE: usize = 1000;
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Where the search of a changelog starts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum End {
+    /// Before the first open transaction.
+    Stable,
+    /// After the last written record. The search waits for open transactions.
+    Written,
+}
+
+pub(super) struct HistoryReader {
+    /// Does not wait for open transactions.
+    probe: StandaloneConsumer,
+    config: ClientConfig,
+    shutdown: Shutdown,
+}
+
+/// A range of partition 0 that is being read.
+struct RangeRead<'s> {
+    search: &'s mut TailSearch,
+    offsets: Range<i64>,
+    queue: PartitionQueue,
+}
+
+impl HistoryReader {
+    /// `config` must be for a consumer in the processor's group, and must report the end of each partition.
+    pub(super) fn new(config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
+        let probe = QuietContext::consumer(config.clone().set("isolation.level", "read_uncommitted"))?;
+        Ok(Self { probe, config: config.clone(), shutdown: shutdown.clone() })
+    }
+
+    /// The topics that the service may describe.
+    pub(super) fn topics(&self) -> KafkaResult<Vec<String>> {
+        let metadata = self.probe.fetch_metadata(None, REQUEST_TIMEOUT)?;
+        Ok(metadata.topics().iter().map(|topic| topic.name().to_owned()).collect())
+    }
+
+    /// The metadata of each offset that the group has committed in these topics.
+    pub(super) fn offset_metadata(&self, topics: &[&str]) -> KafkaResult<Vec<String>> {
+        let mut partitions = TopicPartitionList::new();
+        for topic in topics {
+            for found in self.probe.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?.topics() {
+                found.error().map_or(Ok(()), |error| Err(KafkaError::MetadataFetch(error.into())))?;
+                for partition in found.partitions() {
+                    partitions.add_partition(topic, partition.id());
+                }
+            }
+        }
+        let (committed, mut all) = (self.probe.committed_offsets(partitions, REQUEST_TIMEOUT)?, Vec::new());
+        for element in committed.elements() {
+            element.error()?;
+            all.extend(matches!(element.offset(), Offset::Offset(_)).then(|| element.metadata().to_owned()));
+        }
+        Ok(all)
+    }
+
+    /// The last flow record of each changelog that has one, and that the service may read.
+    pub(super) fn records(&self, changelogs: &[String], end: End) -> KafkaResult<BTreeMap<String, FlowRecord>> {
+        let mut records = BTreeMap::new();
+        for changelogs in changelogs.chunks(MAX_CONCURRENT_PARTITIONS) {
+            let client = Arc::new(QuietContext::consumer(&self.config)?);
+            let starts = offsets(&client, changelogs, Offset::Beginning)?;
+            let ends = offsets(if end == End::Stable { &client } else { &self.probe }, changelogs, Offset::End)?;
+            let search = |(topic, start): (String, i64)| Some((TailSearch::new(start..*ends.get(&topic)?), topic));
+            let mut searches: Vec<(TailSearch, String)> = starts.into_iter().filter_map(search).collect();
+            while self.read_next_ranges(&client, &mut searches)? {}
+            records.extend(searches.into_iter().filter_map(|(search, topic)| Some((topic, search.record()?))));
+        }
+        Ok(records)
+    }
+
+    /// Returns `false` if all searches have ended.
+    fn read_next_ranges(
+        &self,
+        client: &Arc<StandaloneConsumer>,
+        searches: &mut [(TailSearch, String)],
+    ) -> KafkaResult<bool> {
+        let (mut assigned, mut reads) = (TopicPartitionList::new(), Vec::new());
+        for (search, topic) in searches {
+            let Some(offsets) = search.next_range() else { continue };
+            assigned.add_partition_offset(topic, 0, Offset::Offset(offsets.start))?;
+            let queue = PartitionQueue::open(client, topic, 0);
+            let queue = queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
+            reads.push(RangeRead { search, offsets, queue });
+        }
+        if reads.is_empty() {
+            return Ok(false);
+        }
+        client.assign(&assigned)?;
+        while !reads.is_empty() {
+            if self.shutdown.is_set() {
+                return Err(KafkaError::Canceled);
+            }
+            client.poll(Duration::ZERO);
+            reads.iter_mut().try_for_each(RangeRead::take_fetched)?;
+            reads.retain(|read| !read.offsets.is_empty());
+            thread::sleep(POLL_INTERVAL);
+        }
+        Ok(true)
+    }
+}
+
+impl RangeRead<'_> {
+    fn take_fetched(&mut self) -> KafkaResult<()> {
+        let batch = self.queue.take(BATCH_SIZE);
+        for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
+            let next = match fetched.error() {
+                Some(RDKafkaErrorCode::PartitionEOF) => fetched.offset(),
+                Some(code) if is_unavailable(code) => {
+                    self.search.give_up();
+                    self.offsets.end
+                }
+                Some(code) => return Err(KafkaError::MessageConsumption(code)),
+                None => {
+                    if self.offsets.contains(&fetched.offset()) {
+                        self.search.add(fetched.key(), fetched.value());
+                    }
+                    fetched.offset() + 1
+                }
+            };
+            self.offsets.start = self.offsets.start.max(next);
+        }
+        Ok(())
+    }
+}
+
+/// The log start offsets (`Offset::Beginning`) or end offsets (`Offset::End`) of partition 0.
+fn offsets(client: &StandaloneConsumer, topics: &[String], which: Offset) -> KafkaResult<BTreeMap<String, i64>> {
+    let mut request = TopicPartitionList::new();
+    topics.iter().try_for_each(|topic| request.add_partition_offset(topic, 0, which))?;
+    let (response, mut found) = (client.offsets_for_times(request, REQUEST_TIMEOUT)?, BTreeMap::new());
+    for element in response.elements() {
+        match (element.error(), element.offset()) {
+            (Err(error), _) if error.rdkafka_error_code().is_some_and(is_unavailable) => {}
+            (Err(error), _) => return Err(error),
+            (Ok(()), Offset::Offset(offset)) => found.extend([(element.topic().to_owned(), offset)]),
+            (Ok(()), _) => return Err(KafkaError::OffsetFetch(RDKafkaErrorCode::OffsetNotAvailable)),
+        }
+    }
+    Ok(found)
+}
+
+/// Whether a topic has been deleted, or the service may not read it.
+fn is_unavailable(code: RDKafkaErrorCode) -> bool {
+    use RDKafkaErrorCode::{TopicAuthorizationFailed, UnknownPartition, UnknownTopic, UnknownTopicOrPartition};
+    matches!(code, TopicAuthorizationFailed | UnknownPartition | UnknownTopic | UnknownTopicOrPartition)
+}

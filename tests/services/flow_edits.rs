@@ -1,0 +1,252 @@
+//! Edits that only the flow records reveal. `lint --against`, `plan`, `apply` and the service refuse each, and accept it
+//! after the remedy that they name.
+//!
+//! No service is built here. A [`stand_in`] runs each processor with the flow record from its generated code.
+
+pub(crate) mod stand_in;
+
+use std::fmt::Write as _;
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use broker::Cluster;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use tempfile::TempDir;
+use topology_tests::binary::{self, Outcome};
+use topology_tests::poll;
+
+use crate::admin::{self, Servers as _};
+use crate::checkpoints;
+use crate::process::{ROLE, Service};
+
+const MANIFEST: &str = "\
+topology: shop
+version: 1
+environments: { local: { cluster: { provider: external, bootstrap_servers: [SERVERS], brokers: 1 }, registry: none } }
+defaults: { topics: { partitions: 1, replication_factor: 1 } }
+topics: { a: &t { key: string, value: long }, b: *t, x: *t, y: *t, z: *t, rows: { <<: *t, cleanup: compact } }
+processors:
+";
+const ALLOW: &str = "    allow: { flow::state-changed: it is rebuilt }\n";
+const COPY: &str = "filter: event > 0";
+const COUNT: &str = "aggregate: count(), into: long";
+const HOLD: &str = "suppress: 1m";
+
+/// The name of a processor, and the rest of its declaration.
+type Declaration = (&'static str, String);
+
+enum Remedy {
+    Replay,
+    Reset,
+}
+
+/// A project in a Git repository, and its cluster.
+struct Shop {
+    folder: TempDir,
+    cluster: Cluster,
+}
+
+/// A processor with one stage, `middle`, between a source and a sink.
+fn processor(name: &'static str, source: &str, operation: &str, sink: &str) -> Declaration {
+    let stages = format!("all: {{ source: {source} }}\n      middle: {{ from: all, {operation} }}");
+    (name, format!("    flow:\n      {stages}\n      out: {{ from: middle, sink: {sink} }}\n"))
+}
+
+/// Appends lines to a declaration.
+fn with((name, declaration): Declaration, lines: &str) -> Declaration {
+    (name, declaration + lines)
+}
+
+impl Shop {
+    /// Deploys these processors, and lets each process a record.
+    fn after(processors: &[Declaration]) -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
+        let shop = Self { folder, cluster: admin::cluster() };
+        shop.git(&["init", "--quiet"]);
+        shop.deploy(processors);
+        shop
+    }
+
+    fn deploy(&self, processors: &[Declaration]) {
+        self.declare(processors, "");
+        self.run(&["apply", "--yes"]).expect_code(0);
+        self.git(&["add", "topology.yaml"]);
+        self.git(&[
+            "-c",
+            "user.name=test",
+            "-c",
+            "user.email=test@example.com",
+            "commit",
+            "--quiet",
+            "--message=deploy",
+        ]);
+        for (name, _) in processors {
+            self.process_record(name);
+        }
+    }
+
+    fn declare(&self, processors: &[Declaration], allow: &str) {
+        let mut manifest = MANIFEST.replace("SERVERS", &format!("\"{}\"", self.cluster.servers()));
+        for (name, declaration) in processors {
+            write!(manifest, "  {name}:\n{allow}{declaration}").ok();
+        }
+        fs::write(self.folder.path().join("topology.yaml"), manifest).expect("the manifest is writable");
+        if allow.is_empty() {
+            self.run(&["generate"]).expect_code(0);
+        }
+    }
+
+    fn git(&self, arguments: &[&str]) {
+        let status = Command::new("git").args(arguments).current_dir(self.folder.path()).status();
+        assert!(status.expect("Git is installed").success());
+    }
+
+    fn run(&self, arguments: &[&str]) -> Outcome {
+        binary::run(self.folder.path(), arguments)
+    }
+
+    /// The lines of the flow record in the generated code of a processor.
+    fn flow_record(&self, name: &str) -> String {
+        let code = fs::read_to_string(self.folder.path().join(format!("generated/{name}/src/lib.rs")));
+        let code = code.expect("the processor was generated");
+        let list = code.split_once("FLOW_RECORD: &[&str] =").and_then(|(_, rest)| rest.split_once(']'));
+        list.expect("it declares its flow").0.split('"').skip(1).step_by(2).collect::<Vec<_>>().join("\n")
+    }
+
+    fn start(&self, name: &str, arguments: &[&str]) -> Service {
+        let program = std::env::current_exe().expect("the test has an executable");
+        let variables = [(ROLE, stand_in::ROLE), (stand_in::FLOW, &self.flow_record(name))];
+        Service::start_command(Command::new(program).args(arguments), &self.cluster, &variables)
+    }
+
+    fn write(&self, topic: &str) {
+        let producer: BaseProducer = admin::client(&self.cluster, &[]);
+        producer.send(BaseRecord::to(topic).key("key").payload(&1_i64.to_be_bytes())).expect("the queue has room");
+        producer.flush(Duration::from_secs(30)).expect("the record is written");
+    }
+
+    /// Runs a processor until it has committed one more record of its source.
+    #[track_caller]
+    fn process_record(&self, name: &str) {
+        let (record, service) = (self.flow_record(name), self.start(name, &[]));
+        let [group, source] = ["group", "source"].map(|keyword| stand_in::fields(&record, keyword)[0]);
+        service.wait_ready();
+        self.write(source);
+        poll::until("the record is processed", 60, || {
+            admin::check_caught_up(&self.cluster, group, source).map_err(|_| service.output())
+        });
+        service.stop();
+    }
+
+    fn expire_offsets(&self, group: &str) {
+        checkpoints::delete_group(&self.cluster, group);
+    }
+
+    #[track_caller]
+    fn expect_refusal(&self, processors: &[Declaration], refused: (&str, &str), remedy: &Remedy) {
+        self.declare(processors, "");
+        let lint = self.run(&["lint", "--against", "HEAD", "--format", "json"]).expect_code(1).stdout;
+        binary::assert_contains(&lint, &[refused.1]);
+        self.expect_refusal_on_cluster(processors, refused, remedy);
+    }
+
+    /// Checks that the declared `processors` are refused because of the one with this name, until the remedy is applied.
+    #[track_caller]
+    fn expect_refusal_on_cluster(&self, processors: &[Declaration], (name, reason): (&str, &str), remedy: &Remedy) {
+        let command = match remedy {
+            Remedy::Replay => format!("topology replay {name}"),
+            Remedy::Reset => format!("topology processors reset {name}"),
+        };
+        for arguments in [&["plan"][..], &["apply", "--yes"]] {
+            let output = self.run(arguments).expect_code(1).stderr;
+            binary::assert_contains(&output.split_whitespace().collect::<Vec<_>>().join(" "), &[reason, &command]);
+        }
+        self.declare(processors, ALLOW);
+        self.run(&["apply", "--yes"]).expect_code(0);
+        let mut refused = self.start(name, &[]);
+        assert_eq!(refused.wait_exit(), 1);
+        binary::assert_contains(&refused.final_output(), &[reason, &command]);
+        match remedy {
+            Remedy::Replay => {
+                let mut replay = self.start(name, &["admin", "replay"]);
+                assert_eq!(replay.wait_exit(), 0, "{}", replay.final_output());
+            }
+            Remedy::Reset => drop(self.run(&["processors", "reset", name, "--yes"]).expect_code(0)),
+        }
+        self.declare(processors, "");
+        self.run(&["plan"]).expect_code(0);
+        self.process_record(name);
+    }
+
+    fn last_count(&self) -> i64 {
+        let (_, count) = admin::committed_pairs(&self.cluster, "x").pop().expect("a count was written");
+        i64::from_be_bytes(count.try_into().expect("a count has eight bytes"))
+    }
+}
+
+pub(crate) fn a_holding_stage_cannot_leave_with_all_sources() {
+    let (shop, new) = (Shop::after(&[processor("p", "a", HOLD, "x")]), [processor("p", "b", COPY, "x")]);
+    shop.expect_refusal(&new, ("p", "`middle` has held back would never reach topic `x`"), &Remedy::Reset);
+    // The reset outlives the offsets that it has committed.
+    shop.expire_offsets("shop-p");
+    shop.run(&["plan"]).expect_code(0);
+    shop.process_record("p");
+}
+
+pub(crate) fn a_holding_stage_cannot_leave_after_the_offsets_have_expired() {
+    let (shop, new) = (Shop::after(&[processor("p", "a", HOLD, "x")]), [processor("p", "a", COPY, "x")]);
+    shop.expire_offsets("shop-p");
+    shop.expect_refusal(&new, ("p", "`middle` has held back would never reach topic `x`"), &Remedy::Reset);
+}
+
+pub(crate) fn a_removed_stage_cannot_return_after_the_offsets_have_expired() {
+    let one = [processor("p", "a", COUNT, "x")];
+    let both =
+        [with(one[0].clone(), "      once: { from: all, dedupe: 1m }\n      seen: { from: once, peek: event }\n")];
+    let shop = Shop::after(&both);
+    shop.deploy(&one);
+    shop.expire_offsets("shop-p");
+    shop.declare(&both, "");
+    shop.expect_refusal_on_cluster(&both, ("p", "`shop-p-once-changelog` lacks the records"), &Remedy::Replay);
+    assert_eq!(shop.last_count(), 3);
+}
+
+pub(crate) fn a_renamed_processor_cannot_skip_pending_results() {
+    let shop = Shop::after(&[processor("p", "a", HOLD, "x")]);
+    shop.declare(&[processor("q", "a", HOLD, "x")], "");
+    shop.run(&["plan"]).expect_code(0);
+    let new = [with(processor("q", "a", HOLD, "x"), "    start: latest\n")];
+    shop.expect_refusal(&new, ("q", "takes over a sink of group `shop-p`"), &Remedy::Replay);
+}
+
+pub(crate) fn a_new_group_cannot_leave_rows_in_a_compacted_topic() {
+    let shop = Shop::after(&[processor("p", "a", COUNT, "rows")]);
+    let new = [with(processor("p", "a", COPY, "rows"), "    group: fresh\n")];
+    shop.expect_refusal(&new, ("p", "the rows of stage `middle` would stay in topic `rows`"), &Remedy::Reset);
+}
+
+pub(crate) fn a_sink_cannot_move_even_after_its_processor_has_dropped_it() {
+    let shop = Shop::after(&[processor("p", "a", HOLD, "x"), processor("q", "b", COPY, "z")]);
+    let new = [processor("p", "a", HOLD, "y"), processor("q", "b", COPY, "x")];
+    shop.declare(&new, "");
+    shop.process_record("p");
+    shop.expect_refusal(&new, ("q", "takes over a sink of group `shop-p`"), &Remedy::Reset);
+}
+
+pub(crate) fn held_back_results_cannot_be_rerouted() {
+    let shop = Shop::after(&[processor("p", "a", HOLD, "y"), processor("q", "y", COPY, "x")]);
+    let new = [processor("p", "a", COPY, "z"), processor("q", "z", COPY, "x")];
+    shop.expect_refusal(&new, ("p", "`middle` has held back would never reach topic `x`"), &Remedy::Reset);
+}
+
+pub(crate) fn a_count_can_switch_to_other_records_but_not_to_a_copy() {
+    let copier = processor("q", "b", COPY, "y");
+    let shop = Shop::after(&[processor("p", "a", COUNT, "x")]);
+    shop.write("b");
+    shop.deploy(&[processor("p", "b", COUNT, "x"), copier.clone()]);
+    assert_eq!(shop.last_count(), 3);
+    let new = [processor("p", "y", COUNT, "x"), copier];
+    shop.expect_refusal(&new, ("p", "would process records twice"), &Remedy::Replay);
+    assert_eq!(usize::try_from(shop.last_count()), Ok(admin::committed_pairs(&shop.cluster, "y").len()));
+}
