@@ -116,7 +116,8 @@ fn different_bytes_look_different_and_survive_a_copy() {
 
     let console = Console::start(&project, &[]);
     let page = console.wait_for_text("/topics/blobs", "Download");
-    assert!(["<b>", "<i>", "<u>", "\u{202e}", "\u{200b}"].iter().all(|raw| !page.contains(raw)), "{page}");
+    assert!(["<b>", "<i>", "<u>"].iter().all(|markup| !page.contains(markup)), "markup is not escaped");
+    assert!(!text(&page).contains(['\u{202e}', '\u{200b}']), "an invisible character is not escaped");
     assert_distinct(
         "page",
         page.split("record-body").skip(1).map(|row| text(&row[..row.find(">Key").unwrap_or(0)])).collect(),

@@ -5,7 +5,7 @@
 mod part;
 
 use maud::{Markup, html};
-use monitoring::content::{Content, MAX_UNHASHED_BYTES, bounded_json, hex};
+use monitoring::content::{Content, MAX_UNHASHED_BYTES, bounded_json, hex, visible};
 use monitoring::messages::DETAILS;
 use monitoring::search::TRANSACTION;
 use serde_json::Value;
@@ -195,7 +195,7 @@ fn labels(record: &Value) -> Markup {
         @if record["dead_letter"]["replayed"] == true { (badge(Tone::Good, "Replayed")) " " }
         // The dead-letter page already shows the error as a heading, so it is not repeated there.
         @if let (Some(error), Value::Null) = (record["headers"]["topology-error"].as_str(), &record["dead_letter"]) {
-            span .bad { (error.chars().take(PREVIEW_BYTES).collect::<String>()) } " "
+            span .bad { (visible(&error[..error.floor_char_boundary(PREVIEW_BYTES)])) } " "
         }
         @if let Some(name) = record["value_type"].as_str() { (badge(Tone::Info, name)) " " }
     }
@@ -237,7 +237,8 @@ fn buttons(record: &Value, presentation: &Presentation) -> Markup {
     let is_small = record[DETAILS]["bytes"].as_u64().is_none_or(|bytes| bytes <= MAX_COPY_BYTES as u64);
     // The server writes the JSON, because JavaScript would round 64-bit integers.
     let copy = |value: &Value| is_small.then(|| bounded_json(value, MAX_COPY_BYTES).ok()).flatten();
-    let value = is_small.then(|| input_text(Content::value(record))).flatten();
+    // A browser replaces these two characters in an attribute.
+    let value = input_text(Content::value(record)).filter(|text| is_small && !text.contains(['\0', '\r']));
     html! {
         p .record-buttons {
             @for (label, text) in [("Copy value", value), ("Copy record", copy(record))] {
@@ -267,7 +268,7 @@ fn follow_link(record: &Value, presentation: &Presentation) -> Markup {
     html! {
         @if let Some(key) = key {
             a .record-follow href={ "/follow?key=" (encode(&key)) "&topic=" (encode(topic)) (presentation.inherited) }
-                aria-label={ "Follow key " (key.chars().take(PREVIEW_BYTES).collect::<String>()) } { "Follow" }
+                aria-label={ "Follow key " (Content::key(record).line(PREVIEW_BYTES).unwrap_or_default()) } { "Follow" }
         }
     }
 }
