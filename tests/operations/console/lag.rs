@@ -193,7 +193,9 @@ fn offsets_that_are_missing_or_outside_the_log_have_their_own_statuses() {
     config.set("group.id", "silent").set("client.id", "pod-a").set("enable.auto.commit", "false");
     let silent: BaseConsumer = config.set("auto.offset.reset", "earliest").create().expect("a valid client config");
     silent.subscribe(&["payments"]).expect("a client can subscribe");
-    silent.poll(TIMEOUT).expect("a record arrives").expect("it is no error");
+    poll::until("the consumer has a record", 30, || {
+        silent.poll(Duration::from_millis(100)).map(drop).ok_or_else(String::new)
+    });
     let admin: AdminClient<DefaultClientContext> = fixture.client().create().expect("a valid client config");
     let delete = |topic, offset| {
         admin::block_on(admin.delete_records(&at(topic, offset), &AdminOptions::new())).expect("records are deleted")

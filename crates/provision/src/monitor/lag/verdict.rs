@@ -52,7 +52,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// The text for people.
+    /// The name that pages and commands show.
     pub fn label(self) -> &'static str {
         match self {
             Self::KeepsUp => "healthy",
