@@ -13,7 +13,6 @@ use records::{Partitions, Place, Reader, Record, timestamp};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use topology::ir::Service;
-use topology::name::TopicName;
 
 use crate::context::{ClusterContext, Decoded, Owner};
 use crate::failure::Failure;
@@ -105,9 +104,7 @@ impl<'c> DeadLetterQueue<'c> {
         let client = Partitions::connect(&context.cluster, None)?;
         let mut queues = Vec::new();
         for owner in context.owners() {
-            // A long group id leaves no room for the suffix, and brokers reject a request for such a name.
-            let topic = owner.dead_letter_topic();
-            if topic.parse::<TopicName>().is_ok() && client.of(&topic)?.is_some() {
+            if client.of(&owner.dead_letter_topic())?.is_some() {
                 queues.extend(Self::find(context, owner)?);
             }
         }

@@ -15,6 +15,9 @@ use rdkafka::{Offset, TopicPartitionList};
 use crate::cluster::{Cluster, Error, ErrorCollector, REQUEST_TIMEOUT};
 use crate::point::Point;
 
+/// Kafka's limit for the name of a topic.
+const MAX_NAME_LENGTH: usize = 249;
+
 /// A topic name and a partition number.
 pub type PartitionId = (String, i32);
 
@@ -66,6 +69,8 @@ impl Partitions {
                 Ok(Some(numbers))
             }
             Some(RDKafkaErrorCode::UnknownTopicOrPartition | RDKafkaErrorCode::UnknownTopic) => Ok(None),
+            // No topic can have this name, such as that of the dead-letter topic of a very long group id.
+            Some(RDKafkaErrorCode::InvalidTopic) if topic.len() > MAX_NAME_LENGTH => Ok(None),
             Some(code) => Err(failed(KafkaError::MetadataFetch(code))),
         }
     }
