@@ -197,8 +197,13 @@ impl History {
 
     /// A project that declares all generated topics, and about half of the groups.
     fn project(&self, servers: &str) -> TempDir {
-        let topic =
-            |topic: &Topic| (topic.name.clone(), json!({ "external": true, "key": "string", "value": "string" }));
+        let topic = |topic: &Topic| {
+            let mut declared = json!({ "external": true, "key": "string", "value": "string" });
+            if topic.kind == TopicKind::Compacted {
+                declared["cleanup"] = "compact".into();
+            }
+            (topic.name.clone(), declared)
+        };
         let consumer = |group: &Group| -> (String, Value) {
             (group.name.clone(), json!({ "external": true, "group": group.name, "topics": group.topics() }))
         };

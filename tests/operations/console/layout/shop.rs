@@ -96,7 +96,7 @@ impl HealthyShop {
             if is_ready {
                 Ok(())
             } else {
-                Err(format!("{rates} rates\n{:#}\n{:#}", system["attention"], system["groups"]))
+                Err(format!("{healthy} healthy groups, {rates} rates, problems: {:#}", system["attention"]))
             }
         });
     }
