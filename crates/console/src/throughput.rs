@@ -46,6 +46,10 @@ impl Rate {
         Self::of(Quantity { value, accuracy }, to.at_ms.checked_sub(from.at_ms)?)
     }
 
+    pub(crate) fn is_estimate(self) -> bool {
+        self.accuracy != Accuracy::Exact
+    }
+
     pub(crate) fn plus(self, other: Self) -> Self {
         Self { per_second: self.per_second + other.per_second, accuracy: self.accuracy.and(other.accuracy) }
     }

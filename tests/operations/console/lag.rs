@@ -153,7 +153,7 @@ fn lag_is_what_a_consumer_reads_from_every_offset() {
     wait_for(&console, "/api/topics/orders/count", "/count", &json!({ "records": records.len(), "accuracy": "exact" }));
     assert_contains(
         &console.get("/groups/at-3", None).1,
-        &["href=\"/topics/orders?partitions=0&amp;offset=7\"", "<dd>3 d"],
+        &["href=\"/topics/orders?partition=0&amp;offset=7\"", "<dd>3 d"],
     );
     let servers = fixture.cluster.bootstrap_servers();
     let listing = binary::run_with(

@@ -41,7 +41,7 @@ pub(crate) fn graph(view: &View, polled: &PolledState, live: &LiveGraph, diagram
             }
             (PreEscaped(diagram))
             p .muted {
-                "Edges show the produce or consume rate over the last minute, and the lag. Both count transaction markers too. "
+                "Edges show the produce or consume rate over the last minute, and the lag. "
                 "A dashed outline marks a node that is missing or down; a dotted one, a node that is not in the manifest."
             }
         }

@@ -12,6 +12,7 @@ use provision::render::ids;
 use topology::Topology;
 
 use super::groups;
+use super::messages::record::permalink;
 use crate::poller::PolledState;
 use crate::series::{Key, Metric};
 use crate::ui::chart::{self, Chart, Unit};
@@ -128,7 +129,7 @@ fn offsets(view: &View, status: &GroupStatus, backlog: &GroupBacklog) -> Markup 
 /// A link to the first record that the group has not committed, which is the one that a stalled consumer is stuck on.
 fn next_record((row, backlog): Row<'_>) -> Markup {
     let Some(next) = backlog.next else { return html! { (units::UNKNOWN) } };
-    let href = format!("{}?partitions={}&offset={}", ui::path("/topics", &row.topic), row.partition, next.offset);
+    let href = permalink(&row.topic, &row.partition.into(), &next.offset.into());
     html! { a href=(href) { (units::count(next.offset)) } }
 }
 

@@ -10,6 +10,7 @@ use super::{View, card, units};
 use crate::events::{Event, EventKind};
 use crate::poller::{PolledState, now};
 use crate::series::{self, Key, Metric, Point};
+use crate::throughput::Rate;
 
 /// The number of line colours in the style sheet. Further series are omitted.
 pub(crate) const MAX_SERIES: usize = 6;
@@ -119,8 +120,9 @@ impl<'a> Chart<'a> {
                         span .muted { " max " (self.unit.format(peak)) }
                     }
                 }
-                @if lines.iter().any(|(_, key, _)| key.metric == Metric::RecordsIn) {
-                    li .muted { "Topic rates count transaction markers too" }
+                @let is_estimate = |topic: &str| polled.throughput.rate(topic, now_ms).is_some_and(Rate::is_estimate);
+                @if lines.iter().any(|(_, key, _)| key.metric == Metric::RecordsIn && is_estimate(&key.subject)) {
+                    li .muted { "Topic rates are estimated from samples" }
                 }
                 @if omitted > 0 { li .muted { (omitted) " more not shown" } }
             }

@@ -84,6 +84,9 @@ fn positions(group: &Group) -> GroupStatus {
 fn group_offsets(group: Group, counted: &GroupStatus, backlog: &GroupBacklog) -> GroupOffsets {
     let partitions = group.relevant().zip(backlog.of(counted)).map(|((_, position), (counted, backlog))| {
         let lag = backlog.lag(counted).unwrap_or(Quantity::UNKNOWN);
+        // Only the manifest says where a group starts without a committed offset.
+        let has_start = position.committed.is_some() || group.owner.service.is_some();
+        let lag = if has_start { lag } else { Quantity::at_most(lag.value) };
         PartitionOffsets {
             topic: counted.topic.clone(),
             partition: counted.partition,

@@ -230,7 +230,7 @@ impl Backlog {
         let records = if lost.value == 1 { "record was" } else { "records were" };
         Some(match (self.verdict?, self.problem) {
             (Verdict::DataLost, _) => format!(
-                "{lost} {records} deleted unread: the committed offset {committed} is below the log start offset {start}"
+                "{lost} {records} deleted unread, between the committed offset {committed} and the log start offset {start}"
             ),
             (Verdict::OutOfRange, _) => format!(
                 "the committed offset {committed} is beyond the end offset {end}, as after a truncation or a recreation of the topic"

@@ -78,7 +78,9 @@ impl Batches {
                 }
                 let span = scan.spans.last_mut().expect("a span was added");
                 span.end = splits.get(split + usize::from(is_split)).map_or(end, |split| end.min(*split));
-                span.bytes += size as u64;
+                let share = distance(offset.max(batch.header.base_offset), span.end);
+                span.bytes +=
+                    (size as u64 * share).div_ceil(u64::from(batch.header.last_offset_delta.unsigned_abs()) + 1);
                 if !is_skipped {
                     batch.add_to(span, offset);
                 }

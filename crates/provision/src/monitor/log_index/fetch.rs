@@ -83,9 +83,11 @@ impl Budget {
     /// What a purpose must leave to the others.
     fn reserve(&self, purpose: Purpose) -> Allowance {
         match purpose {
-            Purpose::NextRecord | Purpose::Backlog => Allowance::default(),
+            Purpose::NextRecord => Allowance::default(),
             Purpose::Rate => self.left.half(),
-            Purpose::Total => BURST.half(),
+            Purpose::Backlog => self.left.half().half(),
+            // Totals only get reads that the other purposes have not needed for a while.
+            Purpose::Total => Allowance { reads: BURST.half().reads, ..self.left.half() },
         }
     }
 }

@@ -50,7 +50,8 @@ pub(super) struct Read {
     pub(super) offset: i64,
     pub(super) max_bytes: u64,
     pub(super) expected_bytes: u64,
-    /// Reads are served in this order: first for groups that have not moved, then by the time of the last read.
+    /// Reads are served in this order: first the urgent ones, then by the time of the last read. A read is urgent if it
+    /// finds the next record of a group that has not moved, or if it completes a count.
     pub(super) order: (bool, Option<Instant>),
 }
 
@@ -162,7 +163,8 @@ impl PartitionIndex {
         };
         let max_bytes = bytes.max(self.min_read_bytes);
         let expected_bytes = max_bytes.min(self.size(&(offset..end)));
-        Some(Read { offset, max_bytes, expected_bytes, order: (has_moved, self.read_at) })
+        let can_wait = if purpose == Purpose::NextRecord { has_moved } else { self.size(&(offset..end)) > max_bytes };
+        Some(Read { offset, max_bytes, expected_bytes, order: (can_wait, self.read_at) })
     }
 
     /// Counts the batches that were fetched from `offset`. Returns whether they contained a whole batch.

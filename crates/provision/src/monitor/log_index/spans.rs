@@ -26,7 +26,7 @@ pub(super) struct Span {
     pub(super) is_exact: bool,
     /// The first of those records, if it is known.
     pub(super) first: Option<NextRecord>,
-    /// An upper bound on its size in the log.
+    /// Its approximate size in the log.
     pub(super) bytes: u64,
     pub(super) read_at: Instant,
 }
