@@ -210,7 +210,10 @@ fn the_other_partitions_are_read_while_one_is_offline() {
 
     fixture.console.wait_for_text("/topics/orders?live=yes", "no leader is available: partition 1");
     fixture.cluster.fault(&["start", "2"]);
-    assert!(!fixture.console.wait_for_text("/topics/orders?live=yes", "2 so far").contains("no leader is available"));
+    poll::until("the tail reads the partition again", 60, || {
+        let page = fixture.console.get("/topics/orders?live=yes", None).1;
+        if page.contains("2 so far") && !page.contains("no leader is available") { Ok(()) } else { Err(page) }
+    });
 }
 
 #[test]
