@@ -35,7 +35,7 @@ pub(super) fn sources(path: &str) -> &'static [Source] {
         ["topics"] | ["topics", _, "overview"] => &[Comparison, Layout, Groups],
         ["topics", _, "partitions"] => &[Layout],
         ["topics", _, "config"] => &[Comparison],
-        ["search"] => &[Comparison, Groups],
+        ["search" | "follow"] => &[Comparison, Groups],
         _ => &[],
     }
 }

@@ -38,8 +38,8 @@ pub(crate) fn page(
         (key_form(view, topology, is_declared))
         @if !start.is_empty() && !is_declared {
             (notice(Tone::Info, html! {
-                "No manifest declares " code { (start) } ", so its downstream topics are unknown and are not searched. "
-                @if topology.is_none() { "Name them too, or " a href=(everywhere) { "search all topics" } "." }
+                "Only " code { (start) } " is searched, because no manifest says which topics are downstream. "
+                @if topology.is_none() { "Name more topics, or " a href=(everywhere) { "search all topics" } "." }
             }))
         }
         @match followed {
@@ -85,7 +85,7 @@ fn coverage(view: &View, Followed { lineage, scan, .. }: &Followed<'_>) -> Marku
     let table = html! {
         div .scroll tabindex="0" role="region" aria-label="Topics searched" {
             table .coverage {
-                thead { tr { th { "Topic" } th .number { "Found" } th { "Searched" } th { "Limits of this result" } } }
+                thead { tr { th { "Topic" } th .number { "Found" } th { "Searched" } } }
                 tbody {
                     @for (index, topic) in lineage.iter().enumerate() {
                         @let report = scan.topics().get(index);
@@ -94,8 +94,7 @@ fn coverage(view: &View, Followed { lineage, scan, .. }: &Followed<'_>) -> Marku
                         tr {
                             th scope="row" { a href=(browser.with(&[("topic", ""), ("scan", ""), ("cancel", "")])) { (topic.topic) } }
                             td .number { (report.map_or(0, |report| report.records.len())) }
-                            td { div { (searched(view, report, &omitted)) } }
-                            td { div { (limits(topic, &omitted)) } }
+                            td { div { (searched(view, report, &omitted)) div .muted { (limits(topic, &omitted)) } } }
                         }
                     }
                 }

@@ -61,5 +61,8 @@ pub(super) fn missing_record(view: &View, omissions: &[Omission]) -> Markup {
     };
     // The record that follows is what a consumer at this offset receives.
     let onward = view.with(&[("from", view.get("offset")), ("offset", ""), ("scan", ""), ("cancel", "")]);
-    empty(title, html! { (why) " " (uncommitted_link(view, omission)) " " a href=(onward) { "Browse from here" } })
+    empty(
+        title,
+        html! { (why) span .record-remedies { (uncommitted_link(view, omission)) a href=(onward) { "Browse from here" } } },
+    )
 }

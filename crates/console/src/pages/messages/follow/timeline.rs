@@ -52,7 +52,7 @@ pub(super) fn render(view: &View, followed: &Followed<'_>) -> Markup {
                 }
                 p .records-notes {
                     "A group has consumed a record once it has committed a later offset."
-                    @if let Some(at) = polled_at { " The offsets are as of " (zone.format(at.cast_signed())) "; reload the page to update them." }
+                    @if let Some(at) = polled_at { " The offsets are as of " span .range-time { (zone.format(at.cast_signed())) } "; reload the page to update them." }
                 }
             } @else if is_finished {
                 (empty("No record with this key was found", "The key must match exactly; write it as JSON if keys have a schema."))

@@ -19,7 +19,8 @@ pub(super) fn line(content: Content<'_>) -> Markup {
         @if content.failure().is_some() {
             (badge(Tone::Bad, "cannot be decoded")) " "
         } @else if let Some(label) = content.label().filter(|label| *label != "text") {
-            span .record-format { (label) } " "
+            // The label and its space cannot be selected, so that a copied key can be pasted into a search.
+            span .record-prefix { span .record-format { (label) } " " }
         }
         @match content.line(PREVIEW_BYTES) {
             Some(text) => span .record-text { (text) },
