@@ -29,6 +29,22 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "ledger",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology bank",
+    "service ledger",
+    "group bank-ledger",
+    "start earliest",
+    "source account-events",
+    "sink balances",
+    "changelog bank-ledger-balances-changelog",
+    "holder balances the rows of stage `balances`",
+    "stage balances account-events",
+    "link account-commands account-events earliest bank-account",
+    "link account-events account-commands earliest bank-transfers",
+    "link account-events balances earliest bank-ledger",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
@@ -54,6 +70,7 @@ pub fn processor() -> Processor {
         )
         .replay_scope(&["balances"], &[])
         .holds_back(&[("balances", "the rows of stage `balances`")])
+        .flow_record(FLOW_RECORD)
         .stages(&["events", "balances", "out"])
         .sink(topics::BALANCES)
 }

@@ -28,6 +28,19 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "transfers",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology bank",
+    "service transfers",
+    "group bank-transfers",
+    "start earliest",
+    "source account-events",
+    "sink account-commands",
+    "link account-commands account-events earliest bank-account",
+    "link account-events account-commands earliest bank-transfers",
+    "link account-events balances earliest bank-ledger",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
@@ -49,6 +62,7 @@ pub fn processor() -> Processor {
         })
         .exactly_once()
         .flow(topics::ACCOUNT_EVENTS, flow::stage_events)
+        .flow_record(FLOW_RECORD)
         .stages(
             &[
                 "events",

@@ -26,6 +26,23 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "desk",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology parcels",
+    "service desk",
+    "group parcels-desk",
+    "start earliest",
+    "source complaints",
+    "source dispatches",
+    "sink claims",
+    "sink notifications",
+    "sink tracking",
+    "link complaints claims earliest parcels-desk",
+    "link complaints tracking earliest parcels-desk",
+    "link dispatches notifications earliest parcels-desk",
+    "link dispatches tracking earliest parcels-desk",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// At-least-once: a record is committed after its output is acknowledged, and may be reprocessed after a crash.
@@ -47,6 +64,7 @@ pub fn processor() -> Processor {
         })
         .flow(topics::DISPATCHES, flow::stage_dispatches)
         .flow(topics::COMPLAINTS, flow::stage_complaints)
+        .flow_record(FLOW_RECORD)
         .stages(
             &[
                 "dispatches",

@@ -27,6 +27,27 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "report",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology shop",
+    "service report",
+    "group shop-report",
+    "start earliest",
+    "source orders",
+    "source payments",
+    "sink note-words",
+    "sink revenue-per-minute",
+    "changelog shop-report-counts-changelog",
+    "changelog shop-report-minutes-changelog",
+    "holder note-words the rows of stage `counts`",
+    "holder revenue-per-minute a final window (stage `minutes`)",
+    "stage counts orders",
+    "stage minutes payments",
+    "link orders note-words earliest shop-report",
+    "link orders payments earliest shop-revenue",
+    "link payments revenue-per-minute earliest shop-report",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
@@ -87,6 +108,7 @@ pub fn processor() -> Processor {
                 ("revenue-per-minute", "a final window (stage `minutes`)"),
             ],
         )
+        .flow_record(FLOW_RECORD)
         .stages(
             &[
                 "payments",

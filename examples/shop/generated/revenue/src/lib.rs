@@ -26,6 +26,19 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "revenue",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology shop",
+    "service revenue",
+    "group shop-revenue",
+    "start earliest",
+    "source orders",
+    "sink payments",
+    "link orders note-words earliest shop-report",
+    "link orders payments earliest shop-revenue",
+    "link payments revenue-per-minute earliest shop-report",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// At-least-once: a record is committed after its output is acknowledged, and may be reprocessed after a crash.
@@ -46,6 +59,7 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .flow(topics::ORDERS, flow::stage_orders)
+        .flow_record(FLOW_RECORD)
         .stages(&["orders", "paid", "payment", "out"])
         .sink(topics::PAYMENTS)
 }

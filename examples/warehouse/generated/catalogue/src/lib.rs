@@ -27,6 +27,26 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "catalogue",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology warehouse",
+    "service catalogue",
+    "group warehouse-catalogue",
+    "start earliest",
+    "source articles",
+    "source suppliers",
+    "sink offers",
+    "changelog warehouse-catalogue-articles-changelog",
+    "changelog warehouse-catalogue-offers-changelog",
+    "changelog warehouse-catalogue-offers-references-changelog",
+    "changelog warehouse-catalogue-suppliers-changelog",
+    "holder offers the rows of stage `offers`",
+    "stage offers articles",
+    "stage offers suppliers",
+    "link articles offers earliest warehouse-catalogue",
+    "link suppliers offers earliest warehouse-catalogue",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
@@ -58,6 +78,7 @@ pub fn processor() -> Processor {
         )
         .replay_scope(&["offers"], &[])
         .holds_back(&[("offers", "the rows of stage `offers`")])
+        .flow_record(FLOW_RECORD)
         .stages(&["articles", "listed", "suppliers", "offers", "out"])
         .sink(topics::OFFERS)
         .repartition(state::STAGE_OFFERS_QUESTIONS)

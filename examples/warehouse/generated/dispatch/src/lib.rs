@@ -27,6 +27,49 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "dispatch",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology warehouse",
+    "service dispatch",
+    "group warehouse-dispatch",
+    "start earliest",
+    "source deliveries",
+    "source prices",
+    "source sales",
+    "sink moves",
+    "sink owed",
+    "sink repricings",
+    "sink trucks",
+    "sink vans",
+    "changelog warehouse-dispatch-latest-changelog",
+    "changelog warehouse-dispatch-moves-changelog",
+    "changelog warehouse-dispatch-prices-changelog",
+    "changelog warehouse-dispatch-repricings-changelog",
+    "holder moves the rows of stage `moves`",
+    "holder owed the rows of stage `latest`",
+    "holder owed the rows of stage `prices`",
+    "holder repricings the rows of stage `repricings`",
+    "holder warehouse-dispatch-latest-changelog the rows of stage `moves`",
+    "stage moves deliveries",
+    "stage moves sales",
+    "stage repricings prices",
+    "link deliveries days earliest warehouse-shipping",
+    "link deliveries loads earliest warehouse-shipping",
+    "link deliveries moves earliest warehouse-dispatch",
+    "link deliveries owed earliest warehouse-dispatch",
+    "link deliveries postage earliest warehouse-shipping",
+    "link deliveries trucks earliest warehouse-dispatch",
+    "link deliveries vans earliest warehouse-dispatch",
+    "link prices owed earliest warehouse-dispatch",
+    "link prices repricings earliest warehouse-dispatch",
+    "link sales demand earliest warehouse-till",
+    "link sales moves earliest warehouse-dispatch",
+    "link sales owed earliest warehouse-dispatch",
+    "link sales receipts earliest warehouse-till",
+    "link sales rushes earliest warehouse-till",
+    "link sales takings earliest warehouse-till",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
@@ -62,6 +105,7 @@ pub fn processor() -> Processor {
                 ("warehouse-dispatch-latest-changelog", "the rows of stage `moves`"),
             ],
         )
+        .flow_record(FLOW_RECORD)
         .stages(
             &[
                 "sales",

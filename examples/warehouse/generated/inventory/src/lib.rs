@@ -29,6 +29,35 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "inventory",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology warehouse",
+    "service inventory",
+    "group warehouse-inventory",
+    "start earliest",
+    "source shelves",
+    "sink orders",
+    "sink places",
+    "sink reminders",
+    "sink stock",
+    "changelog warehouse-inventory-overdue-changelog",
+    "changelog warehouse-inventory-settled-changelog",
+    "changelog warehouse-inventory-shelves-changelog",
+    "changelog warehouse-inventory-stock-changelog",
+    "holder orders stage `settled`",
+    "holder orders the rows of stage `stock`",
+    "holder places the rows of re-keyed stage `shelves`",
+    "holder reminders a `process` (stage `overdue`)",
+    "holder stock the rows of stage `stock`",
+    "stage overdue shelves",
+    "stage settled shelves",
+    "stage stock shelves",
+    "link shelves orders earliest warehouse-inventory",
+    "link shelves places earliest warehouse-inventory",
+    "link shelves reminders earliest warehouse-inventory",
+    "link shelves stock earliest warehouse-inventory",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
@@ -96,6 +125,7 @@ pub fn processor() -> Processor {
                 ("stock", "the rows of stage `stock`"),
             ],
         )
+        .flow_record(FLOW_RECORD)
         .stages(
             &[
                 "shelves",

@@ -27,6 +27,36 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "shipping",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology warehouse",
+    "service shipping",
+    "group warehouse-shipping",
+    "start earliest",
+    "source deliveries",
+    "sink days",
+    "sink loads",
+    "sink postage",
+    "changelog warehouse-shipping-days-changelog",
+    "changelog warehouse-shipping-loads-changelog",
+    "changelog warehouse-shipping-seldom-changelog",
+    "holder days a final window (stage `loads`)",
+    "holder days stage `seldom`",
+    "holder loads a final window (stage `loads`)",
+    "holder warehouse-shipping-days-changelog a final window (stage `loads`)",
+    "holder warehouse-shipping-seldom-changelog a final window (stage `loads`)",
+    "stage days deliveries",
+    "stage loads deliveries",
+    "stage seldom deliveries",
+    "link deliveries days earliest warehouse-shipping",
+    "link deliveries loads earliest warehouse-shipping",
+    "link deliveries moves earliest warehouse-dispatch",
+    "link deliveries owed earliest warehouse-dispatch",
+    "link deliveries postage earliest warehouse-shipping",
+    "link deliveries trucks earliest warehouse-dispatch",
+    "link deliveries vans earliest warehouse-dispatch",
+];
+
 pub use topology_runtime::HandlerError;
 
 /// The external calls of `shipping`, with one method per `enrich` stage.
@@ -143,6 +173,7 @@ pub fn processor(handler: impl Shipping) -> Processor {
                 ("warehouse-shipping-seldom-changelog", "a final window (stage `loads`)"),
             ],
         )
+        .flow_record(FLOW_RECORD)
         .stages(
             &[
                 "deliveries",

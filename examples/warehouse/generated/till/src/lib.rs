@@ -29,6 +29,32 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
     name: "till",
 };
 
+/// What the processor compares with its earlier flows when it starts.
+const FLOW_RECORD: &[&str] = &[
+    "topology warehouse",
+    "service till",
+    "group warehouse-till",
+    "start earliest",
+    "source prices",
+    "source sales",
+    "sink demand",
+    "sink receipts",
+    "sink rushes",
+    "sink takings",
+    "changelog warehouse-till-prices-changelog",
+    "changelog warehouse-till-rush-changelog",
+    "changelog warehouse-till-usual-changelog",
+    "holder demand the rows of stage `usual`",
+    "stage rush sales",
+    "stage usual sales",
+    "link sales demand earliest warehouse-till",
+    "link sales moves earliest warehouse-dispatch",
+    "link sales owed earliest warehouse-dispatch",
+    "link sales receipts earliest warehouse-till",
+    "link sales rushes earliest warehouse-till",
+    "link sales takings earliest warehouse-till",
+];
+
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
 /// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
@@ -70,6 +96,7 @@ pub fn processor() -> Processor {
             ],
         )
         .holds_back(&[("demand", "the rows of stage `usual`")])
+        .flow_record(FLOW_RECORD)
         .stages(
             &[
                 "prices",
