@@ -123,10 +123,10 @@ fn different_bytes_look_different_and_survive_a_copy() {
         page.split("record-body").skip(1).map(|row| text(&row[..row.find(">Key").unwrap_or(0)])).collect(),
     );
     let csv = console.get("/topics/blobs/download?format=csv", None).1;
-    assert_contains(&csv, &[",\"'=1\",", ",\"''=1\",", ",\"0xdeadbeef\"\r\n"]);
+    assert_contains(&csv, &[",\"'=1\",", ",\"''=1\",", ",\"0xdeadbeef\",\r\n"]);
     assert_distinct(
         "CSV",
-        csv.split_terminator("\r\n").skip(1).filter_map(|line| line.rsplit(',').next()).map(str::to_owned).collect(),
+        csv.split_terminator("\r\n").skip(1).filter_map(|line| line.rsplit(',').nth(1)).map(str::to_owned).collect(),
     );
 
     create(&project, "copy");

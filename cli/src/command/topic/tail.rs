@@ -44,7 +44,7 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
             (ScanEvent::Record(found, _, document), Format::Human) => {
                 terminal.result(&record::line(&found.place, document, formats, terminal.color_stdout));
             }
-            (ScanEvent::Inapplicable(why), _) => terminal.report(&format!("warning: so far, {}\n", harmless(why))),
+            (ScanEvent::Inapplicable(why), _) => terminal.report(&format!("warning: so far, {}", harmless(why))),
         }
         if terminal::is_stdout_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });

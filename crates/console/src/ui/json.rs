@@ -20,6 +20,9 @@ const MEMBER_COST: usize = 80;
 /// The number of levels that are initially expanded.
 const OPEN_LEVELS: usize = 3;
 
+/// The most bytes of omitted members that are read to count them, because a live page is rendered every second.
+const MAX_COUNTED_BYTES: usize = 1_000_000;
+
 /// The number of levels that are shown.
 const MAX_LEVELS: usize = 32;
 
@@ -29,9 +32,14 @@ pub(crate) fn tree(value: &Value) -> Markup {
 
 /// The tree of valid JSON text.
 pub(crate) fn tree_of_text(text: &str) -> Markup {
-    let mut renderer = Renderer { rest: text, budget: BUDGET };
+    let mut renderer = Renderer { rest: text, budget: BUDGET, uncounted: 0 };
     let root = renderer.token().map(|token| renderer.node(&html! {}, token, 0));
-    html! { div .json { @if let Some(root) = root { (root) } } }
+    html! {
+        div .json {
+            @if let Some(root) = root { (root) }
+            @if renderer.uncounted > 0 { div .muted { "… and " (renderer.uncounted) " more bytes" } }
+        }
+    }
 }
 
 /// A string in quotes, with its invisible characters escaped.
@@ -61,6 +69,8 @@ fn clip(text: &str) -> (&str, Option<String>) {
 struct Renderer<'a> {
     rest: &'a str,
     budget: usize,
+    /// The number of bytes at the end that were neither shown nor counted.
+    uncounted: usize,
 }
 
 impl<'a> Renderer<'a> {
@@ -99,17 +109,20 @@ impl<'a> Renderer<'a> {
             let Some((name, first)) = name.zip(self.token()) else { break };
             shown.push(self.node(&html! { span .key { (name) } ": " }, first, level + 1));
         }
+        if self.budget == 0 && self.rest.len() > MAX_COUNTED_BYTES {
+            self.uncounted = std::mem::take(&mut self.rest).len();
+        }
         let omitted = self.skip_members() / if token == "{" { 2 } else { 1 };
         let body = html! {
             @for member in &shown { (member) }
             @if omitted > 0 { div .muted { "… and " (units::count(omitted)) " more" } }
         };
         match shown.len() + omitted {
-            0 => html! { div { (label) span .literal { (empty) } } },
+            0 if self.uncounted == 0 => html! { div { (label) span .literal { (empty) } } },
             _ if level == 0 => body,
             length => html! {
                 details open[level < OPEN_LEVELS] {
-                    summary { (label) span .muted { (brackets) " " (length) } }
+                    summary { (label) span .muted { (brackets) " " (length) @if self.uncounted > 0 { " or more" } } }
                     div .members { (body) }
                 }
             },
@@ -158,5 +171,6 @@ mod tests {
         let markup = tree(&json!({ "<b>": vec!["<i>"; 100_000] })).into_string();
         assert!(markup.len() < 2 * BUDGET && markup.contains(" more</div>"), "{}", markup.len());
         assert!(!markup.contains("<b>") && !markup.contains("<i>"));
+        assert!(tree(&json!([vec![0; 600_000]])).0.ends_with(" more bytes</div></div>"));
     }
 }

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::Operator;
 use super::moment::{Moment, Zone};
-use super::number::Number;
+use super::number::{Number, is_number};
 use crate::datum::{Container, Datum};
 
 /// The depth down to which two lists or objects are compared.
@@ -119,7 +119,10 @@ fn equal(left: &Datum<'_>, right: &Datum<'_>, zone: Zone<'_>, depth: usize) -> O
             text.parse::<bool>().ok()? == *value
         }
         (Datum::Text(left), Datum::Text(right)) => {
-            left == right || text_order(left, right, zone) == Some(Ordering::Equal)
+            // Only times of day have several spellings: `2026-03` is not `2026-03-01`, and `007` is not `7`.
+            let moment = |text: &str| Moment::parse(text).filter(|_| text.contains(':'));
+            left == right
+                || moment(right).is_some_and(|right| moment(left).is_some_and(|left| left.order(right, zone).is_eq()))
         }
         (Datum::Bytes(bytes), Datum::Text(text)) | (Datum::Text(text), Datum::Bytes(bytes)) => {
             *bytes == text.as_bytes() || (text.len() == bytes.len().div_ceil(3) * 4 && BASE64.encode(bytes) == *text)
@@ -149,12 +152,13 @@ fn sorted_members(container: Container<'_>) -> Vec<(String, Datum<'_>)> {
     members
 }
 
-/// Compares two times as such, and other strings lexicographically. A timestamp is comparable only with a time.
+/// Compares two times or two numbers as such, and other strings lexicographically. A timestamp is comparable only with a time.
 fn text_order(left: &str, right: &str, zone: Zone<'_>) -> Option<Ordering> {
     match (Moment::parse(left), Moment::parse(right)) {
         (Some(left), Some(right)) => Some(left.order(right, zone)),
         (Some(moment), None) if moment.has_offset && !is_year(right) => None,
         (None, Some(moment)) if moment.has_offset && !is_year(left) => None,
+        _ if is_number(left) && is_number(right) => Number::Written(left).order(Number::Written(right)),
         _ => Some(left.cmp(right)),
     }
 }

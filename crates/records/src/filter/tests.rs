@@ -159,6 +159,12 @@ fn plain_json_has_fields_and_is_still_text() {
     let others =
         "value.id == 18446744073709551614\nvalue.n == 0.1\nvalue.other != null\ngreen tea\nvalue contains 'TEA'";
     assert_matches(value.as_bytes(), matching, others);
+    let strings = br#"{"price": "10.00", "day": "2026-03-01"}"#;
+    assert_matches(
+        strings,
+        "value.price > '9.90' && value.day > '2026-02'",
+        "value.price == '10'\nvalue.day == '2026-03'",
+    );
     let deep = format!(r#"{{"deep": {}{}, "a": 1}}"#, "[".repeat(100_000), "]".repeat(100_000));
     assert_matches(deep.as_bytes(), "value.a == 1 && value.deep[0][0] != null", "tea");
 }
