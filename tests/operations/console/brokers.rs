@@ -55,8 +55,11 @@ fn under_replicated(cluster: &Cluster) -> usize {
 fn a_broker_that_failed_before_the_start_is_counted_until_it_returns() {
     let cluster = cluster();
     cluster.fault(&["stop", "2"]);
-    let count = under_replicated(&cluster);
+    under_replicated(&cluster);
     let (console, _folder) = without_manifest(&cluster, &[]);
+    console.wait_for_text("/", "Broker 2 is down.");
+    // The first polls can have created the offsets topic, so the partitions are counted again.
+    let count = under_replicated(&cluster);
     let tiles = ["<dd>2 / 3", &format!("<dd>{count}<"), "Broker 2 is down."];
     assert_contains(&console.wait_for_text("/", tiles[1]), &tiles);
     let page = console.get("/brokers", None).1;

@@ -16,13 +16,22 @@ pub(super) fn problem(polled: &PolledState, status: &GroupStatus) -> Option<Reas
     let partitions = polled.backlog(group).into_iter().flat_map(|backlog| &backlog.partitions);
     let unreadable =
         partitions.filter(|backlog| backlog.verdict == Some(Verdict::Unknown)).find_map(|backlog| backlog.problem);
-    if (status.problem.is_none() && unreadable.is_none() && !verdict.needs_attention()) || polled.is_muted(status) {
+    // Records are waiting, and the console cannot tell yet whether the group consumes them.
+    let is_undecided = verdict == Verdict::Unknown && status.lag > Some(0);
+    let is_known = status.problem.is_none() && unreadable.is_none();
+    if (is_known && !is_undecided && !verdict.needs_attention()) || polled.is_muted(status) {
         return None;
     }
     let mut services = polled.topology.iter().flat_map(|topology| &topology.services);
     let service = services.find(|service| service.group().map(GroupId::as_str) == Some(group));
     let service = service.map(|service| service.name.as_str());
     let name = service.unwrap_or(group);
+    if is_known && is_undecided {
+        let why = polled.explanation(group).unwrap_or_default();
+        let reason =
+            Reason::new(Severity::Warning, "/groups", &format!("the status of group {group} is not known yet"), &why);
+        return Some(Reason { summary: format!("The status of {name} is not known yet."), ..reason }.about(group));
+    }
     if status.problem.is_some() || !verdict.needs_attention() {
         let why = &status.problem.clone().or(unreadable.map(|problem| problem.to_string())).unwrap_or_default();
         let reason = Reason::new(Severity::Warning, "/groups", &format!("the lag of group {group} is unknown"), why);

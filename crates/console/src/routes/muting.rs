@@ -1,5 +1,6 @@
 //! Mutes and unmutes abandoned groups. That changes nothing in the cluster, so a read-only console allows it too.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Form;
@@ -10,6 +11,7 @@ use axum::routing::post;
 use serde::Deserialize;
 
 use super::{Console, Routes, Shared, actions};
+use crate::attention::{self, Reason};
 use crate::poller::{PolledState, run_detached};
 use crate::ui;
 
@@ -31,13 +33,14 @@ struct MuteForm {
 async fn mute(State(console): Shared, headers: HeaderMap, Form(form): Form<MuteForm>) -> Response {
     change(console, &headers, &form, |polled| {
         let sample = Arc::clone(&polled.sample);
-        let is_selected = |group: &str| match &form.group {
-            Some(name) => name == group,
-            None => polled.verdict(group).needs_attention(),
+        let problems = attention::problems(polled);
+        let selected: BTreeSet<&str> = match &form.group {
+            Some(name) => [name.as_str()].into(),
+            None => problems.iter().filter_map(Reason::group).collect(),
         };
         let groups = sample.groups.iter().flatten();
         let groups: Vec<_> =
-            groups.filter(|status| is_selected(&status.group) && polled.is_abandoned(status)).collect();
+            groups.filter(|status| selected.contains(status.group.as_str()) && polled.is_abandoned(status)).collect();
         if groups.is_empty() && form.group.is_some() {
             return Err(
                 "Nothing was muted: only an existing group that has no members and belongs to no service of the \
