@@ -19,19 +19,34 @@ pub(crate) struct Point {
     pub(crate) lag: u64,
 }
 
-impl Point {
-    fn delta_to(self, next: Self) -> [i64; 4] {
-        let (time, lag) = (next.at.wrapping_sub(self.at).cast_signed(), next.lag.wrapping_sub(self.lag).cast_signed());
-        [time, next.committed.wrapping_sub(self.committed), next.end.wrapping_sub(self.end), lag]
+/// A point with the growth of the time and of the end offset since its predecessor.
+///
+/// Both grow steadily, and the committed offset follows from the end offset and the lag. A delta therefore holds only the
+/// deviations from that prediction, and the change of the lag.
+#[derive(Clone, Copy, Debug)]
+struct Trend {
+    point: Point,
+    time: i64,
+    end: i64,
+}
+
+impl Trend {
+    fn delta_to(self, next: Point) -> [i64; 4] {
+        let Point { at, committed, end, lag } = self.point;
+        let (time, lag) = (next.at.wrapping_sub(at).cast_signed(), next.lag.wrapping_sub(lag).cast_signed());
+        let (committed, end) = (next.committed.wrapping_sub(committed), next.end.wrapping_sub(end));
+        [time.wrapping_sub(self.time), committed.wrapping_sub(end).wrapping_add(lag), end.wrapping_sub(self.end), lag]
     }
 
     fn apply(self, [time, committed, end, lag]: [i64; 4]) -> Self {
-        Self {
-            at: self.at.wrapping_add_signed(time),
-            committed: self.committed.wrapping_add(committed),
-            end: self.end.wrapping_add(end),
-            lag: self.lag.wrapping_add_signed(lag),
-        }
+        let (time, end) = (self.time.wrapping_add(time), self.end.wrapping_add(end));
+        let point = Point {
+            at: self.point.at.wrapping_add_signed(time),
+            committed: self.point.committed.wrapping_add(committed.wrapping_add(end).wrapping_sub(lag)),
+            end: self.point.end.wrapping_add(end),
+            lag: self.point.lag.wrapping_add_signed(lag),
+        };
+        Self { point, time, end }
     }
 }
 
@@ -39,7 +54,7 @@ impl Point {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OffsetHistory {
     /// The first and the last point.
-    ends: Option<(Point, Point)>,
+    ends: Option<(Trend, Trend)>,
     /// The encoded difference between each point and the next.
     deltas: VecDeque<u8>,
 }
@@ -47,36 +62,40 @@ pub(crate) struct OffsetHistory {
 impl OffsetHistory {
     pub(crate) fn add(&mut self, point: Point) {
         match &mut self.ends {
-            None => self.ends = Some((point, point)),
+            None => self.ends = Some([Trend { point, time: 0, end: 0 }; 2].into()),
             Some((_, last)) => {
                 if self.deltas.capacity() - self.deltas.len() < MAX_DELTA_BYTES {
                     // The buffer stops growing once it covers its time span, so doubling could waste half of it.
-                    self.deltas.reserve_exact(MAX_DELTA_BYTES + self.deltas.len() / 4);
+                    self.deltas.reserve_exact(MAX_DELTA_BYTES + self.deltas.len() / 8);
                 }
-                last.delta_to(point).into_iter().for_each(|number| varint::write(&mut self.deltas, number));
-                *last = point;
+                let delta = last.delta_to(point);
+                for number in delta {
+                    varint::write(&mut self.deltas, number);
+                }
+                *last = last.apply(delta);
             }
         }
     }
 
     pub(crate) fn remove_before(&mut self, time: u64) {
-        while let Some((first, last)) = self.ends.filter(|(first, _)| first.at < time) {
+        while let Some((first, last)) = self.ends.filter(|(first, _)| first.point.at < time) {
             let delta = read_delta(&mut iter::from_fn(|| self.deltas.pop_front()));
             self.ends = delta.map(|delta| (first.apply(delta), last));
         }
     }
 
     pub(crate) fn first(&self) -> Option<Point> {
-        self.ends.map(|(first, _)| first)
+        self.ends.map(|(first, _)| first.point)
     }
 
     pub(crate) fn last(&self) -> Option<Point> {
-        self.ends.map(|(_, last)| last)
+        self.ends.map(|(_, last)| last.point)
     }
 
     pub(crate) fn points(&self) -> impl Iterator<Item = Point> + Clone {
         let mut deltas = self.deltas.iter().copied();
-        iter::successors(self.first(), move |point| Some(point.apply(read_delta(&mut deltas)?)))
+        let first = self.ends.map(|(first, _)| first);
+        iter::successors(first, move |trend| Some(trend.apply(read_delta(&mut deltas)?))).map(|trend| trend.point)
     }
 
     #[cfg(test)]

@@ -18,15 +18,19 @@ mod schemas;
 mod services;
 mod topics;
 
+use std::convert::Infallible;
+use std::io;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{FromRequestParts, Query, State};
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
+use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
@@ -44,6 +48,9 @@ use crate::{assets, attention, document};
 
 /// The number of requests that may query the system at once.
 const READERS: usize = 4;
+
+/// The size of the pieces of a JSON response.
+const CHUNK_BYTES: usize = 64 * 1024;
 
 /// The state of a running console.
 struct Console {
@@ -161,6 +168,35 @@ fn json_result(member: &str, result: Result<impl Serialize, String>) -> Response
 }
 
 fn json(status: StatusCode, document: &impl Serialize) -> Response {
-    let document = serde_json::to_string(document).expect("documents have string keys");
-    (status, [(header::CONTENT_TYPE, "application/json")], document + "\n").into_response()
+    let mut chunks = Chunks(Vec::new());
+    serde_json::to_writer(&mut chunks, document).expect("documents have string keys");
+    chunks.push(b"\n");
+    let body = match <[_; 1]>::try_from(chunks.0) {
+        Ok([only]) => Body::from(only),
+        Err(chunks) => Body::from_stream(stream::iter(chunks).map(Ok::<_, Infallible>)),
+    };
+    (status, [(header::CONTENT_TYPE, "application/json")], body).into_response()
+}
+
+/// A response in pieces. A single buffer that grows to megabytes would need up to three times its content.
+struct Chunks(Vec<Vec<u8>>);
+
+impl Chunks {
+    fn push(&mut self, bytes: &[u8]) {
+        if self.0.last().is_none_or(|last| last.len() + bytes.len() > CHUNK_BYTES) {
+            self.0.push(Vec::with_capacity(CHUNK_BYTES.max(bytes.len())));
+        }
+        self.0.last_mut().expect("there is a chunk with room").extend_from_slice(bytes);
+    }
+}
+
+impl io::Write for Chunks {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.push(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }

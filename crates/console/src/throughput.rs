@@ -64,7 +64,8 @@ impl fmt::Display for Rate {
 /// The state of every topic.
 #[derive(Debug, Default)]
 pub(crate) struct Throughput {
-    topics: BTreeMap<Box<str>, Topic>,
+    /// The values are boxed, because a map that is filled in order leaves half of each node empty.
+    topics: BTreeMap<Box<str>, Box<Topic>>,
     /// Whether the system counts records. If it does not, rates are estimated from the offsets in the layout.
     has_counters: bool,
 }
@@ -127,7 +128,7 @@ impl Throughput {
 
     fn topic(&mut self, name: &str) -> &mut Topic {
         if !self.topics.contains_key(name) {
-            self.topics.insert(name.into(), Topic::default());
+            self.topics.insert(name.into(), Box::default());
         }
         self.topics.get_mut(name).expect("it was inserted")
     }

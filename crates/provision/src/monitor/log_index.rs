@@ -42,7 +42,7 @@ const CLEANUP_POLICY: &str = "cleanup.policy";
 /// What is known about the logs of a cluster.
 #[derive(Debug, Default)]
 pub(crate) struct LogIndex {
-    topics: BTreeMap<Arc<str>, TopicIndex>,
+    topics: BTreeMap<Arc<str>, Box<TopicIndex>>,
     budget: Budget,
 }
 
@@ -146,7 +146,7 @@ impl LogIndex {
 
     /// Ends a poll, and returns the record counts of all topics.
     pub(crate) fn finish(&mut self, now: Instant) -> BTreeMap<Arc<str>, TopicRecords> {
-        let records = |(name, topic): (&Arc<str>, &mut TopicIndex)| {
+        let records = |(name, topic): (&Arc<str>, &mut Box<TopicIndex>)| {
             let partitions = topic.partitions.iter().map(|index| index.records(now)).collect();
             topic.partitions.iter_mut().for_each(|index| index.finish(&mut topic.appended));
             let end: Option<i64> = topic.partitions.iter().map(|index| index.end).sum();
@@ -172,13 +172,13 @@ impl LogIndex {
     fn topic(&mut self, cluster: &Cluster, name: &str, count: usize, time: ListingTime) -> &mut TopicIndex {
         let metadata = krafka::__private::kafka_metadata(&cluster.kafka).topic_arc(name);
         let is_same = |topic: &TopicIndex| metadata.as_ref().is_none_or(|metadata| metadata.topic_id == topic.id);
-        if !self.topics.get(name).is_some_and(is_same) {
+        if !self.topics.get(name).is_some_and(|topic| is_same(topic)) {
             let (id, is_internal) =
                 metadata.as_ref().map_or_else(Default::default, |topic| (topic.topic_id, topic.is_internal));
             let (partitions, appended) = (Vec::new(), Appended::default());
             self.topics.insert(
                 name.into(),
-                TopicIndex { id, is_internal, partitions, listed_at: time.instant, policy: None, appended },
+                Box::new(TopicIndex { id, is_internal, partitions, listed_at: time.instant, policy: None, appended }),
             );
         }
         let topic = self.topics.get_mut(name).expect("it was inserted");

@@ -56,15 +56,11 @@ impl Cluster {
         let mut topics: Topics =
             metadata.topics_arc().iter().map(|topic| (topic.name.clone(), partitions(topic))).collect();
         let known = metadata.brokers();
+        let (mut releases, (), reassignments, controllers) =
+            tokio::join!(releases(&self, &known), self.add_offsets(&mut topics), self.progress(), self.controllers());
+        // This response also lists every partition, so it is requested once the offsets are no longer in memory.
         let folders = self.admin.describe_log_dirs(known.iter().map(BrokerInfo::id), DescribeLogDirsOptions::default());
-        let (folders, mut releases, (), reassignments, controllers) = tokio::join!(
-            folders,
-            releases(&self, &known),
-            self.add_offsets(&mut topics),
-            self.progress(),
-            self.controllers()
-        );
-        let mut folders = folders.map_err(|error| failed("return the sizes of its topics", error))?;
+        let mut folders = folders.await.map_err(|error| failed("return the sizes of its topics", error))?;
         let controller = metadata.controller().map(|broker| broker.id());
         let brokers = known.iter().map(|broker| {
             let (folders, problem) =
