@@ -79,11 +79,11 @@ pub(crate) fn compare_histories(servers: &str, stop_broker: impl FnOnce()) {
     let empty = tempfile::tempdir().expect("a temporary directory");
     let late = Console::start(empty.path(), &["--bootstrap-servers", servers], &[]);
     let late = (Site { address: late.address.clone(), project: None }, late);
+    history.compare(&mut found, "searches in the outage", |found, truth| searches::compare(found, &late.0, truth));
     for (site, watched) in [(&site, Watched::Since(&reported)), (&late.0, Watched::Briefly)] {
         history.compare(&mut found, "the outage", |found, truth| cluster::compare(found, site, truth));
         history.compare_groups(&mut found, site, watched);
     }
-    history.compare(&mut found, "searches in the outage", |found, truth| searches::compare(found, &late.0, truth));
     up.interrupt();
     // Closing a client takes a tenth of a second.
     thread::scope(|scope| history.groups.into_iter().for_each(|group| drop(scope.spawn(move || drop(group)))));

@@ -1,6 +1,7 @@
 //! Derives the lag and the status of a group from the logs, by the rules of the manual.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use super::groups::GroupState;
 use super::oracle::{Logs, PartitionId, Record, now};
@@ -52,8 +53,8 @@ pub(super) struct ExpectedPartition {
     pub(super) next: Option<Record>,
     /// Whether the console knows where the group starts: it has committed, or the manifest declares it.
     has_position: bool,
-    /// The number of deleted offsets from the committed offset on.
-    pub(super) deleted: i64,
+    /// The number of records that were deleted unread: at least those that the oracle has seen, and at most one for each offset.
+    pub(super) lost: RangeInclusive<i64>,
     /// The number of offsets that an open transaction withholds from the group.
     pub(super) withheld: i64,
     /// The status after 30 seconds without a change, and then those that are also right until then.
@@ -68,6 +69,9 @@ impl ExpectedGroup {
         partitions.sort_by(|one, other| one.id.cmp(&other.id));
         for partition in &mut partitions {
             partition.allow_for_delay(&group.name, watched);
+            if *partition.lost.end() > 0 && partition.statuses[0] != "data-lost" {
+                partition.statuses.extend(["unknown", "data-lost"]);
+            }
         }
         Self { name: group.name.clone(), is_declared: group.is_declared, members: group.members, partitions }
     }
@@ -107,8 +111,11 @@ impl ExpectedPartition {
         let (log, committed) = (&logs[id], group.committed.get(id).copied());
         let position = committed.unwrap_or(log.start);
         let (unread, withheld) = (log.from(position), (log.end - log.stable.max(position)).max(0));
+        let deleted = position.min(log.start)..log.start;
+        let seen = i64::try_from(log.past.offsets.range(deleted.clone()).count()).expect("a log is short");
         let status = match committed {
-            _ if position < log.start => "data-lost",
+            // A single offset may have been a transaction marker, which nothing can tell once it is deleted.
+            _ if seen > 1 || log.past.start - position > 1 => "data-lost",
             _ if position > log.end => "out-of-range",
             _ if unread.is_empty() && withheld > 0 => "blocked",
             _ if unread.is_empty() => "keeps-up",
@@ -124,7 +131,7 @@ impl ExpectedPartition {
             lag: (position <= log.end).then_some(unread.len()),
             next: unread.first().cloned(),
             has_position: committed.is_some() || group.is_declared,
-            deleted: (log.start - position).max(0),
+            lost: seen..=deleted.end - deleted.start,
             withheld,
             statuses: vec![status],
         }

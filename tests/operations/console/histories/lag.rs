@@ -20,10 +20,8 @@ pub(super) const COMPARISONS: [(&str, Comparison); 4] = [
 
 /// Compares the sum on the overview, if `groups` are all that have lag.
 pub(super) fn compare_total(found: &mut Mismatches, site: &Site, groups: &[ExpectedGroup]) {
-    let total: usize = groups.iter().filter_map(ExpectedGroup::lag).sum();
-    let shown = site.page("/", &[]).tiles()["Total lag"].take();
-    let is_bound = groups.iter().flat_map(|group| &group.partitions).any(ExpectedPartition::is_bound);
-    found.equal("/: Total lag", &shown, &bounded(total, is_bound).into());
+    let total = lag_text(groups.iter().flat_map(|group| &group.partitions));
+    found.texts("/", &site.page("/", &[]).tiles(), &json!({ "Total lag": total }));
 }
 
 fn compare_documents(found: &mut Mismatches, site: &Site, groups: &[ExpectedGroup]) {
@@ -39,9 +37,10 @@ fn compare_documents(found: &mut Mismatches, site: &Site, groups: &[ExpectedGrou
         let alone = site.json(&format!("/api/groups/{}", group.name), &[]);
         compare_document(found, "/api/groups/NAME", &alone["group"], group);
         compare_document(found, "/api/system", entry(&system, group), group);
+        let start = format!("group {}:", group.name);
         let is_calm = |status: &&str| ["keeps-up", "unknown"].contains(status);
         let mut problems = system["attention"].as_array().into_iter().flatten();
-        let is_reported = problems.any(|problem| problem["subject"] == group.name);
+        let is_reported = problems.any(|problem| problem["what"].as_str().is_some_and(|what| what.starts_with(&start)));
         let is_right = group.statuses().iter().any(|status| is_calm(status) != is_reported);
         found.check(is_right, format!("/api/system: {} is a problem", group.name), is_reported, group.statuses());
     }
@@ -85,11 +84,8 @@ fn compare_partition(found: &mut Mismatches, place: &str, shown: &Value, partiti
         let accuracy = if partition.is_bound() { "at-most" } else { "exact" };
         found.fields(place, shown, &json!({ "lag_accuracy": accuracy, "behind_accuracy": accuracy }));
     }
-    // Deleted offsets may have been markers or gaps, which nothing can tell afterwards.
-    found.equal(format!("{place}: lost"), &shown["lost"].as_i64().unwrap_or(0), &partition.deleted);
-    if partition.deleted > 0 && !partition.id.0.ends_with("truncated") {
-        found.fields(place, shown, &json!({ "lost_accuracy": "at-most" }));
-    }
+    let lost = shown["lost"].as_i64().unwrap_or(-1);
+    found.check(partition.lost.contains(&lost), format!("{place}: lost"), lost, &partition.lost);
 }
 
 fn compare_metrics(found: &mut Mismatches, site: &Site, groups: &[ExpectedGroup]) {
@@ -108,11 +104,11 @@ fn compare_metrics(found: &mut Mismatches, site: &Site, groups: &[ExpectedGroup]
             compare(&labels, json!({ "kminion_kafka_consumer_group_topic_partition_lag": lag }));
         }
         let sum = |figure: fn(&ExpectedPartition) -> i64| group.partitions.iter().map(figure).sum::<i64>();
-        for (name, expected) in
-            [("lost_records", sum(|each| each.deleted)), ("pending_offsets", sum(|each| each.withheld))]
-        {
+        let (lost, withheld) =
+            (sum(|each| *each.lost.start())..=sum(|each| *each.lost.end()), sum(|each| each.withheld));
+        for (name, expected) in [("lost_records", lost), ("pending_offsets", withheld..=withheld)] {
             let shown = metrics.get(&format!("topology_consumer_group_{name}"), &[id]).as_i64().unwrap_or(0);
-            found.equal(format!("/metrics: {}: {name}", group.name), &shown, &expected);
+            found.check(expected.contains(&shown), format!("/metrics: {}: {name}", group.name), shown, expected);
         }
         let is_set = |status: &&str| metrics.get("topology_consumer_group_verdict", &[id, ("verdict", status)]) == 1;
         let status = STATUSES.iter().map(|(status, _)| *status).find(is_set).unwrap_or("unknown");
@@ -133,14 +129,14 @@ fn compare_pages(found: &mut Mismatches, site: &Site, groups: &[ExpectedGroup]) 
         for (place, shown, status) in
             [(format!("/groups: {name}"), &row, status), (path.clone(), &page.tiles(), &page.badge())]
         {
-            found.texts(&place, shown, &json!({ "Members": group.members, "Lag": lag_text(group) }));
+            found.texts(&place, shown, &json!({ "Members": group.members, "Lag": lag_text(&group.partitions) }));
             compare_label(found, &place, status, group.statuses());
             compare_time_lag(found, &place, &shown["Time lag"], group);
         }
         for partition in &group.partitions {
             let ((topic, number), place) = (&partition.id, format!("{path}: {:?}", partition.id));
             let row = page.row(&[("Topic", topic), ("Partition", &number.to_string())]);
-            let lag = partition.lag.map(|lag| bounded(lag, partition.is_bound()));
+            let lag = lag_text([partition]);
             let expected = json!({ "Committed offset": partition.committed, "End offset": partition.end, "Lag": lag });
             found.texts(&place, &row, &expected);
             compare_label(
@@ -160,7 +156,7 @@ fn compare_pages(found: &mut Mismatches, site: &Site, groups: &[ExpectedGroup]) 
         for (topic, part) in group.by_topic() {
             let path = format!("/topics/{topic}/overview");
             let row = site.page(&path, &[]).row(&[("Group", name)]);
-            found.texts(format!("{path}: {name}"), &row, &json!({ "Lag on this topic": lag_text(&part) }));
+            found.texts(format!("{path}: {name}"), &row, &json!({ "Lag on this topic": lag_text(&part.partitions) }));
         }
     }
 }
@@ -174,7 +170,7 @@ fn compare_status(found: &mut Mismatches, site: &Site, groups: &[ExpectedGroup])
         for (topic, part) in group.by_topic() {
             let row = rows.iter().find(|row| row["GROUP"] == group.name && row["TOPIC"] == topic);
             let (row, place) = (row.unwrap_or(&Value::Null), format!("status: {}: {topic}", group.name));
-            let lag = lag_text(&part).unwrap_or_else(|| "-".to_owned());
+            let lag = lag_text(&part.partitions).unwrap_or_else(|| "-".to_owned());
             found.texts(&place, row, &json!({ "MEMBERS": group.members, "LAG": lag }));
             compare_label(found, &place, row["STATUS"].as_str().unwrap_or_default(), part.statuses());
             compare_time_lag(found, &place, &row["TIME LAG"], &part);
@@ -209,10 +205,16 @@ fn compare_label(found: &mut Mismatches, place: &str, shown: &str, statuses: imp
     );
 }
 
-fn lag_text(group: &ExpectedGroup) -> Option<String> {
-    group.lag().map(|lag| bounded(lag, group.partitions.iter().any(ExpectedPartition::is_bound)))
-}
-
-fn bounded(lag: usize, is_bound: bool) -> String {
-    format!("{}{lag}", if is_bound { "at most " } else { "" })
+/// The sum of the lags, with the words that must qualify it.
+fn lag_text<'a>(partitions: impl IntoIterator<Item = &'a ExpectedPartition>) -> Option<String> {
+    let partitions: Vec<_> = partitions.into_iter().collect();
+    let lag = partitions.iter().filter_map(|partition| partition.lag).reduce(|sum, lag| sum + lag)?;
+    let is_partial = partitions.iter().any(|partition| partition.lag.is_none());
+    let words = match (partitions.iter().any(|partition| partition.is_bound()), is_partial) {
+        (false, false) => "",
+        (true, false) => "at most ",
+        (false, true) => "at least ",
+        (true, true) => "about ",
+    };
+    Some(format!("{words}{lag}"))
 }

@@ -29,11 +29,11 @@ impl Mismatches {
     pub(super) fn eventually(&mut self, what: &str, mut comparison: impl FnMut(&mut Self)) {
         let started = Instant::now();
         let deadline = started + if self.0.is_empty() { FIRST_TIMEOUT } else { LATER_TIMEOUT };
-        loop {
+        for retries in 0.. {
             let mut attempt = Self::default();
             comparison(&mut attempt);
             if attempt.0.is_empty() {
-                return eprintln!("{what}: no difference after {:.1?}", started.elapsed());
+                return eprintln!("{what}: no difference after {:.1?} and {retries} retries", started.elapsed());
             } else if Instant::now() > deadline {
                 self.0.push(format!("{} differences in {what}:", attempt.0.len()));
                 return self.0.extend(attempt.0.iter().take(MAX_LISTED).map(|line| format!("  {line}")));

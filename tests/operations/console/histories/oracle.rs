@@ -1,5 +1,6 @@
 //! Reads the cluster with plain librdkafka consumers. Every expected value is computed from what they receive.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -33,6 +34,16 @@ pub(super) struct Log {
     pub(super) records: Vec<Record>,
     /// What a `read_uncommitted` consumer receives.
     pub(super) uncommitted: Vec<Record>,
+    pub(super) past: Past,
+}
+
+/// What the oracle has seen of a partition in all of its reads.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Past {
+    /// The log start offset at the first read.
+    pub(super) start: i64,
+    /// The offsets of the committed records.
+    pub(super) offsets: BTreeSet<i64>,
 }
 
 impl Log {
@@ -72,6 +83,7 @@ pub(super) struct Metadata {
 pub(super) struct Oracle {
     committed: BaseConsumer,
     uncommitted: BaseConsumer,
+    past: RefCell<BTreeMap<PartitionId, Past>>,
 }
 
 impl Oracle {
@@ -85,7 +97,7 @@ impl Oracle {
                 .set("auto.offset.reset", "earliest");
             config.create().expect("a valid client config")
         });
-        Self { committed, uncommitted }
+        Self { committed, uncommitted, past: RefCell::default() }
     }
 
     pub(super) fn metadata(&self) -> Result<Metadata, String> {
@@ -110,9 +122,12 @@ impl Oracle {
         let starts = offsets(&self.committed, partitions, Offset::Beginning).map_err(|error| error.to_string())?;
         let log = |id: &PartitionId| {
             // A broker returns whole batches, even if the log starts inside one.
-            let [records, uncommitted] = [&mut records, &mut uncommitted]
+            let [records, uncommitted]: [Vec<Record>; 2] = [&mut records, &mut uncommitted]
                 .map(|all| all.remove(id).into_iter().flatten().filter(|record| record.offset >= starts[id]).collect());
-            (id.clone(), Log { start: starts[id], stable: stable[id], end: ends[id], records, uncommitted })
+            let (start, mut all) = (starts[id], self.past.borrow_mut());
+            let past = all.entry(id.clone()).or_insert_with(|| Past { start, ..Past::default() });
+            past.offsets.extend(records.iter().map(|record| record.offset));
+            (id.clone(), Log { start, stable: stable[id], end: ends[id], records, uncommitted, past: past.clone() })
         };
         Ok(partitions.iter().map(log).collect())
     }
