@@ -120,10 +120,13 @@ impl Shop {
         Service::start_command(Command::new(program).args(arguments), &self.cluster, &variables)
     }
 
-    fn write(&self, topic: &str) {
+    /// Writes one record for each of the first `keys` keys.
+    fn write(&self, topic: &str, keys: usize) {
         let producer: BaseProducer = admin::client(&self.cluster, &[]);
-        producer.send(BaseRecord::to(topic).key("key").payload(&1_i64.to_be_bytes())).expect("the queue has room");
-        producer.flush(Duration::from_secs(30)).expect("the record is written");
+        for key in (0..keys).map(|key| key.to_string()) {
+            producer.send(BaseRecord::to(topic).key(&key).payload(&1_i64.to_be_bytes())).expect("the queue has room");
+        }
+        producer.flush(Duration::from_secs(30)).expect("the records are written");
     }
 
     /// Runs a processor until it has committed one more record of its source.
@@ -132,7 +135,7 @@ impl Shop {
         let (record, service) = (self.flow_record(name), self.start(name, &[]));
         let [group, source] = ["group", "source"].map(|keyword| stand_in::fields(&record, keyword)[0]);
         service.wait_ready();
-        self.write(source);
+        self.write(source, 1);
         poll::until("the record is processed", 60, || {
             admin::check_caught_up(&self.cluster, group, source).map_err(|_| service.output())
         });
@@ -214,6 +217,9 @@ pub(crate) fn a_removed_stage_cannot_return_after_the_offsets_have_expired() {
 
 pub(crate) fn a_renamed_processor_cannot_skip_pending_results() {
     let shop = Shop::after(&[processor("p", "a", HOLD, "x")]);
+    // The search for the flow record reads fewer records than these keys add to the changelog.
+    shop.write("a", 10_000);
+    shop.process_record("p");
     shop.declare(&[processor("q", "a", HOLD, "x")], "");
     shop.run(&["plan"]).expect_code(0);
     let new = [with(processor("q", "a", HOLD, "x"), "    start: latest\n")];
@@ -243,7 +249,7 @@ pub(crate) fn held_back_results_cannot_be_rerouted() {
 pub(crate) fn a_count_can_switch_to_other_records_but_not_to_a_copy() {
     let copier = processor("q", "b", COPY, "y");
     let shop = Shop::after(&[processor("p", "a", COUNT, "x")]);
-    shop.write("b");
+    shop.write("b", 1);
     shop.deploy(&[processor("p", "b", COUNT, "x"), copier.clone()]);
     assert_eq!(shop.last_count(), 3);
     let new = [processor("p", "y", COUNT, "x"), copier];

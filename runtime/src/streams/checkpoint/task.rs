@@ -12,6 +12,11 @@ use crate::service::ServiceError;
 use crate::streams::erased::AnyState;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
+/// The flow record is repeated at this interval, in offsets, so that it stays near the end of partition 0.
+const FLOW_RECORD_INTERVAL: usize = 150;
+/// The offsets that a commit uses in addition to its changes: the checkpoint and the transaction marker.
+const OFFSETS_PER_COMMIT: usize = 2;
+
 /// The changelogs and the input offsets of a task. No checkpoint is written until they are verified.
 #[derive(Debug, Default)]
 pub(crate) struct TaskCheckpoint {
@@ -20,6 +25,7 @@ pub(crate) struct TaskCheckpoint {
     /// The changelog partition of each store.
     logs: Vec<LogIdentity>,
     inputs: Vec<InputOffset>,
+    offsets_since_flow_record: usize,
 }
 
 impl TaskCheckpoint {
@@ -59,7 +65,7 @@ impl TaskCheckpoint {
                 }
             }
         }
-        Ok(Self { guard, logs, inputs })
+        Ok(Self { guard, logs, inputs, offsets_since_flow_record: 0 })
     }
 
     /// Ensures that no input starts before the offset that the state reflects. `topics` has the topic of each queue.
@@ -68,6 +74,11 @@ impl TaskCheckpoint {
             let position = topics.iter().position(|topic| *topic == input.topic);
             position.is_some_and(|position| record_queues[position].resume(input.offset, input.id))
         });
+    }
+
+    /// Notes that the task writes this many records to its changelogs.
+    pub(crate) fn add_changes(&mut self, count: usize) {
+        self.offsets_since_flow_record = self.offsets_since_flow_record.saturating_add(count);
     }
 
     /// Adds a checkpoint for each store to the transaction that commits `ends`.
@@ -85,9 +96,10 @@ impl TaskCheckpoint {
         if let Some(guard) = &self.guard {
             let own: Vec<&str> = sizes.iter().map(|(changelog, _)| *changelog).collect();
             ends.iter().for_each(|end| guard.announce(end, &own, acks));
-            if partition == 0 {
-                // Like the identity, the flow record must stay near the end of the changelog.
-                stores.with_repeated_identity().for_each(|changelog| guard.record_flow(changelog, acks));
+            self.offsets_since_flow_record = self.offsets_since_flow_record.saturating_add(OFFSETS_PER_COMMIT);
+            if partition == 0 && self.offsets_since_flow_record >= FLOW_RECORD_INTERVAL {
+                self.offsets_since_flow_record = 0;
+                own.into_iter().for_each(|changelog| guard.record_flow(changelog, acks));
             }
         }
         for (((changelog, keys), stored), log) in sizes.into_iter().zip(&mut stores.offsets).zip(&self.logs) {

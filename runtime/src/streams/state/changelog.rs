@@ -87,6 +87,10 @@ impl ChangelogBuffer {
         self.changes.push((store, key.len(), value.map(<[u8]>::len), time));
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.changes.len()
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = Changed<'_>> {
         let mut rest = self.bytes.as_slice();
         self.changes.iter().map(move |(store, key, value, time)| {

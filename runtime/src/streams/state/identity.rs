@@ -219,11 +219,6 @@ impl Checkpointed {
         });
     }
 
-    /// The changelogs to which the last [changes](Self::emit_changes) have added an identity record.
-    pub(crate) fn with_repeated_identity(&self) -> impl Iterator<Item = &'static str> {
-        self.identities.iter().flatten().filter(|one| one.offsets_since_record == 0).map(|one| one.own.changelog)
-    }
-
     /// Whether the store of a changelog declares an identity, but the restore has found none.
     pub(crate) fn lacks_identity(&self, changelog: &str) -> bool {
         self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.recorded.is_none())

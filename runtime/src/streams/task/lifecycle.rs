@@ -193,6 +193,7 @@ impl Lifecycle for StreamTask {
         task_state.stores.check_disks().map_err(service_error)?;
         let numbers: Result<Vec<usize>, SendError> = topics.into_iter().map(|topic| producer.number(topic)).collect();
         let numbers = numbers.map_err(ServiceError::Lost)?;
+        task_state.checkpoint.add_changes(changes.len());
         for change in changes.iter() {
             let record = Outgoing {
                 topic: numbers[change.store],
