@@ -1,5 +1,6 @@
 //! Tests the console while brokers fail, return or respond slowly, and the settings of brokers and topics.
 
+use std::net::TcpListener;
 use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -11,6 +12,7 @@ use topology_tests::cluster::Cluster;
 use topology_tests::{poll, ports};
 
 use super::Console;
+use crate::project::TestProject;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -108,6 +110,21 @@ fn a_failure_ends_the_back_off_and_leaves_no_old_figure() {
     let system = console.document("/api/system");
     assert!(system["under_replicated_partitions"].is_null() && system["freshness"]["layout"]["failed"] == true);
     assert_contains(&console.get("/", None).1, &["The state of replicas is unknown.", "<dd>0 / 3"]);
+}
+
+#[test]
+fn a_poll_that_hangs_is_reported_and_holds_up_no_other() {
+    let project = TestProject::start();
+    // The comparison waits for this registry, which accepts connections and never responds.
+    let registry = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let url = format!("http://{}", registry.local_addr().expect("it is bound"));
+    let console = Console::start_with(&project, &["--registry-url", &url], &[]);
+    let page = console.get("/", None).1;
+    assert_contains(&page, &["Some figures are stale.", "Topics and drift have not been read yet.", "<dd>1 / 1"]);
+    assert!(!page.contains("No problems"), "{page}");
+    assert_contains(&console.get("/topics", None).1, &["Some figures are stale."]);
+    assert_eq!(console.document("/api/system")["freshness"]["comparison"]["stale"], true);
+    assert_contains(&console.get("/metrics", None).1, &["topology_poll_stale{source=\"comparison\"} 1\n"]);
 }
 
 #[test]

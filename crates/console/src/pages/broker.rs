@@ -72,7 +72,7 @@ fn table(view: &View, settings: &[EffectiveSetting]) -> Markup {
         .sorted_by(|setting| setting.source)
         .text(
             "Update",
-            |setting| html! { span .muted { @if setting.is_read_only { "Needs a restart" } @else { "Dynamic" } } },
+            |setting| html! { span .muted { @if setting.is_read_only { "Read-only" } @else { "Dynamic" } } },
         )
         .render(view, rows)
 }
