@@ -174,8 +174,12 @@ impl Spans {
         let limit = SPAN_BYTES.max(self.0.iter().map(|span| span.bytes).sum::<u64>() / SPANS_PER_LOG);
         self.0.dedup_by(|next, span| {
             let is_uniform = (span.is_dense() && next.is_dense()) || span.records + next.records == 0;
-            let is_adjacent = span.end == next.start && anchors.binary_search(&span.end).is_err();
-            let merges = is_adjacent && (is_uniform || span.bytes + next.bytes <= limit);
+            // An anchor inside a span is harmless only while the span is uniform.
+            let between = if is_uniform { span.end..span.end + 1 } else { span.start + 1..next.end };
+            let has_anchor = anchors
+                .get(anchors.partition_point(|anchor| *anchor < between.start))
+                .is_some_and(|anchor| between.contains(anchor));
+            let merges = span.end == next.start && !has_anchor && (is_uniform || span.bytes + next.bytes <= limit);
             if merges {
                 *span = Span {
                     start: span.start,
@@ -184,7 +188,13 @@ impl Spans {
                     is_exact: span.is_exact && next.is_exact,
                     first: if span.records > 0 { span.first } else { next.first },
                     bytes: span.bytes + next.bytes,
-                    read_at: span.read_at.min(next.read_at),
+                    // Compaction cannot change a span without records, however old it is.
+                    read_at: [&*span, &*next]
+                        .iter()
+                        .filter(|part| part.records > 0)
+                        .map(|part| part.read_at)
+                        .min()
+                        .unwrap_or(span.read_at),
                 };
             }
             merges
