@@ -1,11 +1,12 @@
 // Fits every table to its card, so that no column is out of view. Without this script, a wide table scrolls sideways.
 //
-// A cell with a very long word may break it. If the table is still too wide, all its text wraps, and if that is not
-// enough, each row becomes a block of labelled values.
+// A table that is too wide takes these steps until it fits: long names and lists wrap; all text wraps and gets smaller;
+// each row becomes a block of labelled values.
 {
-  const LAYOUTS = ["wrapped", "stacked"];
+  const LAYOUTS = ["wrapped", "compact", "stacked"];
   const LONG_WORD = /\S{36}/;
-  const SHORT_TEXT = 24;
+  // Text that needs more than one column of a block.
+  const WIDE_TEXT = /\S{13}|.{25}/s;
   const tables = () => document.querySelectorAll(".scroll > table:not(.schema-diff)");
 
   /** @param {HTMLTableElement} table */
@@ -14,7 +15,8 @@
     for (const cell of table.querySelectorAll(":scope > tbody > tr > *")) {
       const [text, title] = [cell.textContent, titles[cell.cellIndex] ?? ""];
       cell.toggleAttribute("data-long", LONG_WORD.test(text));
-      cell.toggleAttribute("data-wide", text.length > SHORT_TEXT && !cell.querySelector("svg"));
+      cell.toggleAttribute("data-wide", WIDE_TEXT.test(text) && !cell.querySelector("svg"));
+      cell.toggleAttribute("data-blank", !text.trim() && !cell.querySelector("svg, input"));
       if (cell.dataset.label !== title) cell.dataset.label = title;
     }
   };
