@@ -14,6 +14,9 @@ use super::{Truth, seeds, traffic};
 
 const SEARCHES_PER_TOPIC: usize = 5;
 
+/// The first searches run while the test waits for statuses anyway. These add to its time, so they are fewer.
+const SEARCHES_IN_OUTAGE: usize = 2;
+
 /// One end of the range of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bound {
@@ -51,8 +54,9 @@ pub(super) fn compare(found: &mut Mismatches, site: &Site, truth: &Truth) {
         let is_whole = logs.iter().all(|(_, log)| log.start == 0 && log.stable == log.end);
         found.equal(format!("{} was read whole", whole.topic), &page.contains("Read the whole log"), &is_whole);
         whole.compare(found, site, logs);
-        for _ in 0..SEARCHES_PER_TOPIC {
-            Search::random(logs, &mut rng.fork()).compare(found, site, logs);
+        let searches = [(); SEARCHES_PER_TOPIC].map(|()| Search::random(logs, &mut rng.fork()));
+        for search in &searches[..if truth.is_quiet { SEARCHES_IN_OUTAGE } else { SEARCHES_PER_TOPIC }] {
+            search.compare(found, site, logs);
         }
         compare_follow(found, site, truth, logs, &format!("key-{}", rng.u32(..KEYS)));
     }
