@@ -129,7 +129,7 @@ impl RangeRead<'_> {
         for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
             let next = match fetched.error() {
                 Some(RDKafkaErrorCode::PartitionEOF) => fetched.offset(),
-                Some(code) if is_unavailable(code) => {
+                Some(code) if is_unavailable(code) || is_undecodable(code) => {
                     self.search.give_up();
                     self.offsets.end
                 }
@@ -167,4 +167,10 @@ fn offsets(client: &StandaloneConsumer, topics: &[String], which: Offset) -> Kaf
 fn is_unavailable(code: RDKafkaErrorCode) -> bool {
     use RDKafkaErrorCode::{TopicAuthorizationFailed, UnknownPartition, UnknownTopic, UnknownTopicOrPartition};
     matches!(code, TopicAuthorizationFailed | UnknownPartition | UnknownTopic | UnknownTopicOrPartition)
+}
+
+/// Whether this build can never decode a batch, such as one that another application has compressed with zstd.
+fn is_undecodable(code: RDKafkaErrorCode) -> bool {
+    use RDKafkaErrorCode::{BadCompression, BadMessage, NotImplemented, UnsupportedCompressionType};
+    matches!(code, BadCompression | BadMessage | NotImplemented | UnsupportedCompressionType)
 }
