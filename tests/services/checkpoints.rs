@@ -203,7 +203,25 @@ pub(crate) fn an_offset_of_a_deleted_input_skips_no_record() {
     admin::create(&cluster, BY_CUSTOMER.name(), PARTITIONS, &[]);
     commit(&cluster, &offsets, "host -");
     (0..4).for_each(|_| counter.write_round());
-    counter.count_round("counter").stop();
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("belongs to a deleted topic"), "{log}");
+}
+
+/// A restored or mirrored topic has a new id, and a tool sets the offsets that the group had before.
+pub(crate) fn an_offset_that_a_tool_has_set_in_a_restored_input_is_used() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    let mut offsets = counter.offsets();
+    offsets.retain(|(topic, ..)| *topic == BY_CUSTOMER.name());
+    admin::delete(&cluster, BY_CUSTOMER.name());
+    admin::create(&cluster, BY_CUSTOMER.name(), PARTITIONS, &[]);
+    for (topic, partition, offset) in &offsets {
+        let processed: Vec<String> = (0..*offset).map(|order| order.to_string()).collect();
+        admin::write(&cluster, topic, *partition, &processed);
+    }
+    commit(&cluster, &offsets, "");
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("since the last checkpoint") && !log.contains("belongs to a deleted topic"), "{log}");
 }
 
 pub(crate) fn an_input_that_is_recreated_under_the_processor_is_counted_once() {

@@ -115,6 +115,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         rewound_offsets_apply_no_record_twice,
         inputs_recreated_during_downtime_are_read_from_the_beginning,
         an_offset_of_a_deleted_input_skips_no_record,
+        an_offset_that_a_tool_has_set_in_a_restored_input_is_used,
         an_input_that_is_recreated_under_the_processor_is_counted_once,
         advanced_offsets_skip_records,
         a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster()),

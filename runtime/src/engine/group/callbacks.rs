@@ -60,7 +60,7 @@ impl ConsumerContext for Member {
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
             let mut positioned = partitions.clone();
             let resolved = positions::fill(client, &mut positioned, &self.shutdown);
-            self.start_tasks(&positioned, &resolved.identities);
+            self.start_tasks(&positioned, &resolved);
             for (topic, partition) in &resolved.stale {
                 partitions.set_partition_offset(topic, *partition, Offset::Beginning).ok();
             }

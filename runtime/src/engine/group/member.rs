@@ -25,6 +25,7 @@ use super::assignment::{self, AssignedPartition, Assignment};
 use super::checkpointer::Checkpointer;
 use super::co_partitioning::CoPartitioning;
 use super::handle::GroupHandle;
+use super::positions::Resolved;
 use super::recreated::{TopicHistory, TopicIdentity};
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
@@ -184,7 +185,7 @@ impl Member {
     }
 
     /// Starts the tasks of newly assigned partitions, before they are fetched.
-    pub(super) fn start_tasks(&self, list: &TopicPartitionList, identities: &HashMap<&str, TopicIdentity>) {
+    pub(super) fn start_tasks(&self, list: &TopicPartitionList, resolved: &Resolved) {
         let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
         let mut assignment = self.assignment();
         for element in list.elements() {
@@ -192,13 +193,14 @@ impl Member {
             let partition = element.partition();
             let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
             let start = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
-            let identity = identities.get(topic).cloned().unwrap_or_else(|| self.histories[topic].current());
+            let identity = resolved.identities.get(topic).cloned().unwrap_or_else(|| self.histories[topic].current());
             let topic_id = identity.id();
             let (partition_state, waker) = (self.partition_state(identity, partition), queue.waker());
             let assigned = Assigned {
                 client: Box::new(OwnedPartition { client: Arc::downgrade(&client), topic, partition }),
                 partition_state: Arc::clone(&partition_state),
                 start,
+                is_unidentified: resolved.unidentified.iter().any(|own| own.0 == topic && own.1 == partition),
                 is_internal: self.own_topics.contains(&topic),
                 gaps: GapReporter { topic, partition, on_gap: self.on_gap, task_context: Arc::clone(task_context) },
             };

@@ -36,6 +36,8 @@ pub(super) struct Resolved {
     pub(super) identities: HashMap<&'static str, TopicIdentity>,
     /// The partitions whose committed offset belongs to a deleted topic.
     pub(super) stale: Vec<(String, i32)>,
+    /// The partitions whose offset was committed with a checkpoint, but without a topic id.
+    pub(super) unidentified: Vec<(String, i32)>,
 }
 
 /// Sets each partition to its committed offset, or to its beginning. Blocks until the offsets are known or the service
@@ -69,7 +71,7 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
     let Member { pending, shutdown, checkpointer, offset_metadata, transactions, .. } = &**client.context();
     // Fetch the ids first. If a topic is recreated after this, its tasks notice the new id and start over.
     let ids = client.context().refresh_topic_ids(client);
-    let mut resolved = Resolved { identities: client.context().current_identities(), stale: Vec::new() };
+    let mut resolved = Resolved { identities: client.context().current_identities(), ..Resolved::default() };
     offset_metadata.topic_ids.identify_cluster(client.client());
     let mut offsets = Vec::new();
     for reported in client.committed_offsets(partitions.clone(), REQUEST_TIMEOUT)?.elements() {
@@ -97,6 +99,9 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
                 "the committed offset belongs to a deleted topic of the same name, and is ignored"
             );
             resolved.stale.push((topic.clone(), *partition));
+        }
+        if offset.has_checkpoint() && offset.topic_id.is_none() {
+            resolved.unidentified.push((offset.topic.clone(), offset.partition));
         }
     }
     if let Some(reason) = offsets.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata)) {

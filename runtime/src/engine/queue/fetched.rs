@@ -36,6 +36,9 @@ pub(crate) struct Assigned {
     pub(crate) partition_state: Arc<PartitionState>,
     /// The offset at which the partition is assigned, or `None` for its beginning.
     pub(crate) start: Option<i64>,
+    /// Whether `start` was committed with a checkpoint but without a topic id, by an aggregate or an earlier release.
+    /// Only the checkpoint then shows which topic it belongs to.
+    pub(crate) is_unidentified: bool,
     /// Whether the service itself deletes the records of the topic, up to the offset that it has committed.
     pub(crate) is_internal: bool,
     pub(crate) gaps: GapReporter,
@@ -106,9 +109,9 @@ impl FetchedQueue {
         let Some((checkpointed, current)) = ids else { return true };
         if checkpointed != current {
             self.assigned.gaps.report_recreated(offset);
-            // The group's offset was committed with the checkpoint, by an aggregate or an earlier release, whose offset
-            // metadata has no topic id.
-            if offset > 0 && self.handed_out == Some(offset) {
+            // An offset that a tool has set is kept: a restored or mirrored topic has a new id, but the same records.
+            if self.assigned.is_unidentified && offset > 0 && self.handed_out == Some(offset) {
+                self.assigned.gaps.report_stale_offset(offset);
                 self.assigned.partition_state.rewind();
                 self.rewind(Some(0));
             }
@@ -360,7 +363,14 @@ mod tests {
         let task_context = Arc::new(TaskContext::with_defaults(context(info), Metrics::new().consumed("orders")));
         let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, task_context };
         let (seeking, partition_state) = (Box::new(Arc::clone(&client)), Arc::new(PartitionState::new(0)));
-        let assigned = Assigned { client: seeking, partition_state, start: None, is_internal: false, gaps };
+        let assigned = Assigned {
+            client: seeking,
+            partition_state,
+            start: None,
+            is_unidentified: false,
+            is_internal: false,
+            gaps,
+        };
         let mut queue = FetchedQueue::new(PartitionQueue::open(&client, "orders", 0).unwrap(), assigned);
         let mut assigned = TopicPartitionList::new();
         assigned.add_partition_offset("orders", 0, Offset::Beginning).unwrap();

@@ -38,6 +38,17 @@ impl GapReporter {
         tracing::warn!(topic, partition, "{what}");
     }
 
+    /// Reports that the committed offset belongs to the old topic of a checkpoint.
+    pub(super) fn report_stale_offset(&self, old_offset: i64) {
+        let Self { topic, partition, .. } = self;
+        tracing::warn!(
+            topic,
+            partition,
+            old_offset,
+            "the committed offset belongs to a deleted topic of the same name, and is ignored"
+        );
+    }
+
     /// Reports a gap, and returns whether reading continues after it.
     pub(super) fn report(&self, gap: &Range<i64>) -> bool {
         let Self { topic, partition, task_context, .. } = self;
