@@ -174,3 +174,28 @@ fn is_undecodable(code: RDKafkaErrorCode) -> bool {
     use RDKafkaErrorCode::{BadCompression, BadMessage, NotImplemented, UnsupportedCompressionType};
     matches!(code, BadCompression | BadMessage | NotImplemented | UnsupportedCompressionType)
 }
+
+#[cfg(test)]
+mod tests {
+    use rdkafka::mocking::MockCluster;
+    use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+    use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr};
+
+    use super::*;
+    use crate::client::standalone::for_bulk_reads;
+
+    #[test]
+    fn a_changelog_with_an_unsupported_compression_type_is_skipped() {
+        let (cluster, topic) = (MockCluster::new(1).unwrap(), "other-changelog");
+        cluster.create_topic(topic, 1, 1).unwrap();
+        let producer: BaseProducer =
+            rdkafka::ClientConfig::new().set("bootstrap.servers", cluster.bootstrap_servers()).create().unwrap();
+        producer.send(BaseRecord::<str, str>::to(topic).key("k").payload("v")).unwrap();
+        producer.flush(Duration::from_mins(1)).unwrap();
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", cluster.bootstrap_servers()).set("group.id", "shop");
+        let reader = HistoryReader::new(&for_bulk_reads(config), &Shutdown::new()).unwrap();
+        cluster.request_errors(RDKafkaApiKey::Fetch, &[RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE]);
+        assert_eq!(reader.records(&[topic.to_owned()], End::Stable), Ok(BTreeMap::new()));
+    }
+}
