@@ -9,13 +9,14 @@ mod partition;
 mod lookup;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::time::{Duration, Instant};
 
 use monitoring::omission::{Omission, OmissionReason, OmittedOffsets};
 use monitoring::search::{Isolation, TransactionState};
 use provision::log::{FetchPosition, Fetched, Leaders, LogClient, LogError, LogRecord, Visibility};
 use records::headers::Header;
+use records::partitions::PartitionId;
 use records::{Place, Record};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -52,8 +53,12 @@ pub(super) struct LogScan {
 enum Response {
     Leaders(Result<Leaders, LogError>),
     Fetch(Fetch, Result<Vec<Result<Fetched, LogError>>, LogError>),
-    /// The log start offset of a partition whose position was outside the log.
-    LogStart(usize, Option<i64>),
+    /// The offsets in the log of a partition whose position was outside it.
+    Bounds {
+        index: usize,
+        position: i64,
+        log: Option<Range<i64>>,
+    },
 }
 
 struct Fetch {
@@ -145,7 +150,10 @@ impl LogScan {
                 let failed = |error: LogError| fetch.positions.iter().map(|_| Err(error.clone())).collect();
                 self.deliver(&fetch, response.unwrap_or_else(failed), each);
             }
-            Response::LogStart(index, start) => self.partitions[index].skip_deleted(start.unwrap_or_default()),
+            Response::Bounds { index, position, log: Some(log) } if self.partitions[index].window.start == position => {
+                self.partitions[index].relocate(log);
+            }
+            Response::Bounds { .. } => {}
         }
     }
 
@@ -171,12 +179,9 @@ impl LogScan {
                 Ok(_) => partition.recover(),
                 Err(error) => {
                     if error == LogError::OutOfRange {
-                        let (client, leader) = (self.client.clone(), fetch.leader);
-                        let times = [(partition.id.clone(), LogClient::EARLIEST)];
-                        self.requests.spawn(async move {
-                            let starts = client.offsets(leader, &times, Visibility::All).await;
-                            Response::LogStart(index, starts.ok().and_then(|mut starts| starts.pop()?.ok()))
-                        });
+                        let bounds = bounds(self.client.clone(), fetch.leader, partition.id.clone());
+                        self.requests
+                            .spawn(async move { Response::Bounds { index, position: offset, log: bounds.await } });
                     }
                     partition.stall(error);
                 }
@@ -184,6 +189,15 @@ impl LogScan {
             is_owed_batch &= partition.window.start == offset;
         }
     }
+}
+
+/// The offsets from the log start to the high watermark of a partition.
+async fn bounds(client: LogClient, leader: i32, id: PartitionId) -> Option<Range<i64>> {
+    let mut offsets = [LogClient::EARLIEST, LogClient::LATEST];
+    for offset in &mut offsets {
+        *offset = client.offsets(leader, &[(id.clone(), *offset)], Visibility::All).await.ok()?.pop()?.ok()?;
+    }
+    Some(offsets[0]..offsets[1])
 }
 
 /// What these partitions of one topic have omitted, most serious first.

@@ -3,10 +3,15 @@
 //! A consumer silently skips transaction markers, aborted records and compacted offsets, and waits at an open
 //! transaction. A search must report all of these, so it reads the record batches itself.
 //!
-//! * `client`: the requests; `batches`: the entries of a response.
+//! * `client`: the connections of a search; `requests`: the requests, which the log index also sends.
+//! * `batches`: the batches and the entries of a response; `legacy`: the formats before Kafka 0.11.
 
 mod client;
-mod batches;
+pub(super) mod requests;
+pub(super) mod batches;
+mod legacy;
+#[cfg(test)]
+mod tests;
 
 pub use self::batches::{Fetched, LogEntry, LogRecord};
 pub use self::client::{FetchPosition, Leaders, LogClient, LogError, Visibility};

@@ -12,6 +12,9 @@ use records::partitions::PartitionId;
 /// How long the fetches of a partition may fail before a search reports the partition as unread.
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The same for throttled fetches. A broker refuses all fetches until its quota window has room again.
+const THROTTLE_TIMEOUT: Duration = Duration::from_mins(2);
+
 /// How long the last stable offset must stand still before a live tail reports an open transaction.
 const OPEN_TRANSACTION_AGE: Duration = Duration::from_secs(2);
 
@@ -97,8 +100,8 @@ impl PartitionScan {
     }
 
     /// The error of the partition, if a retry cannot resolve it.
-    pub(in crate::monitor) fn permanent_error(&self) -> Option<&str> {
-        if let Some((LogError::Permanent(why), _)) = &self.stall { Some(why) } else { None }
+    pub(in crate::monitor) fn permanent_error(&self) -> Option<String> {
+        self.stall.as_ref().filter(|(error, _)| error.is_permanent()).map(|(error, _)| error.to_string())
     }
 
     /// Records that these offsets were not delivered.
@@ -108,12 +111,14 @@ impl PartitionScan {
 
     /// Each reason for which offsets were omitted, with those offsets and the error behind it.
     pub(super) fn omissions(&self) -> impl Iterator<Item = (OmissionReason, OmittedOffsets, Option<String>)> {
-        let stall = self.stall.as_ref().filter(|(_, since)| self.is_abandoned || since.elapsed() >= STALL_TIMEOUT);
+        let stall = self.stall.as_ref().filter(|(error, since)| self.is_abandoned || has_persisted(error, *since));
         let failure = stall.map(|(error, _)| {
             let (reason, cause) = match error {
                 LogError::Unavailable(why) => (OmissionReason::Offline, Some(why.clone())),
                 LogError::Timeout => (OmissionReason::Timeout, None),
-                LogError::OutOfRange | LogError::Permanent(_) => (OmissionReason::Failed, Some(error.to_string())),
+                LogError::OutOfRange | LogError::Throttled | LogError::Unauthorized | LogError::Permanent(_) => {
+                    (OmissionReason::Failed, Some(error.to_string()))
+                }
             };
             (reason, omitted(self.id.1, &(0..0)), cause)
         });
@@ -200,9 +205,10 @@ impl PartitionScan {
 
     /// Backs off after an error. A search abandons the partition if the errors persist.
     pub(super) fn stall(&mut self, error: LogError) {
-        let since = self.stall.as_ref().map_or_else(Instant::now, |(_, since)| *since);
-        self.is_abandoned =
-            matches!(error, LogError::Permanent(_)) || (!self.is_following && since.elapsed() >= STALL_TIMEOUT);
+        // The time spent throttled says nothing about how long another error will last.
+        let earlier = self.stall.as_ref().filter(|(known, _)| *known != LogError::Throttled || *known == error);
+        let since = earlier.map_or_else(Instant::now, |(_, since)| *since);
+        self.is_abandoned = error.is_permanent() || (!self.is_following && has_persisted(&error, since));
         (self.stall, self.backoff_until) = (Some((error, since)), Instant::now() + BACKOFF);
     }
 
@@ -210,11 +216,19 @@ impl PartitionScan {
         (self.stall, self.is_abandoned) = (Some((error, Instant::now())), true);
     }
 
-    /// Skips the offsets that were deleted after the lookup.
-    pub(super) fn skip_deleted(&mut self, log_start: i64) {
-        if self.is_reading() && self.window.start < log_start {
-            self.skip(OmissionReason::Deleted, log_start.min(self.window.end));
+    /// Handles a position outside the log, whose offsets are now `log`. Offsets that were deleted are skipped.
+    pub(super) fn relocate(&mut self, log: Range<i64>) {
+        let (partition, position) = (self.id.1, self.window.start);
+        if self.is_reading() && position < log.start {
+            self.skip(OmissionReason::Deleted, log.start.min(self.window.end));
             self.recover();
+        } else if self.is_following && position > log.end {
+            // A retry would succeed once the log has grown again, and would silently skip the records in between.
+            self.abandon(LogError::Permanent(format!(
+                "partition {partition} was truncated or recreated: the tail was at offset {position}, and the log now \
+                 ends at {}; start the tail again",
+                log.end
+            )));
         }
     }
 
@@ -232,10 +246,49 @@ pub(in crate::monitor) fn omitted(partition: i32, offsets: &Range<i64>) -> Omitt
     OmittedOffsets { partition, start: offsets.start, end: offsets.end, count }
 }
 
+fn has_persisted(error: &LogError, since: Instant) -> bool {
+    since.elapsed() >= if *error == LogError::Throttled { THROTTLE_TIMEOUT } else { STALL_TIMEOUT }
+}
+
 fn transaction_state(record: &LogRecord<'_>, visibility: Visibility) -> Option<TransactionState> {
     match visibility {
         Visibility::Stable => record.is_aborted.then_some(TransactionState::Aborted),
         Visibility::All if record.is_transactional() => Some(TransactionState::Undecided),
         Visibility::All => Some(TransactionState::BehindOpen),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn reading(window: Range<i64>) -> PartitionScan {
+        PartitionScan { readable: Some(window.clone()), window, ..PartitionScan::new(("orders".to_owned(), 0)) }
+    }
+
+    #[test]
+    fn a_search_waits_for_a_quota_but_not_for_an_offline_leader() {
+        let offline = LogError::Unavailable("offline".to_owned());
+        let cases = [
+            (LogError::Throttled, LogError::Throttled, true),
+            (LogError::Throttled, offline.clone(), true),
+            (offline.clone(), offline, false),
+        ];
+        for (first, next, continues) in cases {
+            let mut partition = reading(0..10);
+            partition.stall = Some((first, Instant::now().checked_sub(STALL_TIMEOUT * 3).unwrap()));
+            partition.stall(next);
+            assert_eq!((partition.is_reading(), partition.omissions().count() == 0), (continues, continues));
+        }
+    }
+
+    #[test]
+    fn a_tail_skips_deleted_offsets_and_stops_at_a_truncation() {
+        let mut partition = reading(100..100);
+        partition.follow();
+        partition.relocate(120..130);
+        assert_eq!((partition.window.start, partition.permanent_error()), (120, None));
+        partition.relocate(0..5);
+        assert!(partition.permanent_error().unwrap().contains("truncated or recreated"));
     }
 }

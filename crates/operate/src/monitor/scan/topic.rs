@@ -158,7 +158,7 @@ impl TopicProgress {
     ) -> Result<(), Failure> {
         let scans = &scans[self.indexes.clone()];
         let unapplied = || self.tally.error().filter(|_| self.is_finished() && range.is_first_page());
-        let failed = || scans.iter().find_map(PartitionScan::permanent_error).map(str::to_owned);
+        let failed = || scans.iter().find_map(PartitionScan::permanent_error);
         let error = self.summary.error.clone().or_else(failed).or_else(unapplied);
         let is_finished = self.is_finished() && error.is_none();
         let left = if is_finished { self.left_for_next_page(scans) } else { Vec::new() };

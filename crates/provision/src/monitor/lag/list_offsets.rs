@@ -6,10 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use krafka::__private::protocol::{
-    ApiKey, ListOffsetsRequest, ListOffsetsRequestPartition, ListOffsetsRequestTopic, ListOffsetsResponse,
-    VersionedDecode as _, VersionedEncode as _, versions,
-};
 use krafka::admin::OffsetSpec;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -17,6 +13,8 @@ use tokio::time::timeout;
 use crate::client::cluster::Cluster;
 use crate::client::cluster::offsets::PartitionId;
 use crate::model::error::Error;
+use crate::monitor::log::requests::OffsetQuery;
+use crate::monitor::log::{LogClient, Visibility};
 
 /// An end of a log.
 #[derive(Clone, Copy, Debug)]
@@ -34,41 +32,27 @@ impl Cluster {
         end: LogEnd,
     ) -> Result<BTreeMap<PartitionId, i64>, Error> {
         let (timestamp, spec) = match end {
-            LogEnd::Start => (-2, OffsetSpec::Earliest),
-            LogEnd::End => (-1, OffsetSpec::Latest),
+            LogEnd::Start => (LogClient::EARLIEST, OffsetSpec::Earliest),
+            LogEnd::End => (LogClient::LATEST, OffsetSpec::Latest),
         };
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
-        let mut by_leader: BTreeMap<i32, Vec<ListOffsetsRequestTopic>> = BTreeMap::new();
-        for (name, number) in &partitions {
+        let mut by_leader: BTreeMap<i32, OffsetQuery> = BTreeMap::new();
+        for partition @ (name, number) in &partitions {
             let Some(leader) = metadata.leader(name, *number) else { continue };
-            let current_leader_epoch = metadata.leader_epoch(name, *number).unwrap_or(-1);
-            let partition = ListOffsetsRequestPartition { partition_index: *number, current_leader_epoch, timestamp };
-            let topics = by_leader.entry(leader).or_default();
-            match topics.last_mut().filter(|topic| topic.name == *name) {
-                Some(topic) => topic.partitions.push(partition),
-                None => topics.push(ListOffsetsRequestTopic { name: name.clone(), partitions: vec![partition] }),
-            }
+            by_leader.entry(leader).or_default().add(partition, timestamp, metadata.leader_epoch(name, *number));
         }
         let mut requests = JoinSet::new();
-        for (leader, topics) in by_leader {
-            let (metadata, api) = (Arc::clone(metadata), ApiKey::ListOffsets);
+        for (leader, query) in by_leader {
+            let metadata = Arc::clone(metadata);
             requests.spawn(timeout(self.timeouts.request, async move {
                 let connection = metadata.get_broker_connection(leader).await.ok()?;
-                let version =
-                    connection.negotiate_api_version(api, versions::LIST_OFFSETS_MAX, versions::LIST_OFFSETS_MIN)?;
-                let request = ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms: None };
-                let response =
-                    connection.send_request(api, version, |buffer| request.encode_versioned(version, buffer));
-                ListOffsetsResponse::decode_versioned(version, &mut response.await.ok()?).ok()
+                query.send(&connection, Visibility::All).await.ok()
             }));
         }
         let mut offsets = BTreeMap::new();
         while let Some(response) = requests.join_next().await {
-            let Ok(Ok(Some(response))) = response else { continue };
-            for topic in response.topics {
-                let found = topic.partitions.iter().filter(|found| found.error_code.is_ok() && found.offset >= 0);
-                offsets.extend(found.map(|found| ((topic.name.clone(), found.partition_index), found.offset)));
-            }
+            let Ok(Ok(Some(found))) = response else { continue };
+            offsets.extend(found.filter_map(|(id, offset)| Some((id, offset.ok().filter(|offset| *offset >= 0)?))));
         }
         let missing = partitions.into_iter().filter(|partition| !offsets.contains_key(partition));
         let missing = missing.map(|partition| (partition, 0)).collect();

@@ -1,19 +1,17 @@
-//! Turns the record batches of a fetch response into entries that cover each offset exactly once.
+//! Splits a fetch response into record batches, and turns those into entries that cover each offset exactly once.
 
 use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
 
-use bytes::Bytes;
+use bytes::{Buf as _, Bytes};
 use krafka::__private::protocol::{FetchPartitionResponse, Record, RecordBatch, RecordBatchHeader, TimestampType};
-use krafka::error::KrafkaError;
 
 use super::client::LogError;
+use super::legacy;
 
-/// The position of the format version in a batch, which is the same in all formats.
+/// The positions of the length and of the format version in a batch, which are the same in all formats.
+const LENGTH: Range<usize> = 8..12;
 const MAGIC_POSITION: usize = 16;
-
-/// The key of a control record that aborts a transaction: version 0 and type 0.
-const ABORT_MARKER: [u8; 4] = [0; 4];
 
 /// The response for one partition.
 #[derive(Debug)]
@@ -22,9 +20,24 @@ pub struct Fetched {
     pub stable: i64,
     /// The high watermark.
     pub end: i64,
+    /// Whether the broker returned the last stable offset.
+    pub(in crate::monitor) has_stable: bool,
     /// The first offset and the producer of each aborted transaction, last first. Only a stable fetch has them.
     aborted: Vec<(i64, i64)>,
+    /// The producers that are inside an aborted transaction at the next batch.
+    aborting: BTreeSet<i64>,
     batches: Bytes,
+}
+
+/// A whole batch that is not decoded yet.
+pub(in crate::monitor) enum RawBatch {
+    Current {
+        header: RecordBatchHeader,
+        bytes: Bytes,
+        is_aborted: bool,
+    },
+    /// A message of format v0 or v1.
+    Legacy(Bytes),
 }
 
 /// What a log has at one or more offsets.
@@ -50,13 +63,22 @@ pub struct LogRecord<'a> {
 }
 
 impl Fetched {
-    pub(super) fn new(response: FetchPartitionResponse) -> Self {
-        let mut aborted: Vec<_> =
-            response.aborted_transactions.iter().map(|aborted| (aborted.first_offset, aborted.producer_id)).collect();
+    /// Whole batches, possibly followed by a part of one, and the aborted transactions that overlap them.
+    pub(in crate::monitor) fn new(batches: Bytes, mut aborted: Vec<(i64, i64)>) -> Self {
         aborted.sort_unstable_by(|one, other| other.cmp(one));
-        let end = response.high_watermark;
-        let stable = if response.last_stable_offset < 0 { end } else { response.last_stable_offset };
-        Self { stable, end, aborted, batches: response.records.unwrap_or_default() }
+        Self { stable: 0, end: 0, has_stable: false, aborted, aborting: BTreeSet::new(), batches }
+    }
+
+    pub(super) fn of(response: FetchPartitionResponse) -> Self {
+        let aborted = response.aborted_transactions.iter().map(|aborted| (aborted.first_offset, aborted.producer_id));
+        let (end, has_stable) = (response.high_watermark, response.last_stable_offset >= 0);
+        let stable = if has_stable { response.last_stable_offset } else { end };
+        Self { stable, end, has_stable, ..Self::new(response.records.unwrap_or_default(), aborted.collect()) }
+    }
+
+    /// The size of the batches that remain.
+    pub(in crate::monitor) fn size(&self) -> u64 {
+        self.batches.len() as u64
     }
 
     /// Calls `each` with the entries in `offsets`, which starts at the fetched offset, until it returns `Break`.
@@ -65,18 +87,12 @@ impl Fetched {
         mut offsets: Range<i64>,
         each: &mut dyn FnMut(LogEntry<'_>) -> ControlFlow<()>,
     ) -> Result<(), LogError> {
-        let mut aborting = BTreeSet::new();
         while !offsets.is_empty() {
-            let Some(batch) = self.next_batch(offsets.start)? else { break };
-            let last = batch.base_offset.saturating_add(batch.last_offset_delta.into());
-            while let Some((_, producer)) = self.aborted.pop_if(|(first, _)| *first <= last) {
-                aborting.insert(producer);
-            }
-            let key = batch.records.first().and_then(|record| record.key.as_deref());
-            if batch.attributes.is_control_batch && key == Some(&ABORT_MARKER) {
-                aborting.remove(&batch.producer_id);
-            }
-            let is_aborted = batch.attributes.is_transactional && aborting.contains(&batch.producer_id);
+            let corrupt = |why: String| {
+                LogError::Permanent(format!("the record batch at offset {} cannot be decoded: {why}", offsets.start))
+            };
+            let Some(raw) = self.next_batch().map_err(corrupt)? else { break };
+            let (batch, is_aborted) = raw.decode().map_err(corrupt)?;
             if visit_batch(&batch, is_aborted, &mut offsets, each).is_break() {
                 break;
             }
@@ -84,22 +100,42 @@ impl Fetched {
         Ok(())
     }
 
-    /// Decodes the next batch. A response may end with a part of a batch, which is ignored.
-    fn next_batch(&mut self, offset: i64) -> Result<Option<RecordBatch>, LogError> {
-        let corrupt = |error: KrafkaError| {
-            LogError::Permanent(format!("the record batch at offset {offset} cannot be decoded: {error}"))
-        };
-        if let Some(magic @ (0 | 1)) = self.batches.get(MAGIC_POSITION) {
-            return Err(LogError::Permanent(format!(
-                "offset {offset} has message format v{magic}, from before Kafka 0.11; read it with `topology topic tail`"
-            )));
-        }
-        if self.batches.len() < RecordBatchHeader::SIZE
-            || self.batches.len() < RecordBatchHeader::peek(&self.batches).map_err(corrupt)?.total_size()
-        {
+    /// Takes the next batch. A response may end with a part of a batch, which is ignored.
+    pub(in crate::monitor) fn next_batch(&mut self) -> Result<Option<RawBatch>, String> {
+        let Some(&magic) = self.batches.get(MAGIC_POSITION) else { return Ok(None) };
+        let length = (&self.batches[LENGTH]).get_i32();
+        let size = LENGTH.end + usize::try_from(length).map_err(|_| format!("its length is {length}"))?;
+        if size > self.batches.len() {
             return Ok(None);
         }
-        RecordBatch::decode(&mut self.batches).map(Some).map_err(corrupt)
+        let bytes = self.batches.split_to(size);
+        if magic < 2 {
+            return Ok(Some(RawBatch::Legacy(bytes)));
+        }
+        let header = RecordBatchHeader::peek(&bytes).map_err(|error| error.to_string())?;
+        while let Some((_, producer)) = self.aborted.pop_if(|(first, _)| *first <= header.last_offset()) {
+            self.aborting.insert(producer);
+        }
+        // The next marker of a producer ends its aborted transaction.
+        if header.attributes.is_control_batch {
+            self.aborting.remove(&header.producer_id);
+        }
+        let is_aborted = header.attributes.is_transactional && self.aborting.contains(&header.producer_id);
+        Ok(Some(RawBatch::Current { header, bytes, is_aborted }))
+    }
+}
+
+impl RawBatch {
+    /// The records, and whether their transaction is aborted.
+    fn decode(self) -> Result<(RecordBatch, bool), String> {
+        match self {
+            Self::Current { mut bytes, is_aborted, .. } => {
+                Ok((RecordBatch::decode(&mut bytes).map_err(|error| error.to_string())?, is_aborted))
+            }
+            Self::Legacy(bytes) => {
+                Ok((legacy::decode(bytes).ok_or("its message of format v0 or v1 is corrupt or too large")?, false))
+            }
+        }
     }
 }
 

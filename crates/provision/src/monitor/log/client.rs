@@ -8,16 +8,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use krafka::__private::network::BrokerConnection;
-use krafka::__private::protocol::{
-    ApiKey, FetchPartitionRequest, FetchRequest, FetchResponse, FetchTopicRequest, ListOffsetsRequest,
-    ListOffsetsRequestPartition, ListOffsetsRequestTopic, ListOffsetsResponse, MetadataResponse, VersionedDecode as _,
-    VersionedEncode as _,
-};
-use krafka::error::{ErrorCode, KrafkaError};
+use krafka::__private::protocol::MetadataResponse;
+use krafka::error::KrafkaError;
 use thiserror::Error;
 use tokio::task::JoinSet;
 
 use super::batches::Fetched;
+use super::requests::{self, FetchLimits, OffsetQuery, unanswered};
 use crate::client::cluster::broker;
 use crate::client::cluster::errors::reason;
 use crate::client::cluster::offsets::PartitionId;
@@ -28,10 +25,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The timeout of a fetch, whose response can have several megabytes.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
-
-/// The versions of the requests that have an isolation level and name their topics, as the lowest and the highest.
-const FETCH_VERSIONS: (i16, i16) = (4, 11);
-const LIST_OFFSETS_VERSIONS: (i16, i16) = (2, 5);
 
 /// A client for the logs of partitions. Its clones share their connections.
 #[derive(Clone)]
@@ -81,9 +74,22 @@ pub enum LogError {
     /// The log does not have the offset.
     #[error("the offset is outside the log")]
     OutOfRange,
-    /// A failure that a retry does not resolve, such as a missing ACL.
+    /// The broker returned nothing, because the client has exceeded its fetch quota.
+    #[error("the broker throttles every fetch; raise this principal's `consumer_byte_rate` quota")]
+    Throttled,
+    /// The principal lacks Read on the topic.
+    #[error("topic authorization failed; grant this principal Read on the topic")]
+    Unauthorized,
+    /// Any other failure that a retry does not resolve.
     #[error("{0}")]
     Permanent(String),
+}
+
+impl LogError {
+    /// Whether a retry cannot resolve it.
+    pub fn is_permanent(&self) -> bool {
+        matches!(self, Self::Unauthorized | Self::Permanent(_))
+    }
 }
 
 impl std::fmt::Debug for LogClient {
@@ -132,27 +138,12 @@ impl LogClient {
         times: &[(PartitionId, i64)],
         visibility: Visibility,
     ) -> Result<Vec<Result<i64, LogError>>, LogError> {
-        let topics = times.chunk_by(|(one, _), (other, _)| one.0 == other.0).map(|times| {
-            let partitions = times.iter().map(|((_, number), timestamp)| ListOffsetsRequestPartition {
-                partition_index: *number,
-                current_leader_epoch: -1,
-                timestamp: *timestamp,
-            });
-            ListOffsetsRequestTopic { name: times[0].0.0.clone(), partitions: partitions.collect() }
-        });
-        let (topics, isolation_level) = (topics.collect(), visibility.isolation_level());
-        let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, timeout_ms: None };
-        let (broker, api) = (self.leader(leader).await?, ApiKey::ListOffsets);
-        let version = version(&broker, api, LIST_OFFSETS_VERSIONS)?;
-        let mut response =
-            broker.send_request(api, version, |buffer| request.encode_versioned(version, buffer)).await?;
-        let mut offsets = BTreeMap::new();
-        for topic in ListOffsetsResponse::decode_versioned(version, &mut response)?.topics {
-            for found in topic.partitions {
-                let offset = check(found.error_code).map(|()| found.offset);
-                offsets.insert((topic.name.clone(), found.partition_index), offset);
-            }
+        let mut query = OffsetQuery::default();
+        for (partition, timestamp) in times {
+            query.add(partition, *timestamp, None);
         }
+        let broker = self.leader(leader).await?;
+        let mut offsets: BTreeMap<_, _> = query.send(&broker, visibility).await?.collect();
         Ok(times.iter().map(|(partition, _)| offsets.remove(partition).unwrap_or_else(unanswered)).collect())
     }
 
@@ -164,30 +155,10 @@ impl LogClient {
         visibility: Visibility,
         max_bytes: i32,
     ) -> Result<Vec<Result<Fetched, LogError>>, LogError> {
-        let topics = positions.chunk_by(|one, other| one.partition.0 == other.partition.0).map(|positions| {
-            let mut topic = FetchTopicRequest::default();
-            topic.topic.clone_from(&positions[0].partition.0);
-            topic.partitions = positions.iter().map(FetchPosition::request).collect();
-            topic
-        });
-        let mut request = FetchRequest::default();
-        (request.topics, request.max_bytes) = (topics.collect(), max_bytes);
-        request.isolation_level = visibility.isolation_level();
-        let (broker, api) = (self.leader(leader).await?, ApiKey::Fetch);
-        let version = version(&broker, api, FETCH_VERSIONS)?;
-        let sent = broker
-            .send_request_with_timeout(api, version, FETCH_TIMEOUT, |buffer| request.encode_versioned(version, buffer));
-        let response = FetchResponse::decode_versioned(version, &mut sent.await?)?;
-        broker.notify_throttle(response.throttle_time_ms);
-        check(response.error_code)?;
-        let mut fetched = BTreeMap::new();
-        for topic in response.responses {
-            for found in topic.partitions {
-                let partition = (topic.topic.clone(), found.partition);
-                fetched.insert(partition, check(found.error_code).map(|()| Fetched::new(found)));
-            }
-        }
-        Ok(positions.iter().map(|position| fetched.remove(&position.partition).unwrap_or_else(unanswered)).collect())
+        let broker = self.leader(leader).await?;
+        // The time that the broker has muted the connection for must not count towards the timeout.
+        broker.await_throttle().await;
+        requests::fetch(&broker, positions, FetchLimits { visibility, max_bytes, timeout: FETCH_TIMEOUT }).await
     }
 
     /// Asks all these brokers at once, so that a frozen one causes no delay.
@@ -230,21 +201,6 @@ impl LogClient {
     }
 }
 
-impl Visibility {
-    fn isolation_level(self) -> i8 {
-        i8::from(self == Self::Stable)
-    }
-}
-
-impl FetchPosition {
-    fn request(&self) -> FetchPartitionRequest {
-        let mut request = FetchPartitionRequest::default();
-        request.partition = self.partition.1;
-        (request.fetch_offset, request.partition_max_bytes) = (self.offset, self.max_bytes);
-        request
-    }
-}
-
 impl From<KrafkaError> for LogError {
     fn from(error: KrafkaError) -> Self {
         match reason(&error) {
@@ -253,25 +209,4 @@ impl From<KrafkaError> for LogError {
             reason => Self::Unavailable(reason.to_string()),
         }
     }
-}
-
-fn check(code: ErrorCode) -> Result<(), LogError> {
-    match code {
-        ErrorCode::None => Ok(()),
-        ErrorCode::OffsetOutOfRange => Err(LogError::OutOfRange),
-        ErrorCode::TopicAuthorizationFailed => {
-            Err(LogError::Permanent("topic authorization failed; grant this principal Read on the topic".to_owned()))
-        }
-        code if code.is_retriable() => Err(LogError::Unavailable(format!("the broker responded with {code:?}"))),
-        code => Err(LogError::Permanent(format!("the broker responded with {code:?}"))),
-    }
-}
-
-fn version(broker: &BrokerConnection, api: ApiKey, (min, max): (i16, i16)) -> Result<i16, LogError> {
-    let version = broker.negotiate_api_version(api, max, min);
-    version.ok_or_else(|| LogError::Permanent(format!("the broker supports no {api:?} version from {min} to {max}")))
-}
-
-fn unanswered<T>() -> Result<T, LogError> {
-    Err(LogError::Unavailable("the broker returned no result".to_owned()))
 }

@@ -3,15 +3,16 @@
 //! Batch headers give the counts. A batch is decompressed only if an offset that is asked about lies inside it, or if
 //! compaction may have removed its first record.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Instant;
 
-use bytes::{Buf as _, Bytes};
+use bytes::Bytes;
 use krafka::__private::protocol::{RecordBatch, RecordBatchHeader, TimestampType};
 
 use super::spans::{Span, distance};
 use crate::monitor::lag::backlog::{NextRecord, ReadProblem};
+use crate::monitor::log::Fetched;
+use crate::monitor::log::batches::RawBatch;
 
 /// Batches beyond these limits are not decoded, which bounds the memory of a poll.
 const MAX_DECODED_BYTES: usize = 8 * 1024 * 1024;
@@ -21,14 +22,6 @@ const MAX_DECODED_RECORDS: i32 = 20_000;
 const ATTRIBUTES_BYTE: usize = 22;
 const HAS_DELETE_HORIZON: u8 = 0x40;
 
-/// The record batches of one partition, as a leader returned them.
-pub(super) struct Batches {
-    /// Whole batches, possibly followed by a part of one.
-    pub(super) bytes: Bytes,
-    /// The first offset and the producer id of each aborted transaction that overlaps the batches.
-    pub(super) aborted: Vec<(i64, i64)>,
-}
-
 /// The result of reading batches.
 #[derive(Debug, Default)]
 pub(super) struct Scan {
@@ -37,30 +30,22 @@ pub(super) struct Scan {
     pub(super) has_transactions: bool,
 }
 
-impl Batches {
+impl Scan {
     /// Counts the records in `range`, with a new span at each of the sorted `splits`.
-    pub(super) fn scan(mut self, range: Range<i64>, splits: &[i64], now: Instant) -> Result<Scan, ReadProblem> {
-        self.aborted.sort_unstable();
-        let (mut aborted, mut aborting) = (self.aborted.iter().peekable(), BTreeSet::new());
-        let (mut scan, mut offset) = (Scan::default(), range.start);
-        while offset < range.end && self.bytes.len() >= RecordBatchHeader::SIZE {
-            let header = RecordBatchHeader::peek(&self.bytes).map_err(|_| ReadProblem::Format)?;
-            let (size, flags) = (header.total_size(), header.attributes);
-            if size > self.bytes.len() {
-                break;
-            }
-            while let Some((_, producer)) = aborted.next_if(|(first, _)| *first <= header.last_offset()) {
-                aborting.insert(*producer);
-            }
-            // The next marker of a producer ends its aborted transaction.
-            if flags.is_control_batch {
-                aborting.remove(&header.producer_id);
-            }
-            scan.has_transactions |= flags.is_transactional;
-            let is_skipped =
-                flags.is_control_batch || (flags.is_transactional && aborting.contains(&header.producer_id));
+    pub(super) fn of(
+        mut fetched: Fetched,
+        range: Range<i64>,
+        splits: &[i64],
+        now: Instant,
+    ) -> Result<Self, ReadProblem> {
+        let (mut scan, mut offset) = (Self::default(), range.start);
+        while offset < range.end {
+            let Some(raw) = fetched.next_batch().map_err(|_| ReadProblem::Format)? else { break };
+            let RawBatch::Current { header, bytes, is_aborted } = raw else { return Err(ReadProblem::Format) };
+            scan.has_transactions |= header.attributes.is_transactional;
+            let (size, is_skipped) = (bytes.len(), is_aborted || header.attributes.is_control_batch);
             let end = range.end.min(header.last_offset().saturating_add(1));
-            let mut batch = Batch { header, bytes: self.bytes.slice(..size), decoded: Decoded::NotYet };
+            let mut batch = Batch { header, bytes, decoded: Decoded::NotYet };
             while offset < end {
                 let split = splits.partition_point(|split| *split < offset);
                 let is_split = splits.get(split) == Some(&offset);
@@ -86,7 +71,6 @@ impl Batches {
                 }
                 offset = span.end;
             }
-            self.bytes.advance(size);
         }
         Ok(scan)
     }

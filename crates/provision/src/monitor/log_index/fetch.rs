@@ -7,18 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use krafka::__private::protocol::{
-    ApiKey, FetchPartitionRequest, FetchPartitionResponse, FetchRequest, FetchResponse, FetchTopicRequest,
-    VersionedDecode as _, VersionedEncode as _,
-};
 use krafka::BrokerId;
-use krafka::error::ErrorCode;
 
 use super::LogIndex;
-use super::batches::Batches;
 use super::partition::{PartitionIndex, Purpose, Read};
 use crate::client::cluster::Cluster;
 use crate::monitor::lag::backlog::ReadProblem;
+use crate::monitor::log::requests::{FetchLimits, fetch};
+use crate::monitor::log::{FetchPosition, Fetched, LogError, Visibility};
 
 /// What the budget gains each second, and the most that it holds.
 const RATE: Allowance = Allowance { bytes: 1024 * 1024, reads: 50 };
@@ -31,11 +27,8 @@ const REQUEST_PARTITIONS: usize = 250;
 /// A poll starts no request after it has read for this long.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Version 10 is the first to return zstd batches. From 11 on, a leader may redirect the request to a follower.
-const MAX_VERSION: i16 = 10;
-const MIN_VERSION: i16 = 4;
-
-const READ_COMMITTED: i8 = 1;
+/// The parts of a response, in the order of its reads.
+type Parts = Vec<Result<Fetched, LogError>>;
 
 /// An amount of reading. It is negative after a batch that was larger than the budget.
 #[derive(Clone, Copy, Debug, Default)]
@@ -110,10 +103,11 @@ impl LogIndex {
             while !wanted.is_empty() && self.budget.left.exceeds(reserve) && Instant::now() < deadline {
                 wanted.sort_by_key(|wanted| wanted.read.order);
                 let round = take_affordable(&mut wanted, self.budget.left, reserve);
-                for (leader, reads) in requests(cluster, &round) {
+                for (leader, mut reads) in requests(cluster, &round) {
                     if Instant::now() >= deadline || !self.budget.left.exceeds(reserve) {
                         break;
                     }
+                    reads.sort_by(|one, other| one.topic.cmp(&other.topic));
                     let response = match leader.filter(|leader| !failed.contains(leader)) {
                         Some(leader) => cluster.fetch(leader, &reads).await,
                         None => None,
@@ -139,19 +133,18 @@ impl LogIndex {
         wanted.collect()
     }
 
-    fn add_response(&mut self, reads: &[Wanted], response: Option<FetchResponse>, now: Instant) {
-        let mut parts = BTreeMap::new();
-        for topic in response.into_iter().flat_map(|response| response.responses) {
-            parts.extend(topic.partitions.into_iter().map(|part| ((topic.topic.clone(), part.partition), part)));
-        }
-        let size = |part: &FetchPartitionResponse| part.records.as_ref().map_or(0, |records| records.len() as u64);
-        let total: u64 = parts.values().map(size).sum();
-        let mut starved = Vec::new();
+    fn add_response(&mut self, reads: &[Wanted], response: Option<Parts>, now: Instant) {
+        let total: u64 = response.iter().flatten().flatten().map(Fetched::size).sum();
+        let (mut parts, mut starved) = (response.into_iter().flatten(), Vec::new());
         for Wanted { topic, partition, read } in reads {
-            let part = parts.remove(&(topic.to_string(), *partition));
-            self.budget.left.spend(part.as_ref().map_or(0, size));
+            let part = match parts.next() {
+                Some(Ok(part)) => Ok(part),
+                Some(Err(LogError::Unauthorized)) => Err(ReadProblem::Unauthorized),
+                _ => Err(ReadProblem::Unavailable),
+            };
+            self.budget.left.spend(part.as_ref().map_or(0, Fetched::size));
             let Some(index) = self.partition_mut(topic, *partition) else { continue };
-            match part.ok_or(ReadProblem::Unavailable).and_then(|part| add_part(index, read.offset, part, now)) {
+            match part.and_then(|part| add_part(index, read.offset, part, now)) {
                 Ok(true) => {}
                 Ok(false) => starved.push((topic, *partition, read.max_bytes)),
                 Err(problem) => index.failure = Some((problem, now)),
@@ -171,21 +164,9 @@ impl LogIndex {
 }
 
 /// Adds a partition's part of a response. Returns false if records are missing from it.
-fn add_part(
-    index: &mut PartitionIndex,
-    offset: i64,
-    part: FetchPartitionResponse,
-    now: Instant,
-) -> Result<bool, ReadProblem> {
-    match part.error_code {
-        ErrorCode::TopicAuthorizationFailed => return Err(ReadProblem::Unauthorized),
-        code if !code.is_ok() => return Err(ReadProblem::Unavailable),
-        _ => index.failure = None,
-    }
-    index.stable = Some(part.last_stable_offset).filter(|stable| *stable >= 0);
-    let aborted = part.aborted_transactions.iter().map(|aborted| (aborted.first_offset, aborted.producer_id)).collect();
-    Ok(offset >= index.readable_end()
-        || index.add(offset, Batches { bytes: part.records.unwrap_or_default(), aborted }, now)?)
+fn add_part(index: &mut PartitionIndex, offset: i64, part: Fetched, now: Instant) -> Result<bool, ReadProblem> {
+    (index.failure, index.stable) = (None, part.has_stable.then_some(part.stable));
+    Ok(offset >= index.readable_end() || index.add(offset, part, now)?)
 }
 
 /// Removes the leading reads that the budget is expected to cover; at least one.
@@ -220,24 +201,20 @@ fn requests(cluster: &Cluster, reads: &[Wanted]) -> Vec<(Option<BrokerId>, Vec<W
 
 impl Cluster {
     /// Sends one Fetch request, which the leader answers without waiting for new records.
-    async fn fetch(&self, leader: BrokerId, reads: &[Wanted]) -> Option<FetchResponse> {
+    async fn fetch(&self, leader: BrokerId, reads: &[Wanted]) -> Option<Parts> {
         let limit = |bytes: u64| i32::try_from(bytes).unwrap_or(i32::MAX);
-        let mut topics: BTreeMap<&str, FetchTopicRequest> = BTreeMap::new();
-        for Wanted { topic, partition, read } in reads {
-            let mut part = FetchPartitionRequest::default();
-            (part.partition, part.fetch_offset, part.partition_max_bytes) =
-                (*partition, read.offset, limit(read.max_bytes));
-            let entry = topics.entry(topic).or_default();
-            (**topic).clone_into(&mut entry.topic);
-            entry.partitions.push(part);
-        }
-        let mut request = FetchRequest::default();
-        (request.max_bytes, request.isolation_level) = (limit(REQUEST_BYTES), READ_COMMITTED);
-        request.topics = topics.into_values().collect();
+        let position = |Wanted { topic, partition, read }: &Wanted| FetchPosition {
+            partition: (topic.to_string(), *partition),
+            offset: read.offset,
+            max_bytes: limit(read.max_bytes),
+        };
+        let positions: Vec<_> = reads.iter().map(position).collect();
+        let limits = FetchLimits {
+            visibility: Visibility::Stable,
+            max_bytes: limit(REQUEST_BYTES),
+            timeout: self.timeouts.request,
+        };
         let connection = krafka::__private::kafka_metadata(&self.kafka).get_broker_connection(leader).await.ok()?;
-        let version = connection.negotiate_api_version(ApiKey::Fetch, MAX_VERSION, MIN_VERSION)?;
-        let response =
-            connection.send_request(ApiKey::Fetch, version, |buffer| request.encode_versioned(version, buffer));
-        FetchResponse::decode_versioned(version, &mut response.await.ok()?).ok()
+        fetch(&connection, &positions, limits).await.ok()
     }
 }

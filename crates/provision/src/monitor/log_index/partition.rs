@@ -3,10 +3,11 @@
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use super::batches::Batches;
+use super::batches::Scan;
 use super::spans::{First, SPAN_BYTES, Spans, distance};
 use crate::monitor::lag::backlog::{Appended, NextRecord, PartitionRecords, ReadProblem};
 use crate::monitor::lag::quantity::{Accuracy, Quantity};
+use crate::monitor::log::Fetched;
 
 /// The size of a read that is meant to find a single record.
 const PEEK_BYTES: u64 = 16 * 1024;
@@ -168,12 +169,12 @@ impl PartitionIndex {
     }
 
     /// Counts the batches that were fetched from `offset`. Returns whether they contained a whole batch.
-    pub(super) fn add(&mut self, offset: i64, batches: Batches, now: Instant) -> Result<bool, ReadProblem> {
+    pub(super) fn add(&mut self, offset: i64, fetched: Fetched, now: Instant) -> Result<bool, ReadProblem> {
         let mut splits = self.anchors();
         splits.extend(self.spans.boundaries().chain(self.positions.iter().filter_map(|position| position.previous)));
         splits.sort_unstable();
         splits.dedup();
-        let scan = batches.scan(offset..self.readable_end(), &splits, now)?;
+        let scan = Scan::of(fetched, offset..self.readable_end(), &splits, now)?;
         let Some(last) = scan.spans.last() else { return Ok(false) };
         let (offsets, records) = (distance(offset, last.end), scan.spans.iter().map(|span| span.records).sum::<u64>());
         self.sample = (self.sample.0 - self.sample.0 / 4 + offsets, self.sample.1 - self.sample.1 / 4 + records);

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 use bytes::{BufMut as _, BytesMut};
 use krafka::__private::protocol::{Compression, Record, RecordBatch};
 
-use super::batches::Batches;
 use super::partition::{PartitionIndex, Position, Purpose};
 use crate::monitor::lag::backlog::{Appended, NextRecord};
 use crate::monitor::lag::quantity::Quantity;
+use crate::monitor::log::Fetched;
 
 /// A log as a broker stores it, and the offsets that a `read_committed` consumer receives from it.
 #[derive(Default)]
@@ -81,7 +81,7 @@ impl Model {
     }
 
     /// A few whole batches from `offset` on, and a part of the next.
-    fn fetch(&mut self, offset: i64) -> Batches {
+    fn fetch(&mut self, offset: i64) -> Fetched {
         let (count, mut bytes) = (1 + usize::try_from(self.random(6)).unwrap(), BytesMut::new());
         let mut batches =
             self.batches.iter().filter(|batch| batch.base_offset + i64::from(batch.last_offset_delta) >= offset);
@@ -90,7 +90,7 @@ impl Model {
             bytes.put(&partial[..partial.len() - 1]);
         }
         let aborted = self.aborted.iter().filter(|(.., marker)| *marker >= offset);
-        Batches { bytes: bytes.freeze(), aborted: aborted.map(|(first, producer, _)| (*first, *producer)).collect() }
+        Fetched::new(bytes.freeze(), aborted.map(|(first, producer, _)| (*first, *producer)).collect())
     }
 
     fn unread(&self, offset: i64) -> &[i64] {
