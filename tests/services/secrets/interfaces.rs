@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use topology_tests::binary;
 
 /// The values to try for a path parameter, by the segment that precedes it.
-const PARAMETERS: [(&str, &str); 7] = [
+const PARAMETERS: [(&str, &str); 8] = [
     ("actions", "move restart replay elect reassign cancel"),
+    ("brokers", "1"),
     ("groups", "shop-log"),
     ("runs", "none"),
     ("schemas", "sales-value"),
