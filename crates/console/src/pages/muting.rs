@@ -38,7 +38,7 @@ pub(super) fn list(view: &View, polled: &PolledState) -> Markup {
     let table = Table::<&str>::new("Muted groups", "muted group")
         .prefix("muted-")
         .text("Group", |name| ui::group_link(name))
-        .value("Lag", |name| polled.status(name)?.lag, units::count)
+        .value("Lag", |name| polled.lag(name), units::measured)
         .text("Action", |name| button(view, "unmute", "Unmute", &[("group", name)]));
     html! {
         @if let Some(why) = polled.muted.problem.as_ref().filter(|_| count > 0) {
