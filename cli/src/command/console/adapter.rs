@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use console::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
+use console::messages::{DlqErrors, DlqQuery};
 use console::omission::Omission;
 use console::search::{SearchReport, SearchRequest, TailUpdate};
 use console::system::{EntityHistory, InstanceScrape};
@@ -124,10 +124,6 @@ impl System for Adapter {
 
     fn dead_letters_by_error(&self, query: &DlqQuery) -> Result<Vec<DlqErrors>, String> {
         as_text(monitor::dead_letters_by_error(&self.backend.loaded().context, query))
-    }
-
-    fn scan(&self, request: &ScanRequest, each: &mut dyn FnMut(ScanReport) -> ControlFlow<()>) -> Result<(), String> {
-        monitor::scan(&self.backend.loaded().context, request, each)
     }
 
     fn search(
