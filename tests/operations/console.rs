@@ -98,17 +98,18 @@ impl Console {
 fn the_console_reports_the_status_of_lagging_groups() {
     let project = TestProject::start();
     project.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
+    project.run(&["offsets", "reset", "archive", "--to", "latest"]).expect_code(0);
     let console = Console::start_with(&project, &["--allow-writes"], &[]);
-    let (status, page) = console.get("/", None);
-    assert!(status == 200 && page.contains(">No problems<"), "{page}");
 
-    project.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
+    // `billing` has never run, so its group does not exist.
     let system = console.wait_for_billing_status("stopped");
     assert_eq!(system["attention"][0]["what"], "group shop-billing: stopped, lag 20");
     assert!(console.get("/", None).1.contains("1 problem needs attention"));
+    assert_contains(&project.run(&["status"]).expect_code(0).stdout, &["`topology offsets show` their lag"]);
     assert_every_alert_has_its_metrics(&project, &console);
     project.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
     console.wait_for_billing_status("keeps-up");
+    console.wait_for_text("/", ">No problems<");
     assert_a_reset_needs_confirmation(&project, &console);
     console.wait_for_billing_status("rewound");
     assert!(console.get("/groups", None).1.contains("lag 20, maximum 20 in the last"));

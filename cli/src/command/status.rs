@@ -30,7 +30,10 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         if args.format == Format::Json {
             scope.terminal.result("{\n  \"format_version\": 1,\n  \"running\": false\n}\n");
         } else {
-            scope.terminal.result("nothing is running; `topology up` starts the environment\n");
+            scope.terminal.result(
+                "`topology up` is not running, and `status` describes only an environment that it runs\n\
+                 for any other, `topology console` shows the status of consumer groups, and `topology offsets show` their lag\n",
+            );
         }
         return Ok(ExitStatus::Clean);
     };

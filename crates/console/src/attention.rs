@@ -11,6 +11,7 @@ use provision::observed::BrokerLiveness;
 use serde::Serialize;
 
 use crate::freshness::{Measurement, Source};
+use crate::history::Verdict;
 use crate::poller::{PolledState, Replication};
 use crate::system::Comparison;
 use crate::ui::{Tone, units};
@@ -34,6 +35,9 @@ pub(crate) struct Reason {
     /// The affected broker, group, service or process, if any.
     #[serde(skip)]
     pub(crate) subject: Option<String>,
+    /// The status of the affected group; `Unknown` for any other problem.
+    #[serde(skip)]
+    pub(crate) verdict: Verdict,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -59,7 +63,15 @@ impl Reason {
     /// A problem with its cause. Both are phrases, such as `consumer lag is unknown` and an error message.
     fn new(severity: Severity, page: &'static str, problem: &str, cause: &str) -> Self {
         let what = if cause.is_empty() { problem.to_owned() } else { format!("{problem}: {cause}") };
-        Self { what, page, severity, summary: sentence(problem), evidence: sentence(cause), subject: None }
+        Self {
+            what,
+            page,
+            severity,
+            summary: sentence(problem),
+            evidence: sentence(cause),
+            subject: None,
+            verdict: Verdict::Unknown,
+        }
     }
 
     fn about(self, subject: &str) -> Self {
@@ -92,7 +104,12 @@ pub(crate) fn problems(polled: &PolledState) -> Vec<Reason> {
     let processes = polled.sample.processes.iter().flat_map(|status| &status.processes);
     reasons.extend(processes.filter_map(|process| of_process(&process.record)));
     reasons.extend(unreachable_instances(polled));
+    let unlisted =
+        |why: &String| Reason::new(Severity::Critical, "/groups", "some consumer groups cannot be listed", why);
+    reasons.extend(polled.report.listing_problem.iter().map(unlisted));
+    let first_group = reasons.len();
     reasons.extend(polled.sample.groups.iter().flatten().filter_map(|status| groups::problem(polled, status)));
+    reasons[first_group..].sort_by_key(|reason| Reverse(reason.verdict));
     if let Ok(comparison) = &polled.comparison {
         reasons.extend(of_registry(polled, comparison).into_iter().chain(differences(comparison)));
     }

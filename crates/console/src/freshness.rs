@@ -136,11 +136,11 @@ pub(crate) struct Measurement {
     #[serde(skip)]
     pub(crate) source: Source,
     /// When the last completed poll started, in milliseconds since 1970; `None` before the first one has completed.
-    measured_at_ms: Option<u64>,
+    pub(crate) measured_at_ms: Option<u64>,
     pub(crate) age_ms: Option<u64>,
     /// Whether the data may no longer describe the present.
     pub(crate) stale: bool,
-    /// Whether the last poll failed, so that there is no data.
+    /// Whether the last poll failed, so that its data is missing or incomplete.
     pub(crate) failed: bool,
 }
 

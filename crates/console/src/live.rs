@@ -119,7 +119,7 @@ impl LiveGraph {
                 self.graph.edges.push(Edge { from, to, label: String::new(), amount, kind, only_from: Vec::new() });
             }
             health::group(self.overlay.node(&id), status, polled);
-            let label = [status.group.clone(), format!("group, {}", units::plural(status.members, "member"))];
+            let label = [crate::ui::name(&status.group), format!("group, {}", units::plural(status.members, "member"))];
             nodes.push(Node { id, kind: NodeKind::Consumer, label, mark: Some(Mark::Undeclared) });
         }
         nodes

@@ -96,7 +96,7 @@ impl Collector for Metrics {
         )?;
         if let Ok(layout) = &*self.layout {
             brokers(&mut families, layout)?;
-            topics(&mut families, layout, self.comparison.as_deref())?;
+            topics(&mut families, layout, self.comparison.as_deref(), &self.report)?;
         }
         if let Ok(groups) = &self.sample.groups {
             groups::encode(&mut families, groups, &self.report)?;
@@ -161,12 +161,18 @@ fn brokers(families: &mut Families<'_>, layout: &Layout) -> fmt::Result {
     families.gauge("topology_broker_free_bytes", "Free disk space of the log directory, in bytes.", free)
 }
 
-fn topics(families: &mut Families<'_>, layout: &Layout, comparison: Option<&Comparison>) -> fmt::Result {
+fn topics(
+    families: &mut Families<'_>,
+    layout: &Layout,
+    comparison: Option<&Comparison>,
+    report: &LagReport,
+) -> fmt::Result {
     let observed = comparison.map(|comparison| &comparison.observed.topics);
-    let policy = |name: &str| {
+    let declared_policy = |name: &str| {
         let topic = observed.and_then(|topics| topics.get(name))?;
         topic.config.get("cleanup.policy").or_else(|| topic.defaults.get("cleanup.policy")).map(String::as_str)
     };
+    let policy = |name: &str| declared_policy(name).or_else(|| report.topics.get(name)?.cleanup_policy.as_deref());
     let by_topic = |name: &str| labels(&[("topic_name", &name)]);
     let known = layout.topics.iter().map(|(name, partitions)| {
         let replicas = partitions.iter().map(|partition| partition.replicas.len()).min().unwrap_or_default();

@@ -1,13 +1,15 @@
 //! The abandoned consumer groups that the list of problems ignores.
 //!
-//! Muting changes no figure, no status and no metric. It ends as soon as the group is used again.
+//! Muting changes no figure, no status and no metric. It ends as soon as the group is used again, or its committed
+//! offset leaves the log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use provision::GroupStatus;
 use serde::{Deserialize, Serialize};
 use topology::name::GroupId;
 
+use crate::history::Verdict;
 use crate::poller::PolledState;
 
 const VERSION: u32 = 1;
@@ -17,6 +19,8 @@ const VERSION: u32 = 1;
 pub(crate) struct MutedGroups {
     /// The sum of each group's committed offsets when it was muted.
     groups: BTreeMap<String, i64>,
+    /// The groups whose committed offset was already outside the log then.
+    outside_log: BTreeSet<String>,
     cluster_id: Option<String>,
     /// Why the list could not be saved.
     pub(crate) problem: Option<String>,
@@ -26,6 +30,8 @@ pub(crate) struct MutedGroups {
 struct Saved {
     version: u32,
     groups: BTreeMap<String, i64>,
+    #[serde(default)]
+    outside_log: BTreeSet<String>,
 }
 
 impl MutedGroups {
@@ -33,19 +39,21 @@ impl MutedGroups {
         self.groups.keys().map(String::as_str)
     }
 
-    pub(crate) fn mute(&mut self, status: &GroupStatus) {
+    pub(crate) fn mute(&mut self, status: &GroupStatus, verdict: Verdict) {
         self.groups.insert(status.group.clone(), committed(status));
+        self.outside_log.extend(is_outside_log(verdict).then(|| status.group.clone()));
     }
 
     pub(crate) fn unmute(&mut self, group: &str) {
         self.groups.remove(group);
+        self.outside_log.remove(group);
     }
 
-    /// Unmutes the groups that are in use again, and returns whether there were any.
-    pub(crate) fn unmute_active<'a>(&mut self, groups: impl Iterator<Item = &'a GroupStatus>) -> bool {
+    /// Unmutes the groups that are in use again or have begun to lose records, and returns whether there were any.
+    pub(crate) fn unmute_active<'a>(&mut self, groups: impl Iterator<Item = (&'a GroupStatus, Verdict)>) -> bool {
         let before = self.groups.len();
-        for status in groups {
-            if !self.contains(status) {
+        for (status, verdict) in groups {
+            if !self.contains(status) || (is_outside_log(verdict) && !self.outside_log.contains(&status.group)) {
                 self.unmute(&status.group);
             }
         }
@@ -61,14 +69,19 @@ impl MutedGroups {
     pub(crate) fn restore(&mut self, cluster_id: &str, text: Option<&str>) {
         if self.cluster_id.replace(cluster_id.to_owned()).is_some() {
             self.groups.clear();
+            self.outside_log.clear();
         }
         let saved = text.and_then(|text| serde_json::from_str::<Saved>(text).ok());
-        self.groups.extend(saved.into_iter().filter(|saved| saved.version == VERSION).flat_map(|saved| saved.groups));
+        if let Some(saved) = saved.filter(|saved| saved.version == VERSION) {
+            self.groups.extend(saved.groups);
+            self.outside_log.extend(saved.outside_log);
+        }
     }
 
     /// The cluster id and the text to save; `None` until the cluster is known.
     pub(crate) fn saved_form(&self) -> Option<(String, String)> {
-        let text = serde_json::to_string(&Saved { version: VERSION, groups: self.groups.clone() });
+        let (groups, outside_log) = (self.groups.clone(), self.outside_log.clone());
+        let text = serde_json::to_string(&Saved { version: VERSION, groups, outside_log });
         Some((self.cluster_id.clone()?, text.expect("strings and numbers serialize to JSON")))
     }
 
@@ -92,6 +105,11 @@ impl PolledState {
         let mut services = self.topology.iter().flat_map(|topology| &topology.services);
         services.any(|service| service.group().map(GroupId::as_str) == Some(group))
     }
+}
+
+/// Whether records were or will be skipped. A group with such a status is muted only by name.
+pub(crate) fn is_outside_log(verdict: Verdict) -> bool {
+    matches!(verdict, Verdict::DataLost | Verdict::OutOfRange)
 }
 
 fn committed(status: &GroupStatus) -> i64 {

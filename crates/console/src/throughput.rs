@@ -77,6 +77,8 @@ struct Topic {
     /// The sample at the start of the averaging window, and the sample that will be the next start.
     average_from: Option<[Appended; 2]>,
     bytes_per_offset: Option<f64>,
+    /// Whether the latest poll lacked an end offset, so that `sample` no longer describes the present.
+    is_unmeasured: bool,
 }
 
 /// Sums over the partitions of a topic.
@@ -91,7 +93,7 @@ struct Log {
 impl Throughput {
     /// The records per second that were appended to a topic in about the last minute.
     pub(crate) fn rate(&self, topic: &str, now_ms: u64) -> Option<Rate> {
-        let topic = self.topics.get(topic)?;
+        let topic = self.topics.get(topic).filter(|topic| !topic.is_unmeasured)?;
         Rate::between(topic.average_from?[0], topic.sample.filter(|sample| sample.at_ms + STALE_MS > now_ms)?)
     }
 
@@ -101,6 +103,7 @@ impl Throughput {
             self.has_counters = true;
             self.topics.values_mut().for_each(|topic| topic.sample = None);
         }
+        self.topics.values_mut().for_each(|topic| topic.is_unmeasured = self.has_counters);
         for (name, appended) in report.topics.iter().filter_map(|(name, topic)| Some((name, topic.appended?))) {
             self.topic(name).advance(name, appended, store);
         }
@@ -138,6 +141,7 @@ impl Topic {
     /// Records a sample, and adds the rate since the previous one to the charts.
     fn advance(&mut self, name: &str, sample: Appended, store: &mut Store) {
         let at = sample.at_ms;
+        self.is_unmeasured = false;
         if self.sample.is_some_and(|last| (last.at_ms..last.at_ms + MIN_INTERVAL_MS).contains(&at)) {
             return;
         }

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::{Offset, TopicPartitionList};
 use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::binary::assert_contains;
@@ -36,6 +38,19 @@ fn cluster() -> Cluster {
 fn without_manifest(cluster: &Cluster, flags: &[&str]) -> (Console, TempDir) {
     let folder = tempfile::tempdir().expect("a temporary directory");
     (Console::start_in(folder.path(), &[&["--bootstrap-servers", &cluster.servers], flags].concat(), &[]), folder)
+}
+
+/// Commits offset 0 on the first partitions of a topic for the group `billing`.
+fn commit(cluster: &Cluster, topic: &str, partitions: i32) {
+    let consumer: BaseConsumer =
+        cluster.client_config().set("group.id", "billing").create().expect("a valid client config");
+    let mut offsets = TopicPartitionList::new();
+    for partition in 0..partitions {
+        offsets.add_partition_offset(topic, partition, Offset::Offset(0)).expect("a valid offset");
+    }
+    poll::until("the commit succeeds", 30, || {
+        consumer.commit(&offsets, CommitMode::Sync).map_err(|error| error.to_string())
+    });
 }
 
 /// Waits until librdkafka sees broker 2 outside every ISR, and returns the number of partitions.
@@ -170,4 +185,57 @@ fn the_expected_brokers_include_one_that_only_has_replicas() {
     let liveness = runtime.block_on(provision::liveness::expected_brokers(&connection)).expect("the cluster responds");
     let states: Vec<_> = liveness.brokers.iter().map(|broker| (broker.id, broker.problem.is_none())).collect();
     assert_eq!(states, [(1, true), (2, false), (3, true)]);
+}
+
+#[test]
+fn groups_that_a_broker_fails_to_list_are_unknown_and_not_gone() {
+    let cluster = cluster();
+    commit(&cluster, "orders", 1);
+    let (console, _folder) = without_manifest(&cluster, &[]);
+    console.wait_for_text("/api/groups", "keeps-up");
+    cluster.fault(&["fail", "COORDINATOR_NOT_AVAILABLE", "--api", "ListGroups"]);
+    console.wait_for_text("/", "Some consumer groups cannot be listed.");
+    let groups = console.document("/api/groups");
+    assert!(groups["error"].is_string() && groups["groups"][0]["verdict"] == "unknown", "{groups:#}");
+    assert_eq!([console.get("/api/groups/billing", None).0, console.get("/api/groups/other", None).0], [200, 502]);
+    let metrics = console.wait_for_text("/metrics", "topology_poll_stale{source=\"groups\"} 1\n");
+    assert!(metrics.lines().any(|line| line.starts_with("kminion_exporter_up{") && line.ends_with(" 0")), "{metrics}");
+    assert!(!metrics.contains("kminion_kafka_consumer_group_members{"), "{metrics}");
+}
+
+#[test]
+fn an_offline_partition_has_no_rate_and_no_exact_loss() {
+    let cluster = Cluster::start();
+    create(&cluster, &NewTopic::new("single", 3, TopicReplication::Fixed(1)));
+    commit(&cluster, "single", 3);
+    let (console, _folder) = without_manifest(&cluster, &[]);
+    let wait_for_rate = |is_known: bool| {
+        poll::until("the rate is as expected", 60, || {
+            let count = console.document("/api/topics/single/count")["count"].take();
+            if count["rate_accuracy"].is_string() == is_known { Ok(()) } else { Err(count.to_string()) }
+        });
+    };
+    wait_for_rate(true);
+    cluster.fault(&["stop", "2"]);
+    wait_for_rate(false);
+    poll::until("the loss on the offline partition is unknown", 60, || {
+        let group = console.document("/api/groups/billing")["group"].take();
+        let mut partitions = group["partitions"].as_array().into_iter().flatten();
+        if partitions.any(|found| found["lost_accuracy"] == "at-least") { Ok(()) } else { Err(group.to_string()) }
+    });
+}
+
+#[test]
+fn a_cluster_that_is_slow_as_a_whole_is_not_down() {
+    let cluster = cluster();
+    commit(&cluster, "orders", 1);
+    cluster.fault(&["delay", "2100ms"]);
+    let connection = provision::Connection::local(cluster.servers.split(',').map(str::to_owned).collect(), None);
+    let (mut brokers, groups) =
+        (provision::LivenessPoller::new(&connection), provision::ClusterPoller::new(&connection));
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime can be created");
+    let (liveness, groups) =
+        runtime.block_on(async { tokio::join!(Box::pin(brokers.look()), Box::pin(groups.look(&[]))) });
+    assert_eq!(liveness.brokers.iter().filter(|broker| broker.problem.is_none()).count(), 3, "{liveness:?}");
+    assert_eq!(groups.expect("the cluster responds")[0].lag, Some(0));
 }

@@ -253,7 +253,53 @@ fn a_topic_that_cannot_be_read_gives_a_bound_and_no_status() {
     wait_for_partition(&console, "orders", &json!({ "verdict": "stopped", "lag": 2, "lag_accuracy": "exact" }));
     let bound = json!({ "verdict": "unknown", "lag": 6, "lag_accuracy": "at-most", "behind_accuracy": "at-least" });
     wait_for(&console, "/api/groups/secrets", "/group", &bound);
-    assert_contains(&console.get("/groups/secrets", None).1, &["at most 6", "without Read on the topic"]);
+    assert_contains(&console.get("/groups/secrets", None).1, &["at most 6", "an ACL that allows this principal Read"]);
     console.wait_for_text("/topics?search=secrets", "at most 7");
     assert!(!console.get("/metrics", None).1.contains("oldest_seconds{group_id=\"secrets\"}"));
+}
+
+#[test]
+fn lost_records_are_not_hidden_among_abandoned_groups() {
+    let fixture = Fixture::start(&["orders", "payments"]);
+    for topic in ["orders", "payments"] {
+        send(&fixture.producer(None), topic, 20);
+    }
+    for group in ["a", "b", "c", "d", "e", "twin", "twin ", "twin\u{200b}"] {
+        fixture.commit(group, "payments", 4);
+    }
+    fixture.commit("z-lost", "orders", 4);
+    let admin: AdminClient<DefaultClientContext> = fixture.client().create().expect("a valid client config");
+    let delete = |topic| {
+        admin::block_on(admin.delete_records(&at(topic, 10), &AdminOptions::new())).expect("records are deleted")
+    };
+    delete("orders");
+    let (home, servers) = (fixture.folder.path(), fixture.cluster.bootstrap_servers());
+    let state = [("XDG_STATE_HOME", home.to_str().expect("the path is UTF-8"))];
+    let console = Console::start_in(home, &["--bootstrap-servers", &servers], &state);
+    let page = console.wait_for_text("/", "Mute all 8 abandoned groups");
+    assert_contains(&page, &["z-lost has lost records on orders."]);
+    let twins = [">twin</a>", ">&quot;twin &quot;</a>", r">&quot;twin\u{200b}&quot;</a>"];
+    assert_contains(&console.get("/groups", None).1, &twins);
+
+    let form = [("all", "yes"), ("token", super::messages::input(&page, "token"))];
+    let page = console.post("/actions/mute", &console.address, &form).1;
+    assert_contains(&page, &["z-lost has lost records on orders.", ">8 muted groups<", ">Stopped<"]);
+    delete("payments");
+    console.wait_for_text("/", "a has lost records on payments.");
+    assert_eq!(console.document("/api/system")["muted_groups"], json!([]));
+}
+
+#[test]
+fn a_topic_without_groups_has_a_dated_count_and_a_cleanup_policy() {
+    let fixture = Fixture::start(&["orders", "empty"]);
+    let console = fixture.console();
+    let sent_at = now_ms();
+    send(&fixture.producer(None), "orders", 5);
+    let count = wait_for(&console, "/api/topics/orders/count", "/count", &json!({ "records": 5, "accuracy": "exact" }));
+    let measured_at = count["measured_at_ms"].as_i64().expect("a time");
+    assert!((sent_at - 5_000..=now_ms()).contains(&measured_at) && count["age_ms"].is_u64(), "{count:#}");
+    assert_contains(&console.get("/topics/orders/overview", None).1, &["as of "]);
+    assert_contains(&console.get("/topics", None).1, &["Record counts and rates were read up to "]);
+    let labels = r#"{cleanup_policy="delete",partition_count="1",replication_factor="1",topic_name="empty"}"#;
+    console.wait_for_text("/metrics", labels);
 }

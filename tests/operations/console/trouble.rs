@@ -61,7 +61,8 @@ fn the_lag_of_a_stopped_service_includes_partitions_without_a_committed_offset()
     offsets.add_partition_offset("orders", 0, Offset::Offset(1)).expect("a valid offset");
     consumer.commit(&offsets, CommitMode::Sync).expect("the commit succeeds");
     let system = Console::start(&project, &[]).wait_for_billing_status("stopped");
-    assert_eq!(system["attention"][0]["what"], "group shop-billing: stopped, lag 39");
+    let mut reasons = system["attention"].as_array().into_iter().flatten();
+    assert!(reasons.any(|reason| reason["what"] == "group shop-billing: stopped, lag 39"), "{system:#}");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use topology::name::GroupId;
 use super::{Reason, Severity, names, sentence};
 use crate::history::Verdict;
 use crate::poller::PolledState;
-use crate::ui::units;
+use crate::ui::{self, units};
 
 /// The longest part of a service's error that is quoted, in characters.
 const MAX_ERROR_LENGTH: usize = 120;
@@ -25,7 +25,7 @@ pub(super) fn problem(polled: &PolledState, status: &GroupStatus) -> Option<Reas
     let mut services = polled.topology.iter().flat_map(|topology| &topology.services);
     let service = services.find(|service| service.group().map(GroupId::as_str) == Some(group));
     let service = service.map(|service| service.name.as_str());
-    let name = service.unwrap_or(group);
+    let name = &ui::name(service.unwrap_or(group));
     if is_known && is_undecided {
         let why = polled.explanation(group).unwrap_or_default();
         let reason =
@@ -55,6 +55,7 @@ pub(super) fn problem(polled: &PolledState, status: &GroupStatus) -> Option<Reas
         summary: summary(polled, name, verdict, status),
         evidence: evidence.into_iter().flatten().collect::<Vec<_>>().join(" "),
         subject: Some(group.to_owned()),
+        verdict,
     })
 }
 

@@ -33,7 +33,7 @@ fn offsets(families: &mut Families<'_>, groups: &[GroupStatus]) -> fmt::Result {
         (labels(&[("group_id", &group.group), ("state", &group.state)]), u32::from(group.state == "Stable"))
     });
     families.gauge("kminion_kafka_consumer_group_info", "1 if the group is stable.", known)?;
-    let members = groups.iter().map(|group| (by_group(group), group.members));
+    let members = groups.iter().filter_map(|group| Some((by_group(group), crate::pages::groups::members(group)?)));
     families.gauge("kminion_kafka_consumer_group_members", "Number of members of the group.", members)?;
     let lags = groups.iter().flat_map(|group| group.partitions.iter().map(move |partition| (group, partition)));
     let lags = lags.filter_map(|(group, partition)| {

@@ -22,10 +22,13 @@ use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 pub(crate) const NOT_FOUND: &str = "consumer group not found";
 
 pub(crate) fn group(view: &View, topology: Option<&Topology>, polled: &PolledState, name: &str) -> Html<String> {
-    let page = Page::new(view, Section::Groups, name).live();
+    let page = Page::new(view, Section::Groups, ui::name(name)).live();
     let (status, backlog) = match (&polled.sample.groups, polled.status(name).zip(polled.backlog(name))) {
         (Err(why), _) => return page.render(ui::unavailable("Consumer groups", why)),
         (_, None) => {
+            if let Some(why) = &polled.report.listing_problem {
+                return page.render(ui::unavailable("The consumer group", why));
+            }
             return page.render(ui::empty("Consumer group not found.", "It may have been deleted, or have expired."));
         }
         (_, Some(group)) => group,
@@ -52,7 +55,7 @@ pub(crate) fn group(view: &View, topology: Option<&Topology>, polled: &PolledSta
             (ui::tiles([
                 Tile::optional("Lag", lag.map(units::measured)),
                 Tile::optional("Time lag", time_lag.map(units::time_lag)),
-                Tile::new("Members", units::count(status.members)),
+                Tile::optional("Members", groups::members(status).map(units::count)),
                 Tile::new("Partitions", units::count(status.partitions.len())),
                 Tile::new("State", &status.state),
             ]))
@@ -136,7 +139,7 @@ fn next_record((row, backlog): Row<'_>) -> Markup {
 fn member(owner: Option<&PartitionOwner>) -> Markup {
     let Some(owner) = owner else { return html! { (units::UNKNOWN) } };
     let name = owner.instance_id.as_ref().unwrap_or(&owner.client_id);
-    html! { span title=(owner.member_id) { (name) " " span .muted { (owner.host) } } }
+    html! { span title=(owner.member_id) { (ui::name(name)) " " span .muted { (owner.host) } } }
 }
 
 /// A member, and its partitions by topic.
@@ -168,7 +171,7 @@ fn members(view: &View, status: &GroupStatus, backlog: &GroupBacklog) -> Markup 
     }
     Table::<Member<'_>>::new("Members", "member")
         .prefix("member-")
-        .text("Client id", |member| html! { (member.client_id) })
+        .text("Client id", |member| html! { (ui::name(member.client_id)) })
         .text("Host", |member| html! { (member.host) })
         .text("Member id", |member| html! { (member.id.unwrap_or(units::UNKNOWN)) })
         .text("Partitions", |member| {

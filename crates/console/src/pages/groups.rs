@@ -21,10 +21,13 @@ const MAX_TOPICS: usize = 3;
 pub(crate) fn groups(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
     let content = match &polled.sample.groups {
         Err(why) => ui::unavailable("Consumer groups", why),
-        Ok(groups) if groups.is_empty() => {
+        Ok(groups) if groups.is_empty() && polled.report.listing_problem.is_none() => {
             ui::empty("There are no consumer groups.", "A group appears when a consumer joins it or commits an offset.")
         }
-        Ok(groups) => html! { div .card { (table(view, topology, polled, groups)) } },
+        Ok(groups) => html! {
+            @if let Some(why) = &polled.report.listing_problem { (ui::unavailable("Some consumer groups", why)) }
+            div .card { (table(view, topology, polled, groups)) }
+        },
     };
     Page::new(view, Section::Groups, "Consumer groups").live().render(content)
 }
@@ -44,7 +47,7 @@ fn table(view: &View, topology: Option<&Topology>, polled: &PolledState, groups:
         .sorted_by(|group| Reverse(polled.verdict(&group.group)))
         .value("Lag", |group| polled.lag(&group.group), units::measured)
         .value("Time lag", |group| polled.time_lag(&group.group), units::time_lag)
-        .value("Members", |group| Some(group.members), units::count)
+        .value("Members", |group| members(group), units::count)
         .text("State", |group| html! { (group.state) })
         .text("Last 10 minutes", |group| sparkline::recent(polled.history(&group.group), polled.lag(&group.group).unwrap_or_default().accuracy))
         .text("Topics", |group| topics(group));
@@ -52,6 +55,11 @@ fn table(view: &View, topology: Option<&Topology>, polled: &PolledState, groups:
         table = table.text("Actions", |group| reset_link(view, topology, &group.group));
     }
     table.render(view, rows)
+}
+
+/// The number of members; `None` if the coordinator did not describe the group.
+pub(crate) fn members(group: &GroupStatus) -> Option<usize> {
+    (group.state != "Unknown").then_some(group.members)
 }
 
 fn topics(group: &GroupStatus) -> Markup {

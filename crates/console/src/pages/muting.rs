@@ -38,6 +38,7 @@ pub(super) fn list(view: &View, polled: &PolledState) -> Markup {
     let table = Table::<&str>::new("Muted groups", "muted group")
         .prefix("muted-")
         .text("Group", |name| ui::group_link(name))
+        .text("Status", |name| super::groups::status(polled, name))
         .value("Lag", |name| polled.lag(name), units::measured)
         .text("Action", |name| button(view, "unmute", "Unmute", &[("group", name)]));
     html! {
@@ -48,7 +49,7 @@ pub(super) fn list(view: &View, polled: &PolledState) -> Markup {
             details #muted-groups .card .muted-groups {
                 summary { (units::plural(count, "muted group")) }
                 div .muted {
-                    "A muted group is a problem again once it has members or commits. Metrics and alerts ignore muting. "
+                    "A muted group is a problem again once it has members, commits or begins to lose records. Metrics and alerts ignore muting. "
                     (button(view, "unmute", "Unmute all", &[("all", "yes")]))
                 }
                 (table.render(view, polled.muted.names()))

@@ -83,11 +83,14 @@ fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, Rate
         0 => alarm(replicas, Tone::Warning, under_replicated > Some(0)),
         offline => replicas.tone(Tone::Bad).detail(format!("{} offline", units::count(offline))),
     };
-    let rate = rates.iter().map(|(_, rate)| *rate).reduce(Rate::plus).map(|rate| rate.to_string());
+    // A topic with an offline partition has no rate, although its other partitions receive records.
+    let omitted = replication.filter(|counts| counts.offline > 0).and_then(|_| Rate::of(Quantity::UNKNOWN, 1));
+    let rate = rates.iter().map(|(_, rate)| *rate).reduce(Rate::plus);
+    let rate = rate.map(|rate| omitted.into_iter().fold(rate, Rate::plus).to_string());
     let mut tiles = vec![
         measured(brokers::count_tile(polled), Source::Liveness).link("/brokers"),
         measured(replicas, Source::Layout).link("/brokers"),
-        measured(Tile::optional("Records in", rate), Source::Layout).link("/topics?sort=-records-in"),
+        measured(Tile::optional("Records in", rate), Source::Groups).link("/topics?sort=-records-in"),
         measured(total_lag(polled), Source::Groups).link("/groups?sort=-lag"),
     ];
     if topology.is_some() {
@@ -112,8 +115,11 @@ fn total_lag(polled: &PolledState) -> Tile {
             || group.partitions.iter().any(|found| found.committed.is_some() || found.end.is_none());
         polled.lag(&group.group).or(is_unknown.then_some(Quantity::UNKNOWN))
     };
-    let tile =
-        Tile::optional("Total lag", groups.iter().filter_map(lag).sum::<Quantity>().known().map(units::measured));
+    let unlisted = polled.report.listing_problem.as_ref().map(|_| Quantity::UNKNOWN);
+    let tile = Tile::optional(
+        "Total lag",
+        groups.iter().filter_map(lag).chain(unlisted).sum::<Quantity>().known().map(units::measured),
+    );
     match groups.iter().filter(|group| polled.is_muted(group)).filter_map(lag).sum::<Quantity>() {
         muted if muted.value > 0 => tile.detail(format!("{} in muted groups", units::measured(muted))),
         _ => tile,
@@ -138,7 +144,7 @@ fn lag(polled: &PolledState) -> Chart<'static> {
     groups.truncate(MAX_SERIES);
     groups.sort_by_key(|group| &group.group);
     let names = groups.into_iter().map(|group| group.group.as_str());
-    names.fold(Chart::new(title, Unit::Count), |chart, name| chart.series(name, Key::new(Metric::Lag, name)))
+    names.fold(Chart::new(title, Unit::Count), |chart, name| chart.series(ui::name(name), Key::new(Metric::Lag, name)))
 }
 
 fn cluster(polled: &PolledState) -> Markup {

@@ -30,7 +30,7 @@ pub(crate) fn partitions(view: &View, polled: &PolledState, topic: &str) -> Mark
         .value("Records", |partition| record_counts::of_partition(polled, topic, partition), units::measured)
         .value("Size", |partition| Some(Size::of(layout, [*partition])), |size| size.to_string());
     let size = Size::of(layout, partitions);
-    let summary = html! { span .muted { (size) " with all replicas" } };
+    let summary = html! { span .muted { (size) " with all replicas" @if let Some(note) = record_counts::age_note(polled, topic) { ", records " (note) } } };
     ui::card_with(units::plural(partitions.len(), "partition"), summary, table.render(view, partitions))
 }
 

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use super::{groups, muting};
 use crate::attention::{Reason, Severity};
+use crate::muted::is_outside_log;
 use crate::poller::PolledState;
 use crate::ui::{self, Tone, View, units};
 
@@ -26,11 +27,11 @@ pub(super) fn list(view: &View, polled: &PolledState, reasons: &[Reason]) -> Mar
     let is_mutable = |reason: &Reason| {
         reason.group().and_then(|group| polled.status(group)).is_some_and(|status| polled.is_abandoned(status))
     };
-    let mutable = reasons.iter().filter(|reason| is_mutable(reason)).count();
+    let mutable = reasons.iter().filter(|reason| is_mutable(reason) && !is_outside_log(reason.verdict)).count();
     html! {
         @if !reasons.is_empty() {
             ul .problems aria-label="Problems" {
-                @for alike in reasons.chunk_by(|one, other| (one.severity, one.page) == (other.severity, other.page)) {
+                @for alike in reasons.chunk_by(|one, other| (one.severity, one.page, one.verdict) == (other.severity, other.page, other.verdict)) {
                     @for reason in alike.iter().take(MAX_REASONS) {
                         li class={ "problem notice " (reason.severity.tone().class()) } {
                             (ui::badge(reason.severity.tone(), reason.severity.label()))
@@ -47,7 +48,7 @@ pub(super) fn list(view: &View, polled: &PolledState, reasons: &[Reason]) -> Mar
                     }
                 }
                 @if mutable > 1 {
-                    li { (muting::button(view, "mute", &format!("Mute all {} abandoned groups", units::count(mutable)), &[("all", "yes")])) }
+                    li { (muting::button(view, "mute", &format!("Mute all {} abandoned groups that lose no records", units::count(mutable)), &[("all", "yes")])) }
                 }
             }
         }

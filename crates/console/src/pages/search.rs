@@ -51,12 +51,12 @@ pub(crate) fn search(view: &View, topology: Option<&Topology>, polled: &PolledSt
         ul .results {
             @for (kind, name) in found.iter().take(MAX_RESULTS) {
                 @let (label, href) = kind.describe(name);
-                li { a href=(href) { (name) " " small { (label) } } }
+                li { a href=(href) { (ui::name(name)) " " small { (label) } } }
             }
             @if found.len() > MAX_RESULTS {
                 li { p .muted { (units::count(found.len() - MAX_RESULTS)) " more match. Type more of the name." } }
             }
-            @for (what, why) in [("Topics", polled.comparison.as_ref().err()), ("Groups", polled.sample.groups.as_ref().err()), ("Subjects", subjects.as_ref().err())] {
+            @for (what, why) in [("Topics", polled.comparison.as_ref().err()), ("Groups", polled.sample.groups.as_ref().err()), ("Some groups", polled.report.listing_problem.as_ref()), ("Subjects", subjects.as_ref().err())] {
                 @if let Some(why) = why { li { p .warning { (what) " were not searched: " (why) } } }
             }
             @if let Some((_, topic)) = best_topic {

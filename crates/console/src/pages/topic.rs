@@ -86,7 +86,7 @@ pub(crate) fn overview(
     html! {
         @if let Err(why) = described { (ui::unavailable("The topic's configuration", why)) }
         (ui::tiles([
-            Tile::optional("Records", record_counts::of_topic(polled, name).map(units::measured)),
+            Tile::optional("Records", record_counts::of_topic(polled, name).map(units::measured)).detail(record_counts::age_note(polled, name).unwrap_or_default()),
             Tile::optional("Records in", polled.throughput.rate(name, now()).map(|rate| rate.to_string())),
             Tile::optional("Size", polled.layout().and_then(|layout| Size::of_topic(layout, name)).map(|size| size.to_string())).detail("with all replicas"),
             Tile::optional("Partitions", topic.map(|topic| units::count(topic.partitions))),
@@ -134,7 +134,7 @@ fn consumer_groups(view: &View, polled: &PolledState, topic: &str) -> Markup {
         .text("Group", |group| ui::group_link(&group.group))
         .sorted_by(|group| group.group.as_str())
         .text("Status", |group| groups::status(polled, &group.group))
-        .value("Members", |group| Some(group.members), units::count)
+        .value("Members", |group| groups::members(group), units::count)
         .value("Lag on this topic", |group| polled.lag_on(&group.group, topic), units::measured)
         .render(view, all.iter().filter(|group| group.partitions.iter().any(|partition| partition.topic == topic)))
 }

@@ -88,6 +88,9 @@ pub(crate) fn topics(
                 (ui::notice(Tone::Warning, html! { "The cluster differs from the manifest by " a href="/drift" { (changes) } "." }))
             }
             div .card { (table(view, topology, polled, layout, rows(topology, comparison))) }
+            @if let Some(age) = record_counts::oldest_age(polled) {
+                p .muted { "Record counts and rates were read up to " (age) " ago." }
+            }
         },
     };
     Page::new(view, Section::Topics, "Topics").live().render(content)

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use provision::lag::GroupBacklog;
+
 use super::{PolledState, Poller, lock, now};
 use crate::events::{Event, EventKind};
 use crate::freshness::{Outcome, Source};
@@ -33,11 +35,12 @@ impl Poller {
 
     fn sample(&self) -> Outcome {
         let (sample, report) = self.system.sample();
-        let (took, has_failed) = (sample.took, sample.groups.is_err());
+        let (took, has_failed) = (sample.took, sample.groups.is_err() || report.listing_problem.is_some());
         let mut polled = self.polled();
         let line = polled.record_groups(sample, report);
-        let PolledState { muted, sample, .. } = &mut *polled;
-        let has_unmuted = muted.unmute_active(sample.groups.iter().flatten());
+        let PolledState { muted, sample, report, .. } = &mut *polled;
+        let verdicts = report.groups.iter().map(GroupBacklog::verdict);
+        let has_unmuted = muted.unmute_active(sample.groups.iter().flatten().zip(verdicts));
         drop(polled);
         if let Some(line) = line {
             self.system.remember(&line);

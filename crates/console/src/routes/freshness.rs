@@ -44,7 +44,7 @@ pub(super) async fn track(State(console): Shared, request: Request, next: Next) 
     let (poller, path) = (&console.poller, request.uri().path());
     let sources = sources(path);
     poller.note_request();
-    if matches!(segments(path)[..], ["metrics"] | ["brokers", ..] | ["topics", _, "partitions"]) {
+    if matches!(segments(path)[..], ["metrics"] | ["brokers", ..] | ["topics", _, "partitions" | "count"]) {
         poller.request(Source::Layout, LAYOUT_PAUSE);
         poller.wait_for(sources, LAYOUT_PAUSE).await;
     } else {

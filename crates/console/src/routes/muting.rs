@@ -12,6 +12,7 @@ use serde::Deserialize;
 
 use super::{Console, Routes, Shared, actions};
 use crate::attention::{self, Reason};
+use crate::muted::is_outside_log;
 use crate::poller::{PolledState, run_detached};
 use crate::ui;
 
@@ -24,7 +25,7 @@ struct MuteForm {
     #[serde(default)]
     token: String,
     group: Option<String>,
-    /// Selects every abandoned group that is a problem, or every muted group, instead of `group`.
+    /// Selects every abandoned group that is a problem but loses no records, or every muted group, instead of `group`.
     all: Option<String>,
     /// If present, the response leads to the group's page instead of the overview.
     stay: Option<String>,
@@ -36,7 +37,9 @@ async fn mute(State(console): Shared, headers: HeaderMap, Form(form): Form<MuteF
         let problems = attention::problems(polled);
         let selected: BTreeSet<&str> = match &form.group {
             Some(name) => [name.as_str()].into(),
-            None => problems.iter().filter_map(Reason::group).collect(),
+            None => {
+                problems.iter().filter(|reason| !is_outside_log(reason.verdict)).filter_map(Reason::group).collect()
+            }
         };
         let groups = sample.groups.iter().flatten();
         let groups: Vec<_> =
@@ -48,7 +51,8 @@ async fn mute(State(console): Shared, headers: HeaderMap, Form(form): Form<MuteF
             );
         }
         for status in groups {
-            polled.muted.mute(status);
+            let verdict = polled.verdict(&status.group);
+            polled.muted.mute(status, verdict);
         }
         Ok(())
     })

@@ -1,6 +1,7 @@
 //! Links to the pages of topics, groups, services and actions.
 
 use maud::{Markup, html};
+use monitoring::content::quoted;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::View;
@@ -39,12 +40,20 @@ pub(crate) fn link_path(path: &str) -> String {
     path.trim_start_matches(['/', '\\']).split('/').flat_map(|text| ["/", segment(text)]).collect()
 }
 
+/// A name that a client chose, such as a group id. It is quoted if it could otherwise look like another name.
+pub(crate) fn name(text: &str) -> String {
+    // A browser collapses consecutive spaces.
+    let escaped = quoted(text).replace("  ", " \\u0020");
+    let is_plain = !text.is_empty() && text.trim() == text && escaped.len() == text.len() + 2;
+    if is_plain { text.to_owned() } else { escaped }
+}
+
 pub(crate) fn topic_link(name: &str) -> Markup {
     html! { a href=(path("/topics", name)) { (name) } }
 }
 
 pub(crate) fn group_link(name: &str) -> Markup {
-    html! { a href=(path("/groups", name)) { (name) } }
+    html! { a href=(path("/groups", name)) { (self::name(name)) } }
 }
 
 pub(crate) fn service_link(name: &str) -> Markup {

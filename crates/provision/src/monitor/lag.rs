@@ -100,7 +100,7 @@ impl Cluster {
                 status(name, description, committed_offsets, &ends)
             })
             .collect();
-        Ok(GroupOffsets { groups, ends, time })
+        Ok(GroupOffsets { groups, ends, time, listing_problem: None })
     }
 
     /// The distinct topics and metadata of each group's committed offsets. Groups that cannot be read are omitted.

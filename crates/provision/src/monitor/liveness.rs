@@ -17,11 +17,11 @@ use super::status::with_lag_timeouts;
 use super::unresponsive::SilentBroker;
 use crate::client::cluster::errors::reason;
 use crate::client::cluster::{Cluster, broker};
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, Timeouts};
 use crate::model::error::{Error, Reason};
 
-/// A broker that does not respond within this time is down, or too busy to be useful.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// A broker that does not respond within this time, while another does, is down or too busy to be useful.
+const RESPONSE_TIMEOUTS: Timeouts = Timeouts { request: Duration::from_secs(2), call: Duration::from_secs(2) };
 
 /// How long a broker is still reported after it has left the cluster metadata. After that it counts as decommissioned.
 const REMOVED_BROKER_RETENTION: Duration = Duration::from_mins(10);
@@ -91,12 +91,14 @@ impl LivenessPoller {
         Self { probe: LivenessProbe::new(connection) }
     }
 
-    /// Checks which brokers respond. Takes two seconds if one does not, and four if none does.
+    /// Checks which brokers respond. Takes two seconds if one does not. If none responds in that time, the whole
+    /// cluster may be slow, so they are checked again with the full timeouts of the connection.
     ///
     /// It does not read replica assignments, so it omits a broker that left the cluster before the first call; see
     /// [`ClusterLiveness::add_missing`].
     pub async fn look(&mut self) -> ClusterLiveness {
-        self.probe.probe().await
+        let liveness = self.probe.probe().await;
+        if self.probe.may_be_slow() { self.probe.probe_within(self.probe.connection.timeouts).await } else { liveness }
     }
 }
 
@@ -131,11 +133,27 @@ impl LivenessProbe {
 
     /// Probes all brokers concurrently.
     pub(super) async fn probe(&mut self) -> ClusterLiveness {
+        self.probe_within(RESPONSE_TIMEOUTS).await
+    }
+
+    /// Whether no broker responded to the last probe, and one of them timed out.
+    fn may_be_slow(&self) -> bool {
+        let mut problems = self.brokers.values().filter_map(|known| known.problem.as_ref());
+        self.is_silent()
+            && (problems.any(|reason| *reason == Reason::Timeout)
+                || self.unreached.iter().any(|(_, reason)| *reason == Reason::Timeout))
+    }
+
+    fn is_silent(&self) -> bool {
+        self.brokers.values().all(|known| known.problem.is_some())
+    }
+
+    async fn probe_within(&mut self, timeouts: Timeouts) -> ClusterLiveness {
         self.unreached.clear();
-        if self.brokers.values().all(|known| known.problem.is_some()) {
+        if self.brokers.is_empty() || (self.is_silent() && timeouts == RESPONSE_TIMEOUTS) {
             // No broker is known yet, or all of them may have new addresses.
             let tasks = self.connection.bootstrap_servers.iter().cloned().map(|server| {
-                let reply = fetch_metadata(self.connection.clone(), server.clone(), None);
+                let reply = fetch_metadata(self.connection.clone().with_timeouts(timeouts), server.clone(), None);
                 async move { (server, reply.await) }
             });
             for (server, reply) in tasks.collect::<JoinSet<_>>().join_all().await {
@@ -150,8 +168,14 @@ impl LivenessProbe {
             if known.problem.is_none() {
                 known.since = now;
             }
-            let (id, request) =
-                (*id, fetch_metadata(self.connection.clone(), known.address.clone(), known.link.take()));
+            let (id, request) = (
+                *id,
+                fetch_metadata(
+                    self.connection.clone().with_timeouts(timeouts),
+                    known.address.clone(),
+                    known.link.take(),
+                ),
+            );
             tasks.spawn(async move { (id, request.await) });
         }
         let mut counted = BTreeSet::new();
@@ -230,10 +254,10 @@ async fn fetch_metadata(
             return Ok((response, link));
         }
         // The broker may have restarted since the last poll.
-        let link = broker::connect(&address, &connection, RESPONSE_TIMEOUT).await?;
+        let link = broker::connect(&address, &connection, connection.timeouts.request).await?;
         Ok((broker::metadata(&link, Vec::new()).await?, link))
     };
-    match timeout(RESPONSE_TIMEOUT, Box::pin(request)).await {
+    match timeout(connection.timeouts.call, Box::pin(request)).await {
         Ok(reply) => reply.map_err(|error| reason(&error)),
         Err(_) => Err(Reason::Timeout),
     }

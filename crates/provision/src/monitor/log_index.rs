@@ -56,6 +56,7 @@ struct TopicIndex {
     listed_at: Instant,
     /// Whether the topic is known not to be compacted, and when that was requested.
     policy: Option<(bool, Instant)>,
+    cleanup_policy: Option<Arc<str>>,
     appended: Appended,
 }
 
@@ -151,7 +152,8 @@ impl LogIndex {
             topic.partitions.iter_mut().for_each(|index| index.finish(&mut topic.appended));
             let end: Option<i64> = topic.partitions.iter().map(|index| index.end).sum();
             let appended = end.map(|end| Appended { end, ..topic.appended });
-            (Arc::clone(name), TopicRecords { partitions, appended })
+            let (at_ms, cleanup_policy) = (topic.appended.at_ms, topic.cleanup_policy.clone());
+            (Arc::clone(name), TopicRecords { partitions, appended, at_ms, cleanup_policy })
         };
         self.topics.iter_mut().map(records).collect()
     }
@@ -178,30 +180,48 @@ impl LogIndex {
             let (partitions, appended) = (Vec::new(), Appended::default());
             self.topics.insert(
                 name.into(),
-                Box::new(TopicIndex { id, is_internal, partitions, listed_at: time.instant, policy: None, appended }),
+                Box::new(TopicIndex {
+                    id,
+                    is_internal,
+                    partitions,
+                    listed_at: time.instant,
+                    policy: None,
+                    cleanup_policy: None,
+                    appended,
+                }),
             );
         }
         let topic = self.topics.get_mut(name).expect("it was inserted");
-        let count = count.max(metadata.map_or(topic.partitions.len(), |metadata| metadata.partition_count()));
+        let count = count.max(metadata.as_ref().map_or(topic.partitions.len(), |metadata| metadata.partition_count()));
         topic.partitions.reserve_exact(count.saturating_sub(topic.partitions.len()));
         topic.partitions.resize_with(count, PartitionIndex::default);
+        for info in
+            metadata.iter().flat_map(|metadata| metadata.partitions_iter()).filter(|info| info.leader_epoch >= 0)
+        {
+            if let Some(index) =
+                usize::try_from(info.partition).ok().and_then(|number| topic.partitions.get_mut(number))
+            {
+                index.set_leader_epoch(info.leader_epoch);
+            }
+        }
         if time.instant >= topic.listed_at {
             (topic.listed_at, topic.appended.at_ms) = (time.instant, time.at_ms);
         }
         topic
     }
 
-    /// Finds out which of the counted topics are compacted. One whose configuration is hidden counts as compacted.
+    /// Finds out which topics are compacted, the counted ones first. One whose configuration is hidden counts as compacted.
     async fn update_policies(&mut self, cluster: &Cluster, now: Instant) {
         let is_due = |topic: &TopicIndex| {
             let has_lag =
                 |index: &PartitionIndex| index.positions.iter().any(|position| Some(position.offset) < index.end);
             let ttl = if topic.partitions.iter().any(has_lag) { BACKLOG_POLICY_TTL } else { POLICY_TTL };
-            topic.partitions.iter().any(|index| !index.spans.is_empty())
-                && topic.policy.is_none_or(|(_, at)| now >= at + ttl)
+            topic.policy.is_none_or(|(_, at)| now >= at + ttl)
         };
         let mut due: Vec<_> = self.topics.iter_mut().filter(|(_, topic)| is_due(topic)).collect();
-        due.sort_by_key(|(_, topic)| topic.policy.map(|(_, at)| at));
+        due.sort_by_cached_key(|(_, topic)| {
+            (topic.partitions.iter().all(|index| index.spans.is_empty()), topic.policy.map(|(_, at)| at))
+        });
         due.truncate(POLICIES_PER_POLL);
         if !due.is_empty() {
             let options = DescribeConfigsOptions::default().config_names(vec![CLEANUP_POLICY.to_owned()]);
@@ -216,6 +236,7 @@ impl LogIndex {
                     .flatten()
                     .find(|entry| entry.name == CLEANUP_POLICY)
                     .and_then(|entry| entry.value);
+                topic.cleanup_policy = policy.as_deref().map(Arc::from).or(topic.cleanup_policy.take());
                 let was_uncompacted = topic.policy.map(|(is_uncompacted, _)| is_uncompacted);
                 let is_uncompacted =
                     policy.map(|policy| !policy.contains("compact")).or(was_uncompacted).unwrap_or(false);

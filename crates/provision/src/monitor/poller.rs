@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
+use std::time::Instant;
 
 use krafka::admin::ConfigResource;
 use tokio::sync::Mutex;
@@ -19,12 +20,12 @@ use super::lag::subscription::Subscription;
 use super::layout::{Controllers, Layout};
 use super::log_index::{ListingTime, LogBounds, LogIndex};
 use super::settings::EffectiveSetting;
-use super::status::with_lag_timeouts;
+use super::status::{LAG_TIMEOUTS, with_lag_timeouts};
 use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
 use crate::client::registry::Client;
 use crate::engine::observe::{observe_connected, observe_registry};
-use crate::model::error::Error;
+use crate::model::error::{Error, Reason};
 use crate::resource::state::{Desired, Observed};
 use crate::resource::subject::model::ObservedRegistry;
 use crate::resource::topic::model::ObservedTopic;
@@ -85,8 +86,10 @@ impl ClusterPoller {
         if let Some(bounds) = bounds {
             index.add_bounds(&cluster, bounds);
         }
+        let started = Instant::now();
         let offsets = cluster.poll_groups(first, topics, &mut *self.members.lock().await).await;
-        if offsets.is_err() {
+        let is_fast_again = cluster.timeouts.request > LAG_TIMEOUTS.request && started.elapsed() < LAG_TIMEOUTS.request;
+        if offsets.is_err() || is_fast_again {
             self.cluster.lock().await.take();
         }
         Ok(cluster.count_lag(&mut index, offsets?, first).await)
@@ -165,9 +168,22 @@ impl ClusterPoller {
         let mut known = self.cluster.lock().await;
         let cluster = match known.take() {
             Some(cluster) => cluster,
-            None => Arc::new(Cluster::connect(&with_lag_timeouts(&self.connection)).await?),
+            None => Arc::new(Box::pin(self.connect()).await?),
         };
         Ok(Arc::clone(known.insert(cluster)))
+    }
+
+    /// Connects with short timeouts, so that a frozen broker costs little. If no broker responds within them, the whole
+    /// cluster may be slow, and gets the full timeouts of the connection.
+    async fn connect(&self) -> Result<Cluster, Error> {
+        match Cluster::connect(&with_lag_timeouts(&self.connection)).await {
+            Err(Error::Unreachable { attempts })
+                if attempts.iter().any(|attempt| attempt.reason == Reason::Timeout) =>
+            {
+                Cluster::connect(&self.connection).await
+            }
+            connected => connected,
+        }
     }
 }
 

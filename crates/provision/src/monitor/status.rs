@@ -74,7 +74,8 @@ pub async fn count_lag(
         (group, backlog)
     };
     let groups = groups.into_iter().map(with_backlog).collect();
-    Ok(cluster.count_lag(&mut LogIndex::default(), GroupOffsets { groups, ends, time: ListingTime::now() }, &[]).await)
+    let offsets = GroupOffsets { groups, ends, time: ListingTime::now(), listing_problem: None };
+    Ok(cluster.count_lag(&mut LogIndex::default(), offsets, &[]).await)
 }
 
 async fn measure(

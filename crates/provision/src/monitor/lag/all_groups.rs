@@ -18,7 +18,7 @@ use super::offset_fetch::{self, VERSION};
 use super::subscription::Subscription;
 use super::{GroupDescription, no_result, status};
 use crate::client::cluster::Cluster;
-use crate::client::cluster::errors::failed;
+use crate::client::cluster::errors::{failed, reason};
 use crate::client::cluster::offsets::{CommittedOffsets, fetch_each};
 use crate::model::error::Error;
 use crate::monitor::log_index::ListingTime;
@@ -29,9 +29,14 @@ const GROUPS_PER_REQUEST: usize = 500;
 /// The members of all groups are described again after this multiple of the time that the last such request took.
 const DESCRIBE_INTERVAL_FACTOR: u32 = 100;
 
+/// The topic whose leaders are the coordinators of the groups.
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
 /// The cached members of the groups, and when they were last described in full.
 #[derive(Debug, Default)]
 pub(crate) struct MemberCache {
+    /// The groups of the last complete listing, and those that were listed since.
+    names: BTreeSet<String>,
     known: BTreeMap<String, Result<GroupDescription, KrafkaError>>,
     /// When all groups were last described, and how long that took.
     described_at: Option<(Instant, Duration)>,
@@ -52,7 +57,7 @@ impl GroupListing {
 
 impl Cluster {
     /// The offsets of the groups with these subscriptions, followed by all other groups. The end offsets cover every
-    /// partition of their topics and of `topics`.
+    /// partition of their topics and of `topics`. While the listing is incomplete, the groups that it lacks have a problem.
     pub(crate) async fn poll_groups(
         &self,
         subscriptions: &[Subscription],
@@ -61,8 +66,13 @@ impl Cluster {
     ) -> Result<GroupOffsets, Error> {
         let first: Vec<&str> = subscriptions.iter().map(|subscription| subscription.group.as_str()).collect();
         let (listed, problem) = self.listed().await?;
+        members.names.retain(|name| problem.is_some() || listed.contains_key(name));
+        members.names.extend(listed.keys().cloned());
         self.describe_members(&listed, members).await?;
         let mut committed_offsets = self.fetch_offsets(&listed).await;
+        for name in first.iter().filter(|name| problem.is_none() && !listed.contains_key(**name)) {
+            committed_offsets.insert((*name).to_owned(), Ok(CommittedOffsets::new()));
+        }
         self.add_subscriptions(&mut committed_offsets, subscriptions);
         let committed = committed_offsets.values().flatten().flat_map(BTreeMap::keys);
         let assigned =
@@ -75,20 +85,22 @@ impl Cluster {
         }
         let time = ListingTime::now();
         let ends = self.list_offsets(wanted, LogEnd::End).await?;
-        let others = listed.keys().map(String::as_str).filter(|name| !first.contains(name));
+        let others = members.names.iter().map(String::as_str).filter(|name| !first.contains(name));
         let status = |name: &str| {
             let Some(group) = listed.get(name) else {
-                return status(name, Err(not_listed(problem.as_ref())), Ok(CommittedOffsets::new()), &ends);
+                let subscribed = committed_offsets.remove(name).unwrap_or_else(|| Ok(CommittedOffsets::new()));
+                return status(name, Err(not_listed(problem.as_ref())), subscribed, &ends);
             };
             let state = group.state.clone().unwrap_or_default();
             let described = members.known.get(name).cloned().unwrap_or_else(|| Ok(GroupDescription::empty(state)));
             status(name, described, committed_offsets.remove(name).unwrap_or_else(|| Err(no_result())), &ends)
         };
         let groups = first.iter().copied().chain(others).map(status).collect();
-        Ok(GroupOffsets { groups, ends, time })
+        let listing_problem = problem.map(|error| reason(&error).to_string());
+        Ok(GroupOffsets { groups, ends, time, listing_problem })
     }
 
-    /// Adds the subscribed partitions without a committed offset, for each group that has committed any.
+    /// Adds the subscribed partitions without a committed offset.
     pub(super) fn add_subscriptions(
         &self,
         committed_offsets: &mut HashMap<String, Result<CommittedOffsets, KrafkaError>>,
@@ -97,9 +109,6 @@ impl Cluster {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         for Subscription { group, topics, .. } in subscriptions {
             let Some(Ok(committed_offsets)) = committed_offsets.get_mut(group.as_str()) else { continue };
-            if committed_offsets.is_empty() {
-                continue;
-            }
             for topic in topics.iter().filter_map(|name| metadata.topic_arc(name)) {
                 for info in topic.partitions_iter() {
                     committed_offsets.entry((topic.name.clone(), info.partition)).or_default();
@@ -124,7 +133,7 @@ impl Cluster {
         sums.collect()
     }
 
-    /// Lists every group with its coordinator. Also returns the error of a broker that did not list its groups, if any.
+    /// Lists every group with its coordinator. Also returns why the listing is incomplete, if it is.
     async fn listed(&self) -> Result<(BTreeMap<String, GroupListing>, Option<KrafkaError>), Error> {
         let responses = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
         let (mut listed, mut problem) = (BTreeMap::new(), None);
@@ -136,6 +145,12 @@ impl Cluster {
                 })),
                 Err(error) => problem = Some(error),
             }
+        }
+        // No broker lists the groups of an offline partition of the offsets topic, and none reports an error.
+        let offsets_topic = krafka::__private::kafka_metadata(&self.kafka).topic_arc(OFFSETS_TOPIC);
+        if offsets_topic.is_some_and(|topic| topic.partitions_iter().any(|partition| partition.leader < 0)) {
+            let why = format!("a partition of `{OFFSETS_TOPIC}` is offline");
+            problem.get_or_insert(KrafkaError::broker(ErrorCode::CoordinatorNotAvailable, why));
         }
         Ok((listed, problem))
     }

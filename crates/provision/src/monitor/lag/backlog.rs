@@ -23,6 +23,8 @@ pub struct LagReport {
     pub topics: BTreeMap<Arc<str>, TopicRecords>,
     /// How long the poll read the log. Reading has its own budget, and is no sign of slow brokers.
     pub read_time: Duration,
+    /// Why groups may be missing, if a coordinator did not list its groups.
+    pub listing_problem: Option<String>,
 }
 
 impl LagReport {
@@ -115,7 +117,10 @@ pub enum ReadProblem {
 impl fmt::Display for ReadProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Unauthorized => "records cannot be told from transaction markers without Read on the topic",
+            Self::Unauthorized => {
+                "records cannot be told from transaction markers without Read on the topic; \
+                 an ACL that allows this principal Read makes the lag and the status exact"
+            }
             Self::Unavailable => "the leader did not return the partition's offsets or records",
             Self::Format => "the log has record batches that cannot be parsed",
         })
@@ -130,6 +135,10 @@ pub struct TopicRecords {
     pub partitions: Box<[Option<PartitionRecords>]>,
     /// What was appended since polling began; `None` unless all leaders responded.
     pub appended: Option<Appended>,
+    /// When the offsets were read, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// Its `cleanup.policy`, if that could be read.
+    pub cleanup_policy: Option<Arc<str>>,
 }
 
 /// The records between two offsets of a partition.
@@ -237,6 +246,9 @@ impl Backlog {
             ),
             (Verdict::Uncommitted, _) => {
                 "it is assigned and has records, but the group has never committed an offset for it".to_owned()
+            }
+            (Verdict::Stopped | Verdict::Stalled, Some(problem)) if self.next.is_none() => {
+                format!("the waiting offsets have grown without a commit, but {problem}")
             }
             (_, Some(problem)) => problem.to_string(),
             (Verdict::Blocked | Verdict::Unknown, _) if pending > 0 => format!(

@@ -23,6 +23,8 @@ pub(crate) struct GroupOffsets {
     /// The end offsets of the groups' partitions, and possibly of others.
     pub(crate) ends: BTreeMap<PartitionId, i64>,
     pub(crate) time: ListingTime,
+    /// Why groups may be missing.
+    pub(crate) listing_problem: Option<String>,
 }
 
 /// A partition of a group, with where the group reads it.
@@ -38,7 +40,7 @@ impl Cluster {
     pub(crate) async fn count_lag(
         &self,
         index: &mut LogIndex,
-        GroupOffsets { mut groups, ends, time }: GroupOffsets,
+        GroupOffsets { mut groups, ends, time, listing_problem }: GroupOffsets,
         subscriptions: &[Subscription],
     ) -> (Vec<GroupStatus>, LagReport) {
         index.add_ends(self, &ends, time);
@@ -66,7 +68,7 @@ impl Cluster {
         for group in &mut groups {
             group.lag = group.partitions.iter().filter_map(|partition| partition.lag).reduce(u64::saturating_add);
         }
-        (groups, LagReport { groups: backlogs, topics: index.finish(now), read_time: now.elapsed() })
+        (groups, LagReport { groups: backlogs, topics: index.finish(now), read_time: now.elapsed(), listing_problem })
     }
 
     /// Lists the log start offsets of the partitions on which a group is behind, and completes the positions.
@@ -84,6 +86,7 @@ impl Cluster {
                 (cursor.backlog.log_start_offset, index.start) = (start, start.or(index.start));
                 let Some(start) = start else {
                     (cursor.partition.lag, cursor.backlog.problem) = (None, Some(ReadProblem::Unavailable));
+                    cursor.backlog.lost = Quantity::UNKNOWN;
                     return false;
                 };
                 cursor.position.offset = cursor.partition.committed.unwrap_or(start);
@@ -128,7 +131,7 @@ fn cursors<'a>(
         let will_read = is_complete && (starts_at_earliest || backlog.owner.is_some());
         let offset = partition.committed.or(will_read.then_some(0))?;
         let Some(end) = partition.end else {
-            backlog.problem = Some(ReadProblem::Unavailable);
+            (backlog.problem, backlog.lost) = (Some(ReadProblem::Unavailable), Quantity::UNKNOWN);
             return None;
         };
         backlog.has_unknown_start = partition.committed.is_none() && !starts_at_earliest;

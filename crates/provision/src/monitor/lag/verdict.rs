@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
-use super::backlog::{Backlog, GroupBacklog};
+use super::backlog::{Backlog, GroupBacklog, ReadProblem};
 use super::quantity::{Accuracy, Quantity};
 use super::{GroupStatus, PartitionLag};
 
@@ -19,6 +19,9 @@ const STALL_MS: u64 = 30_000;
 
 /// A group that commits its records sooner than this is not falling behind, whatever its lag.
 const LATE_MS: u64 = 10_000;
+
+/// Offsets that cannot be read are taken to include a record once they have grown by this many. One may be a marker.
+const MIN_GROWTH: i64 = 2;
 
 /// How far the clock of a producer may be ahead before its timestamps are ignored.
 const MAX_CLOCK_SKEW_MS: u64 = 5_000;
@@ -121,6 +124,9 @@ struct PartitionProgress {
     /// The poll at which `state` last changed, or else the first poll.
     since: u64,
     has_changed: bool,
+    previous: PreviousPoll,
+    /// The end offset at `since`, and the first poll at which it had grown by `MIN_GROWTH`.
+    growth: (i64, Option<u64>),
     /// The offset of the first unread record, and the first poll that saw it there.
     next: (i64, u64),
     /// Until when the partition counts as rewound.
@@ -128,6 +134,14 @@ struct PartitionProgress {
     /// An end offset that the group has not reached, and the poll that saw it.
     target: (i64, u64),
     is_late: bool,
+}
+
+/// What the last conclusive poll saw, besides the state.
+#[derive(Clone, Copy, Debug, Default)]
+struct PreviousPoll {
+    /// Whether it could not read what was waiting.
+    is_unread: bool,
+    is_assigned: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -171,8 +185,9 @@ impl Progress {
             progress.add(at_ms, end, partition, backlog);
             let time_lag = if is_delayed { Quantity::exact(0) } else { progress.time_lag(at_ms, partition, backlog) };
             let overdue = if is_delayed { Overdue::No } else { progress.overdue(at_ms, backlog, time_lag) };
+            let has_record = backlog.next.is_some() || (!is_delayed && progress.has_grown(at_ms, backlog));
             let verdicts = [
-                Some(verdict(status, partition, backlog, overdue)),
+                Some(verdict(status, (partition, backlog), has_record, overdue)),
                 (is_growing && progress.is_late && !is_delayed).then_some(Verdict::FallsBehind),
                 (at_ms < progress.rewound_until).then_some(Verdict::Rewound),
                 position_verdict(partition, backlog),
@@ -218,10 +233,32 @@ impl PartitionProgress {
             (_, 0) => Waiting::Nothing,
             (_, pending) => Waiting::Transaction(end.saturating_sub_unsigned(pending)),
         };
-        let before = self.state.replace((partition.committed, waiting));
-        if before != self.state {
-            (self.since, self.has_changed) = (at, before.is_some());
+        let (is_unread, is_assigned) = (partition.lag != Some(0) && backlog.next.is_none(), backlog.owner.is_some());
+        // A poll that fails to read the log or to find the group does not show that a wait has ended.
+        let is_inconclusive = self.state.is_some_and(|(committed, known)| match partition.committed {
+            None if committed.is_some() => !is_assigned,
+            same if same == committed => {
+                partition.lag.is_none() || (is_unread && matches!(known, Waiting::Transaction(_)))
+            }
+            _ => false,
+        });
+        if is_inconclusive {
+            return;
         }
+        let before = self.state.replace((partition.committed, waiting));
+        if before != self.state || (partition.committed.is_none() && is_assigned && !self.previous.is_assigned) {
+            // A transaction among offsets that could not be read before may have been open for any time.
+            let may_be_old = |committed| {
+                self.previous.is_unread
+                    && committed == partition.committed
+                    && matches!(waiting, Waiting::Transaction(_))
+            };
+            self.has_changed = before.is_some_and(|(committed, _)| !may_be_old(committed));
+            (self.since, self.growth) = (at, (end, None));
+        } else if end.saturating_sub(self.growth.0) >= MIN_GROWTH {
+            self.growth.1.get_or_insert(at);
+        }
+        self.previous = PreviousPoll { is_unread, is_assigned };
         if before.and_then(|(committed, _)| committed.zip(partition.committed)).is_some_and(|(old, new)| new < old) {
             self.rewound_until = at + WINDOW_MS;
         }
@@ -241,6 +278,12 @@ impl PartitionProgress {
         } else {
             self.is_late |= at.saturating_sub(self.target.1) >= LATE_MS;
         }
+    }
+
+    /// Whether the log may never be read, and offsets that were appended to it have waited for `STALL_MS`.
+    fn has_grown(&self, at: u64, backlog: &Backlog) -> bool {
+        matches!(backlog.problem, Some(ReadProblem::Unauthorized | ReadProblem::Format))
+            && self.growth.1.is_some_and(|grown_at| at.saturating_sub(grown_at) >= STALL_MS)
     }
 
     fn time_lag(&self, at: u64, partition: &PartitionLag, backlog: &Backlog) -> Quantity {
@@ -268,10 +311,16 @@ impl PartitionProgress {
 }
 
 /// The status that follows from what is waiting, and for how long.
-fn verdict(status: &GroupStatus, partition: &PartitionLag, backlog: &Backlog, overdue: Overdue) -> Verdict {
+fn verdict(
+    status: &GroupStatus,
+    (partition, backlog): (&PartitionLag, &Backlog),
+    has_record: bool,
+    overdue: Overdue,
+) -> Verdict {
     let Some(lag) = partition.lag else { return Verdict::Unknown };
-    let has_record = backlog.next.is_some();
     match overdue {
+        // Nothing shows that a service that has never run would keep up.
+        _ if lag == 0 && status.state == "Absent" => Verdict::Unknown,
         _ if lag == 0 && backlog.pending_offsets == 0 => Verdict::KeepsUp,
         _ if lag > 0 && status.members == 0 => {
             if has_record {

@@ -75,6 +75,7 @@ pub(crate) struct PartitionIndex {
     pub(crate) start: Option<i64>,
     /// `None` if the leader did not respond.
     pub(super) end: Option<i64>,
+    leader_epoch: Option<i32>,
     /// The last stable offset, if a fetch of the current poll returned it.
     pub(super) stable: Option<i64>,
     /// The groups that read the partition, sorted by their hash.
@@ -103,6 +104,14 @@ impl PartitionIndex {
             (self.spans, self.appended_to, self.start) = (Spans::default(), None, None);
         }
         self.appended_to.get_or_insert(end);
+    }
+
+    /// Sets the leader epoch. A new leader may have truncated the log, which may since have grown past its old end, so
+    /// whatever can still be read is counted again.
+    pub(super) fn set_leader_epoch(&mut self, epoch: i32) {
+        if self.leader_epoch.replace(epoch).is_some_and(|known| known != epoch) {
+            self.spans.truncate(self.start.unwrap_or_default());
+        }
     }
 
     /// The offset up to which a `read_committed` consumer can read, as far as it is known.

@@ -202,6 +202,11 @@ impl Spans {
         self.0.shrink_to_fit();
     }
 
+    /// Drops the spans that reach beyond an offset.
+    pub(super) fn truncate(&mut self, end: i64) {
+        self.0.retain(|span| span.end <= end);
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

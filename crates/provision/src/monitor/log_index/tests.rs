@@ -152,3 +152,18 @@ fn a_count_is_exact_or_a_marked_upper_bound() {
         assert!(appended.records.abs_diff(model.readable.len() as u64) <= appended.estimated || index.is_compacted);
     }
 }
+
+#[test]
+fn a_log_that_a_new_leader_has_rewritten_is_counted_again() {
+    let (mut index, now) = (PartitionIndex::default(), Instant::now());
+    for (epoch, is_aborted, end, expected) in [(0, false, 5, 5), (1, true, 8, 0)] {
+        let mut model = Model::default();
+        model.append(end, is_aborted.then_some(1));
+        model.aborted.extend(is_aborted.then_some((0, 1, end)));
+        index.set_leader_epoch(epoch);
+        index.set_end(Some(end));
+        index.start = Some(0);
+        read(&mut index, &mut model, 100, now);
+        assert_eq!(index.count(0..end, now), Quantity::exact(expected));
+    }
+}

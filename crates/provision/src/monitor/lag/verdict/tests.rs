@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::monitor::lag::backlog::{NextRecord, PartitionOwner, ReadProblem};
+use crate::monitor::lag::backlog::{NextRecord, PartitionOwner};
 
 const START: u64 = 1_800_000_000_000;
 const POLL_MS: u64 = 2_000;
@@ -117,5 +117,36 @@ fn offsets_that_cannot_be_read_are_neither_a_stall_nor_healthy() {
     for members in [0, 1] {
         let poll = |_, _| (GroupStatus { members, ..group(5, 9, None).0 }, unreadable.clone());
         assert_eq!(verdicts(poll), [(0, Verdict::Unknown)]);
+    }
+}
+
+#[test]
+fn a_failed_poll_does_not_end_the_wait_for_a_transaction() {
+    let blocked = |failing: std::ops::Range<i64>, lag| {
+        verdicts(|poll, _| {
+            let (mut status, _) = group(5, 9, None);
+            if failing.contains(&poll) {
+                status.partitions[0].lag = lag;
+                return (status, Backlog { problem: Some(ReadProblem::Unavailable), ..Backlog::default() });
+            }
+            status.partitions[0].lag = Some(0);
+            (status, Backlog { pending_offsets: 4, ..Backlog::default() })
+        })
+    };
+    for lag in [None, Some(4)] {
+        let resumed = [(0, Verdict::Unknown), (30, Verdict::Blocked), (40, Verdict::Unknown), (50, Verdict::Blocked)];
+        assert_eq!(blocked(20..25, lag), resumed);
+        assert_eq!(blocked(0..5, lag), [(0, Verdict::Unknown), (40, Verdict::Blocked)]);
+    }
+}
+
+#[test]
+fn offsets_that_cannot_be_read_but_grow_without_a_commit_are_a_problem() {
+    let unreadable =
+        Backlog { accuracy: Accuracy::AtMost, problem: Some(ReadProblem::Unauthorized), ..Backlog::default() };
+    for (members, verdict) in [(0, Verdict::Stopped), (1, Verdict::Stalled)] {
+        let end = |poll| if poll < 20 { 6 } else { 9 };
+        let poll = |poll, _| (GroupStatus { members, ..group(5, end(poll), None).0 }, unreadable.clone());
+        assert_eq!(verdicts(poll).last(), Some(&(70, verdict)));
     }
 }
