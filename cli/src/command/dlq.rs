@@ -143,7 +143,8 @@ fn details(letter: &DeadLetter) -> String {
             }
             None => format!("{:#}", content[side]).replace('\n', "\n           "),
         };
-        text += &format!("  {side:<8} {shown}\n");
+        let note = part.unknown_fields().map(|note| format!(" ({note})")).unwrap_or_default();
+        text += &format!("  {side:<8} {shown}{note}\n");
     }
     if content["headers"].as_object().is_some_and(|headers| !headers.is_empty()) {
         text += &format!("  headers  {}\n", content["headers"]);

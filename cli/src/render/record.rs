@@ -55,7 +55,8 @@ fn header(content: Content<'_>) -> String {
 
 /// The content with its label; `None` for null. Text needs no label, and binary data is recognizable by its `0x`.
 pub(crate) fn inline(content: Content<'_>, formats: Formats) -> Option<String> {
-    let text = content.line(usize::MAX)?;
+    let note = content.unknown_fields().map(|note| format!(" ({note})")).unwrap_or_default();
+    let text = content.line(usize::MAX)? + &note;
     Some(match content.format()? {
         "text" | "uuid_text" | "binary" => text,
         _ if formats == Formats::Implied => text,

@@ -40,16 +40,25 @@ fn line(record: &Value) -> String {
     let bytes = |content: Content<'_>| cell(&content.format().map(|_| hex(&content.bytes(usize::MAX))).into());
     let bytes = [Content::key(record), Content::value(record)].map(bytes);
     let transaction = cell(&record[DETAILS][TRANSACTION]);
-    FIELDS.iter().map(|field| cell(&record[field])).chain(bytes).chain([transaction]).collect::<Vec<_>>().join(",")
+    let field = |field: &str| {
+        let decoded = match field {
+            "key" => Content::key(record).decoded(),
+            "value" => Content::value(record).decoded(),
+            _ => None,
+        };
+        decoded.map_or_else(|| cell(&record[field]), |decoded| cell(&decoded.into()))
+    };
+    FIELDS.into_iter().map(field).chain(bytes).chain([transaction]).collect::<Vec<_>>().join(",")
 }
 
 /// Null is an empty cell. Everything else is quoted, so that an empty string differs from null. Text that looks like
-/// a guarded formula is guarded too, so that the guard can be removed again.
+/// a guarded formula is guarded too, so that the guard can be removed again. NUL is escaped, because many
+/// readers of CSV stop at it.
 fn cell(value: &Value) -> String {
     if value.is_null() {
         return String::new();
     }
-    let text = json::text(value);
+    let text = json::text(value).replace('\0', "\\u{0}");
     let guard = if text.trim_start_matches([' ', '\'']).starts_with(FORMULA_PREFIXES) { "'" } else { "" };
     format!("\"{guard}{}\"", text.replace('"', "\"\""))
 }

@@ -228,7 +228,10 @@ pub trait System: Send + Sync + 'static {
 
 /// The scan of a request that needs nothing else.
 fn plain(request: &SearchRequest) -> Result<&ScanRequest, String> {
-    if *request == request.scan.clone().into() {
+    // The order only decides which matches an incomplete result has.
+    let mut plain = SearchRequest::from(request.scan.clone());
+    plain.order = request.order;
+    if *request == plain {
         Ok(&request.scan)
     } else {
         Err("this system cannot search with an end, a time zone, an isolation level or a deserializer".to_owned())

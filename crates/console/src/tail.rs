@@ -61,6 +61,8 @@ struct Tail {
     status: TailStatus,
     /// The result of the consumer, once it has stopped.
     result: Option<Result<(), String>>,
+    /// Whether a page has received that result.
+    is_reported: bool,
     requested: Instant,
 }
 
@@ -74,6 +76,7 @@ impl Tails {
         }
         let mut tail = lock(&tail);
         tail.requested = Instant::now();
+        tail.is_reported = tail.result.is_some();
         tail.snapshot()
     }
 
@@ -102,13 +105,24 @@ impl Tail {
     fn new(request: SearchRequest) -> Self {
         let (records, requested) = (VecDeque::new(), Instant::now());
         let (is_started, has_ticked, status) = (false, false, TailStatus::default());
-        Self { request, records, count: 0, started_at: now(), is_started, has_ticked, status, result: None, requested }
+        Self {
+            request,
+            records,
+            count: 0,
+            started_at: now(),
+            is_started,
+            has_ticked,
+            status,
+            result: None,
+            is_reported: false,
+            requested,
+        }
     }
 
-    /// Whether no page is open, or the tail has ended and the next request should start a new one.
+    /// Whether no page is open, or a page has seen the tail end and the next request should start a new one.
     fn is_expired(&self) -> bool {
         let idle = self.requested.elapsed();
-        idle >= IDLE_TIMEOUT || (self.result.is_some() && idle >= POLL_INTERVAL)
+        idle >= IDLE_TIMEOUT || (self.is_reported && idle >= POLL_INTERVAL)
     }
 
     fn handle(&mut self, update: TailUpdate) -> ControlFlow<()> {

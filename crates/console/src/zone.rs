@@ -11,6 +11,14 @@ const DAY_MS: i64 = 86_400_000;
 /// The last millisecond of the year 9999, where RFC 3339 ends.
 const LAST_TIME_MS: i64 = 253_402_300_799_999;
 
+/// The length of 2,000 years, after which the calendar repeats. Times before 1970 are shifted by it, because `humantime`
+/// does not support them.
+const CYCLE_YEARS: u32 = 2_000;
+const CYCLE_MS: i64 = 5 * 146_097 * DAY_MS;
+
+/// The first millisecond of the year 0, where RFC 3339 begins.
+const FIRST_TIME_MS: i64 = -62_167_219_200_000;
+
 /// The regions of the zones that the form suggests. The other names are aliases.
 const REGIONS: [&str; 8] = ["Africa", "America", "Asia", "Atlantic", "Australia", "Europe", "Indian", "Pacific"];
 
@@ -18,7 +26,7 @@ const REGIONS: [&str; 8] = ["Africa", "America", "Asia", "Atlantic", "Australia"
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Zone(Option<TimeZone>);
 
-/// The end of a range that a time is for. A date alone includes its whole day.
+/// The end of a range that a time is for. An end includes all of its last unit: the day, the minute or the second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Edge {
     Start,
@@ -78,13 +86,21 @@ impl Zone {
             (_, Some(offset)) => (Self(None), offset),
             (name, None) => (Self::named(name).ok()?, 0),
         };
+        let rest_of_unit = match (edge, clock.len()) {
+            (Edge::End, 5) => 59_999,
+            (Edge::End, 8) => 999,
+            (Edge::End, 10) => 99,
+            (Edge::End, 11) => 9,
+            _ => 0,
+        };
+        let instant = |local| zone.instant(local, text).map(|instant| instant + rest_of_unit);
         Some(match (date, time, edge) {
-            (Some(date), Some(time), _) => zone.instant(date + time - offset, text),
+            (Some(date), Some(time), _) => instant(date + time - offset),
             (Some(date), None, Edge::Start) => Ok(zone.start_of_day(date - offset)),
             (Some(date), None, Edge::End) => Ok(zone.start_of_day(date + DAY_MS - offset) - 1),
             (None, time, _) => {
                 let local_now = now + zone.offset_at(now) + offset;
-                zone.instant(local_now - (local_now - time?).rem_euclid(DAY_MS) - offset, text)
+                instant(local_now - (local_now - time?).rem_euclid(DAY_MS) - offset)
             }
         })
     }
@@ -118,8 +134,12 @@ impl Zone {
     }
 }
 
-/// Parses an RFC 3339 time in UTC, from 1970 on.
+/// Parses an RFC 3339 time in UTC.
 pub(crate) fn epoch_millis(text: &str) -> Option<i64> {
+    let (year, rest) = text.split_at_checked(4)?;
+    if let Ok(year @ ..1970) = year.parse::<u32>() {
+        return Some(epoch_millis(&format!("{}{rest}", year + CYCLE_YEARS))? - CYCLE_MS);
+    }
     // The parser slices by byte positions.
     let time = humantime::parse_rfc3339(Some(text).filter(|text| text.is_ascii())?).ok()?;
     i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
@@ -127,7 +147,12 @@ pub(crate) fn epoch_millis(text: &str) -> Option<i64> {
 
 /// Formats a time as RFC 3339 in UTC.
 pub(crate) fn rfc_3339(millis: i64) -> String {
-    let time = UNIX_EPOCH + Duration::from_millis(millis.clamp(0, LAST_TIME_MS).unsigned_abs());
+    if millis < 0 {
+        let shifted = rfc_3339(millis.max(FIRST_TIME_MS) + CYCLE_MS);
+        let year: u32 = shifted[..4].parse().expect("a time starts with its year");
+        return format!("{:04}{}", year - CYCLE_YEARS, &shifted[4..]);
+    }
+    let time = UNIX_EPOCH + Duration::from_millis(millis.min(LAST_TIME_MS).unsigned_abs());
     humantime::format_rfc3339_millis(time).to_string()
 }
 
@@ -153,7 +178,12 @@ mod tests {
         for (zone, text, edge, expected) in [
             ("", "2026-03-01 09:30:00.250", Edge::Start, "2026-03-01T09:30:00.250Z"),
             ("Europe/Berlin", "2026-01-15T09:30", Edge::Start, "2026-01-15T08:30:00.000Z"),
-            ("Europe/Berlin", "2026-07-15 09:30", Edge::End, "2026-07-15T07:30:00.000Z"),
+            ("Europe/Berlin", "2026-07-15 09:30", Edge::End, "2026-07-15T07:30:59.999Z"),
+            ("", "2026-07-15 09:30:43", Edge::End, "2026-07-15T09:30:43.999Z"),
+            ("", "2026-07-15 09:30:43.000", Edge::End, "2026-07-15T09:30:43.000Z"),
+            ("", "1969-12-31 23:59:59.995", Edge::Start, "1969-12-31T23:59:59.995Z"),
+            ("", "1904-02-29", Edge::End, "1904-02-29T23:59:59.999Z"),
+            ("Europe/Berlin", "1970-01-01", Edge::Start, "1969-12-31T23:00:00.000Z"),
             ("Europe/Berlin", "2026-07-15 09:30:00 UTC", Edge::Start, "2026-07-15T09:30:00.000Z"),
             ("Europe/Berlin", "2026-07-15T09:30:00-0530", Edge::Start, "2026-07-15T15:00:00.000Z"),
             ("Europe/Berlin", "2026-10-25", Edge::End, "2026-10-25T22:59:59.999Z"),

@@ -23,6 +23,9 @@ pub const DESERIALIZERS: [(&str, &str); 7] = [
 /// of a smaller one.
 pub const MAX_UNHASHED_BYTES: usize = 256;
 
+/// How many unknown fields a note names.
+const MAX_NAMED_FIELDS: usize = 5;
+
 /// A key, a value, or the value of a header.
 #[derive(Clone, Copy, Debug)]
 pub struct Content<'a> {
@@ -119,7 +122,12 @@ impl<'a> Content<'a> {
             _ if format == "binary" => (hex(&self.bytes(limit / 2)), self.size() > limit / 2),
             (_, Value::String(text)) => {
                 let start = &text[..text.floor_char_boundary(limit)];
-                (if format == "json" { visible(start) } else { spelled(start) }, start.len() < text.len())
+                let line = match (self.field, format) {
+                    ("key", _) if is_padded_base64(start) || visible(start) != start => quoted(start),
+                    (_, "json") => visible(start),
+                    _ => spelled(start),
+                };
+                (line, start.len() < text.len())
             }
             (_, value) => match bounded_json(value, limit) {
                 Ok(text) => (visible(&text), false),
@@ -127,6 +135,28 @@ impl<'a> Content<'a> {
             },
         };
         Some(if is_cut { line + "…" } else { line })
+    }
+
+    /// A note that names the Protobuf fields which the schema lacks, if there are any.
+    pub fn unknown_fields(self) -> Option<String> {
+        let fields = self.object.get(format!("{}_unknown_fields", self.field))?.as_array()?;
+        let named: Vec<_> = fields.iter().filter_map(Value::as_str).take(MAX_NAMED_FIELDS).collect();
+        let (plural, rest) =
+            (if fields.len() == 1 { "" } else { "s" }, if fields.len() > named.len() { ", …" } else { "" });
+        Some(format!("unknown field{plural} {}{rest}", named.join(", ")))
+    }
+
+    /// The text with which a search selects this key and no other; `None` for null.
+    pub fn search_term(self) -> Option<String> {
+        let has_schema = self.object.get(format!("{}_schema", self.field)).is_some();
+        self.format()?;
+        Some(match self.json() {
+            value if value.is_null() || self.unknown_fields().is_some() => hex(&self.bytes(usize::MAX)),
+            Value::String(_) if !has_schema && self.text().is_none() => hex(&self.bytes(usize::MAX)),
+            Value::String(text) if key_needs_quotes(text) => quoted(text),
+            Value::String(text) => text.clone(),
+            value => value.to_string(),
+        })
     }
 
     fn base64(self) -> Option<&'a str> {
@@ -165,6 +195,17 @@ pub fn spelled(text: &str) -> String {
         || text.contains("  ")
         || text.contains(|character| character == '\\' || is_invisible(character));
     if is_ambiguous { quoted(text) } else { text.to_owned() }
+}
+
+/// Whether a search needs quotes to select only this text, and not a number, a UUID or bytes that are written alike.
+pub fn key_needs_quotes(text: &str) -> bool {
+    let is_uuid = text.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
+    spelled(text) != text || text.parse::<i64>().is_ok() || is_uuid || is_padded_base64(text)
+}
+
+/// Whether text ends like the base64 with which the JSON of a record shows a binary key.
+pub fn is_padded_base64(text: &str) -> bool {
+    text.ends_with('=') && BASE64.decode(text).is_ok()
 }
 
 /// Text in quotes, with escape sequences for quotes, backslashes and invisible characters.

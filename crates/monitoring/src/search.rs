@@ -23,6 +23,18 @@ pub struct SearchRequest {
     pub zone: String,
     /// The names of the deserializers for keys, values and headers; empty to detect the format.
     pub deserializers: [String; 3],
+    /// Which matches are kept if there are more than the limit.
+    pub order: MatchOrder,
+}
+
+/// The order in which matches fill a page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum MatchOrder {
+    /// By offset within each partition, so that the next page continues where this one ends.
+    #[default]
+    Offset,
+    /// By timestamp, so that a timeline has no holes. This reads the whole range, and the next page can repeat records.
+    Timestamp,
 }
 
 /// The `isolation.level` of a search.

@@ -21,7 +21,7 @@ mod instances;
 mod scrape;
 mod entity;
 
-pub use monitoring::omission::Omission;
+pub use monitoring::omission::{Omission, OmissionReason};
 
 pub use self::dead_letters::dead_letters;
 pub use self::entity::entity_history;

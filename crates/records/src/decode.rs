@@ -38,10 +38,14 @@ pub trait Schemas {
     /// If the lookup fails, so that it is unknown whether the schema exists.
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Self::Error>;
 
-    /// The ids of the schemas of a subject, as far as they are known. They distinguish a record of eight bytes from a
-    /// 64-bit integer. Default: none.
-    fn ids_of(&mut self, _subject: &str) -> Vec<u32> {
-        Vec::new()
+    /// The ids of the schemas of a subject. They distinguish a record of eight bytes from a 64-bit integer.
+    /// Default: none.
+    ///
+    /// # Errors
+    ///
+    /// A phrase that says why the ids are unknown. Bytes that could be either are then unreadable.
+    fn ids_of(&mut self, _subject: &str) -> Result<Vec<u32>, String> {
+        Ok(Vec::new())
     }
 }
 
@@ -99,10 +103,13 @@ pub struct Decoder<S> {
     deserializers: Deserializers,
     loaded: BTreeMap<u32, Result<Schema, String>>,
     /// The schema ids of the key subject and of the value subject of each topic.
-    subjects: BTreeMap<String, [Vec<u32>; 2]>,
+    subjects: BTreeMap<String, [Option<SubjectIds>; 2]>,
     /// How many lookups for bytes that only resembled the wire format have found no schema.
     misses: usize,
 }
+
+/// The schema ids of a subject, or why they are unknown.
+type SubjectIds = Result<Vec<u32>, String>;
 
 /// A schema, prepared for decoding.
 #[derive(Debug)]

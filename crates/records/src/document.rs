@@ -16,6 +16,7 @@
 //! | `key_format`, `value_format` | such as `avro`, `json`, `text`, `int32`, `uuid` or `binary`; absent for null |
 //! | `key_decoded`, `value_decoded` | an integer or a UUID as a string |
 //! | `key_base64`, `value_base64` | the bytes, unless the format is text or they are in `unreadable` |
+//! | `key_unknown_fields`, `value_unknown_fields` | the Protobuf fields that the schema lacks, if any |
 //! | `header_list` | the headers in order, each with its `name`, and with `value` and the fields above |
 
 use base64::Engine as _;
@@ -78,8 +79,8 @@ pub fn describe<S: Schemas>(
     let contents = [decoder.content(&key, record.key.as_deref()), decoder.content(&value, record.value.as_deref())];
     let [key, value] = contents.map(Content::part);
     let mut document = document(record, &key, &value);
-    if let Some(unreadable) = unreadable(contents[0], contents[1]) {
-        document["unreadable"] = unreadable;
+    if let Some(Value::Object(failures)) = unreadable(contents[0], contents[1]) {
+        failures.into_iter().for_each(|(name, failure)| document["unreadable"][name] = failure);
     }
     add_format(&mut document, "key", contents[0]);
     add_format(&mut document, "value", contents[1]);
@@ -108,6 +109,9 @@ fn add_format(object: &mut Value, name: &str, content: Content<'_>) {
     object[format!("{name}_format")] = content.reading.format.name().into();
     if let Some(decoded) = content.decoded() {
         object[format!("{name}_decoded")] = decoded.into();
+    }
+    if let Some(message) = content.reading.message.as_ref().filter(|message| !message.unknown_fields.is_empty()) {
+        object[format!("{name}_unknown_fields")] = json!(message.unknown_fields);
     }
     if !content.reading.format.is_text() && content.reading.error.is_none() {
         object[format!("{name}_base64")] = BASE64.encode(bytes).into();

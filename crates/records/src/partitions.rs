@@ -99,7 +99,8 @@ impl Partitions {
         millis: i64,
     ) -> Result<BTreeMap<PartitionId, i64>, Error> {
         let partitions: Vec<PartitionId> = bounds.keys().cloned().collect();
-        let mut offsets = self.offsets(&partitions, millis.max(0))?;
+        // Brokers cannot look up a time before 1970, and 0 would skip the records that have one.
+        let mut offsets = self.offsets(&partitions, if millis < 0 { EARLIEST } else { millis })?;
         for (partition, offset) in &mut offsets {
             if *offset < 0 {
                 *offset = bounds[partition].end;

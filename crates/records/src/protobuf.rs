@@ -3,6 +3,8 @@
 //! The JSON follows the Protobuf JSON mapping, with the field names of the schema, integers as numbers, and default
 //! values included.
 
+use std::collections::{BTreeSet, HashMap};
+
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, SerializeOptions};
 use schema::protobuf::Document;
 use serde_json::{Map, Value};
@@ -14,8 +16,37 @@ use crate::validation::{ValidationError, describe_value};
 /// The maximum number of message indexes, which is the nesting depth of a message type.
 const MAX_INDEXES: i64 = 100;
 
+/// A decoded message.
+#[derive(Debug)]
+pub(crate) struct Message {
+    pub(crate) json: Value,
+    /// The fields that the schema lacks, and the JSON therefore too. Each is a path that ends with a field number.
+    pub(crate) unknown_fields: BTreeSet<String>,
+    /// Those fields in the wire format.
+    pub(crate) unknown_bytes: Vec<u8>,
+}
+
+impl Message {
+    fn collect_unknown(&mut self, message: &DynamicMessage, path: &mut Vec<String>) {
+        for field in message.unknown_fields() {
+            self.unknown_fields
+                .insert(path.iter().map(|name| format!("{name}.")).chain([field.number().to_string()]).collect());
+            field.encode(&mut self.unknown_bytes);
+        }
+        for (field, value) in message.fields().filter(|(field, _)| matches!(field.kind(), Kind::Message(_))) {
+            path.push(field.name().to_owned());
+            let items = value.as_list().unwrap_or(std::slice::from_ref(value));
+            let entries = value.as_map().into_iter().flat_map(HashMap::values);
+            for inner in items.iter().chain(entries).filter_map(prost_reflect::Value::as_message) {
+                self.collect_unknown(inner, path);
+            }
+            path.pop();
+        }
+    }
+}
+
 /// Decodes a payload, which starts with the message indexes.
-pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, ValidationError> {
+pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Message, ValidationError> {
     let mut cursor = codec::Cursor::new(payload);
     let indexes = indexes(&mut cursor)?;
     let message = message(document, &indexes).ok_or_else(|| {
@@ -25,9 +56,12 @@ pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, Validat
         DynamicMessage::decode(message, cursor.rest()).map_err(|error| ValidationError::new(error.to_string()))?;
     let options =
         SerializeOptions::new().stringify_64_bit_integers(false).use_proto_field_name(true).skip_default_fields(false);
-    decoded
+    let json = decoded
         .serialize_with_options(serde_json::value::Serializer, &options)
-        .map_err(|error| ValidationError::new(error.to_string()))
+        .map_err(|error| ValidationError::new(error.to_string()))?;
+    let mut message = Message { json, unknown_fields: BTreeSet::new(), unknown_bytes: Vec::new() };
+    message.collect_unknown(&decoded, &mut Vec::new());
+    Ok(message)
 }
 
 /// The message type that a payload names in its message indexes.

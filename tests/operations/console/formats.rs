@@ -189,3 +189,25 @@ fn the_console_and_the_command_line_filter_mixed_formats_alike() {
     assert_eq!((&chosen[4]["key"], &chosen[1]["value"]), (&json!(1_772_357_400_000_i64), &json!("R3JlZW4gVGVh")));
     assert_eq!(chosen[1]["unreadable"]["key"]["reason"], "an integer takes 1, 2, 4 or 8 bytes, found 9");
 }
+
+#[test]
+fn the_link_of_a_key_selects_only_that_key() {
+    let project = TestProject::start();
+    let texts = ["1", "\"1\"", "0xdeadbeef", "3q2+7w==", "", "a ", "\"a \"", "test", "{\n}"];
+    let binary: [&[u8]; 4] = [b"\xde\xad\xbe\xef", b"\xb5\xeb\x2d", &1_i32.to_be_bytes(), b"\0\0\0"];
+    let keys: Vec<_> = texts.map(Vec::from).into_iter().chain(binary.map(Vec::from)).map(Some).collect();
+    fill(&project, "keys", &keys);
+    let console = Console::start(&project, &[]);
+    let page = console.wait_for_text("/topics/keys?from=earliest", "Download");
+    let links = page.split("href=\"/follow?key=").skip(1).filter_map(|rest| rest.split('&').next());
+    let found: Vec<_> = links.map(|key| offsets(&scan(&console, "keys", &format!("key={key}"))["records"])).collect();
+    assert_eq!(found, (0..13).map(|offset| vec![offset]).collect::<Vec<_>>());
+
+    // Without quotes, a number or base64 finds every key that it can stand for.
+    assert_eq!(offsets(&scan(&console, "keys", "key=1")["records"]), [0, 11]);
+    assert_eq!(offsets(&scan(&console, "keys", "key=3q2%2B7w%3D%3D")["records"]), [3, 9]);
+    let bytes = scan(&console, "keys", "key=0xdeadbeef");
+    assert_contains(bytes["filter_warning"].as_str().unwrap_or_default(), &["search for \"0xdeadbeef\""]);
+    let csv = console.get("/topics/keys/download?format=csv", None).1;
+    assert!(!csv.contains('\0') && csv.contains(r#","\u{0}\u{0}\u{0}","#), "{csv}");
+}

@@ -179,6 +179,9 @@ fn deleted_and_compacted_offsets_are_told_apart() {
 
     for (query, reasons, is_complete) in [
         ("key=k", json!({ "retention": 4 }), true),
+        ("to=2", json!({ "deleted": 3 }), false),
+        ("to=2023-11-14T22:13:21Z", json!({ "deleted": 4 }), false),
+        ("to=2023-11-14T22:13:26Z", json!({ "retention": 4 }), true),
         ("from=1", json!({ "deleted": 3 }), false),
         ("from=2023-11-14T22:13:21Z", json!({ "deleted": 4 }), false),
         ("from=2023-11-14T22:13:26Z", json!({}), true),
@@ -207,6 +210,10 @@ fn the_other_partitions_are_read_while_one_is_offline() {
         (vec![0], json!({ "offline": 0 }), &json!(false))
     );
     assert_eq!(scan["omissions"][0]["partitions"][0]["partition"], 1);
+    let tail =
+        ["topic", "tail", "orders", "--until-end", "--limit", "1", "--bootstrap-servers", &fixture.cluster.servers];
+    let tail = binary::run_with(fixture.folder.path(), &tail, &[]).expect_code(0);
+    assert!(tail.stdout.starts_with("orders:0:0"), "{}", tail.transcript());
 
     fixture.console.wait_for_text("/topics/orders?live=yes", "no leader is available: partition 1");
     fixture.cluster.fault(&["start", "2"]);
@@ -214,6 +221,21 @@ fn the_other_partitions_are_read_while_one_is_offline() {
         let page = fixture.console.get("/topics/orders?live=yes", None).1;
         if page.contains("2 so far") && !page.contains("no leader is available") { Ok(()) } else { Err(page) }
     });
+}
+
+#[test]
+fn a_live_tail_stops_if_its_topic_is_recreated() {
+    let fixture = Fixture::start(&[topic("orders", 1)]);
+    // The position stays 0, which is inside every log, so only the topic id can reveal the change.
+    fixture.console.wait_for_text("/topics/orders?live=yes", "0 so far");
+    let options = AdminOptions::new();
+    block_on(fixture.admin.delete_topics(&["orders"], &options)).expect("the cluster responds");
+    poll::until("the topic is recreated", 30, || {
+        let created =
+            block_on(fixture.admin.create_topics([&topic("orders", 1)], &options)).expect("the cluster responds");
+        if created.iter().all(Result::is_ok) { Ok(()) } else { Err(format!("{created:?}")) }
+    });
+    fixture.console.wait_for_text("/topics/orders?live=yes", "the topic was deleted and recreated");
 }
 
 #[test]

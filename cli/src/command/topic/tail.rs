@@ -2,7 +2,8 @@
 
 use std::ops::ControlFlow;
 
-use operate::monitor::{self, Omission};
+use operate::context::ClusterContext;
+use operate::monitor::{self, Omission, OmissionReason};
 use operate::topic::{ScanEvent, ScanProgress, TopicScan};
 use records::Point;
 use records::internal::Deserializers;
@@ -26,19 +27,15 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let formats = if is_declared { Formats::Implied } else { Formats::Labelled };
     let omissions = monitor::unreadable_offsets(&context, std::slice::from_ref(&topic), &args.partition, from)?;
     let terminal = scope.terminal;
+    let (unavailable, omissions): (Vec<_>, Vec<_>) = omissions
+        .into_iter()
+        .partition(|omission| matches!(omission.reason, OmissionReason::Offline | OmissionReason::Timeout));
     for omission in &omissions {
         report_omission(omission, terminal);
     }
-    let mut scan = TopicScan::new(&context, &topic, &args.partition, from)?.with_deserializers(chosen);
-    if !args.until_end {
-        scan = scan.follow();
-        let count = counted(scan.partition_count(), "partition");
-        scope.terminal.step("Following", &format!("{topic} ({count}); press Ctrl-C to stop"));
-        let report = move |omission: &Omission| report_omission(omission, terminal);
-        monitor::watch_open_transactions(&context, (&topic, &args.partition), &omissions, report)?;
-    }
-    let (offsets, mut progress) = (scan.offset_count(), ScanProgress::default());
-    let result = scan.run_with_progress(args.filter.as_ref(), args.limit, &mut progress, &mut |event| {
+    let late: Vec<_> =
+        unavailable.iter().flat_map(|omission| &omission.partitions).map(|offsets| offsets.partition).collect();
+    let mut print = |event: ScanEvent<'_>| {
         match (event, args.format) {
             (ScanEvent::Record(_, _, document), Format::Json) => terminal.result(&format!("{document}\n")),
             (ScanEvent::Record(found, _, document), Format::Human) => {
@@ -47,10 +44,32 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
             (ScanEvent::Inapplicable(why), _) => terminal.report(&format!("warning: so far, {}", harmless(why))),
         }
         if terminal::is_stdout_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    });
-    let is_exhausted =
-        result.is_ok() && args.limit.is_none_or(|limit| progress.matched < limit) && !terminal::is_stdout_closed();
-    if let Some(skipped @ 1..) = offsets.filter(|_| is_exhausted).map(|offsets| offsets.saturating_sub(progress.read)) {
+    };
+    let (mut offsets, mut progress, mut result) = (0, ScanProgress::default(), Ok(()));
+    let wants_more = |progress: &ScanProgress| {
+        args.limit.is_none_or(|limit| progress.matched < limit) && !terminal::is_stdout_closed()
+    };
+    for partitions in passes(&context, &topic, args, &late)? {
+        if result.is_err() || (progress.read > 0 && !wants_more(&progress)) {
+            break;
+        }
+        if !late.is_empty() && (partitions.is_empty() || partitions.iter().any(|number| late.contains(number))) {
+            let late: Vec<_> = late.iter().map(|number| format!("partition {number}")).collect();
+            terminal.report(&format!("warning: waiting for a leader to read {}", late.join(", ")));
+        }
+        let mut scan = TopicScan::new(&context, &topic, &partitions, from)?.with_deserializers(chosen);
+        if !args.until_end {
+            scan = scan.follow();
+            let count = counted(scan.partition_count(), "partition");
+            scope.terminal.step("Following", &format!("{topic} ({count}); press Ctrl-C to stop"));
+            let report = move |omission: &Omission| report_omission(omission, terminal);
+            monitor::watch_open_transactions(&context, (&topic, &args.partition), &omissions, report)?;
+        }
+        offsets += scan.offset_count().unwrap_or_default();
+        result = scan.run_with_progress(args.filter.as_ref(), args.limit, &mut progress, &mut print);
+    }
+    let skipped = offsets.saturating_sub(progress.read);
+    if skipped > 0 && result.is_ok() && wants_more(&progress) {
         let skipped = counted(skipped, "offset");
         terminal.info(&format!("note: skipped {skipped} of transaction markers, aborted records or compacted records"));
     }
@@ -60,6 +79,16 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         report_filter(&progress, scope)?;
     }
     Ok(ExitStatus::Clean)
+}
+
+/// The partitions of each scan. Up to the end, those without a leader come last, so that they do not hold up the others.
+fn passes(context: &ClusterContext, topic: &str, args: &TailArgs, late: &[i32]) -> Result<Vec<Vec<i32>>, Failure> {
+    if late.is_empty() || !args.until_end {
+        return Ok(vec![args.partition.clone()]);
+    }
+    let mut available = if args.partition.is_empty() { context.partitions(topic)? } else { args.partition.clone() };
+    available.retain(|number| !late.contains(number));
+    Ok([available, late.to_vec()].into_iter().filter(|partitions| !partitions.is_empty()).collect())
 }
 
 fn report_omission(omission: &Omission, terminal: Terminal) {

@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
-use monitoring::search::{SearchReport, SearchRequest};
+use monitoring::search::{MatchOrder, SearchReport, SearchRequest};
 use monitoring::{RecordQuery, Sample};
 use serde::Serialize;
 use serde_json::Value;
@@ -216,7 +216,11 @@ impl Console {
         let existing = comparison.as_ref().map(|found| found.observed.topics.keys().map(String::as_str).collect());
         let lineage = lineage::topics(self.poller.system.topology().as_deref(), view.get("topic"), &existing)?;
         let topics = lineage.iter().map(|topic| topic.topic.clone()).collect();
-        let scan = self.scan(view, search_query::request(view, topics, FOLLOW_LIMIT), wait).await?;
+        let request = search_query::request(view, topics, FOLLOW_LIMIT).map(|mut request| {
+            request.order = MatchOrder::Timestamp;
+            request
+        });
+        let scan = self.scan(view, request, wait).await?;
         let polled = self.poller.polled();
         let sampled_at = polled.freshness.of(Source::Groups).age_ms.map(|age| now().saturating_sub(age));
         Ok(KeySearch { lineage, scan, sample: Arc::clone(&polled.sample), sampled_at })

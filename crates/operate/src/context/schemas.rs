@@ -18,6 +18,29 @@ impl RegistrySchemas {
         let client = connection.registry.as_ref().map(|endpoint| Client::of(endpoint, connection)).transpose();
         client.map(|client| Self { client }).map_err(Failure::from)
     }
+
+    /// The schema ids of a subject. The inner error is a refusal that concerns only this subject.
+    pub(crate) fn subject_ids(&self, subject: &str) -> Result<Result<Vec<u32>, String>, Failure> {
+        let Some(client) = &self.client else { return Ok(Ok(Vec::new())) };
+        let is_rejection = |refusal: &Refusal| (400..500).contains(&refusal.status);
+        let versions = match client.schemas(Listing { prefix: Some(subject), deleted: true, ..Listing::default() }) {
+            // Some registries and roles allow only requests for one subject.
+            Err(refusal) if is_rejection(&refusal) => client.versions(subject, true).and_then(|numbers| {
+                numbers.into_iter().filter_map(|number| client.version(subject, number, true).transpose()).collect()
+            }),
+            listed => listed,
+        };
+        match versions {
+            Ok(versions) => {
+                Ok(Ok(versions.iter().filter(|found| found.subject == subject).map(|found| found.id).collect()))
+            }
+            Err(refusal) => {
+                let is_rejected = is_rejection(&refusal);
+                let failure = Failure::from(client.error(&format!("list the schemas of `{subject}`"), refusal));
+                if is_rejected { Ok(Err(failure.sentence())) } else { Err(failure) }
+            }
+        }
+    }
 }
 
 impl Schemas for RegistrySchemas {
@@ -34,10 +57,8 @@ impl Schemas for RegistrySchemas {
         document(client, &found).map_err(refused)
     }
 
-    fn ids_of(&mut self, subject: &str) -> Vec<u32> {
-        let listing = Listing { prefix: Some(subject), deleted: true, ..Listing::default() };
-        let versions = self.client.as_ref().and_then(|client| client.schemas(listing).ok()).unwrap_or_default();
-        versions.into_iter().filter(|version| version.subject == subject).map(|version| version.id).collect()
+    fn ids_of(&mut self, subject: &str) -> Result<Vec<u32>, String> {
+        self.subject_ids(subject).unwrap_or_else(|failure| Err(failure.sentence()))
     }
 }
 

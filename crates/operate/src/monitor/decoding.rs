@@ -145,8 +145,12 @@ impl Schemas for LenientSchemas {
         Ok(found.unwrap_or_else(|failure| Err(self.problem.get_or_init(|| failure.sentence()).clone())))
     }
 
-    fn ids_of(&mut self, subject: &str) -> Vec<u32> {
-        if self.problem.get().is_some() { Vec::new() } else { self.registry.ids_of(subject) }
+    fn ids_of(&mut self, subject: &str) -> Result<Vec<u32>, String> {
+        if let Some(problem) = self.problem.get() {
+            return Err(problem.clone());
+        }
+        let found = self.registry.subject_ids(subject);
+        found.unwrap_or_else(|failure| Err(self.problem.get_or_init(|| failure.sentence()).clone()))
     }
 }
 

@@ -4,9 +4,11 @@
 //! omissions. Each leader has one request in flight, and a slow or failed one delays only its own partitions.
 //!
 //! * `partition`: the position and the omissions of one partition; `lookup`: the offsets that a request selects.
+//! * `epochs`: detects truncation under a live tail.
 
 mod partition;
 mod lookup;
+mod epochs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};

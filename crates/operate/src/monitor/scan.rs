@@ -4,12 +4,13 @@
 //! page. Windows also let it go backward, which a fetch cannot. It looks for a key in every partition, because a
 //! custom partitioner or a changed partition count can put a key in several.
 //!
-//! * `range`: the start and the end; `criteria`, `matcher`: test a record; `page`: the best matches so far; `topic`: the
-//!   offsets that remain in one topic.
+//! * `range`: the start and the end; `criteria`, `matcher`, `key`: test a record; `page`: the best matches so far;
+//!   `topic`: the offsets that remain in one topic.
 
 pub(super) mod range;
 pub(super) mod criteria;
 pub(super) mod matcher;
+mod key;
 mod page;
 mod topic;
 
@@ -66,7 +67,7 @@ pub fn search_topics(
         let mut topics = Vec::new();
         let mut selections = Vec::new();
         for name in &request.scan.topics {
-            let mut topic = TopicProgress::new(name, &request.scan, range.direction(), criteria.tally());
+            let mut topic = TopicProgress::new(name, request, range.direction(), criteria.tally());
             match context.select_partitions(name, &request.scan.partitions) {
                 Ok(partitions) => topic.select(partitions.into_iter().map(|id| range.select(id)), &mut selections),
                 Err(failure) => topic.fail(failure.sentence(), selections.len()),

@@ -73,13 +73,16 @@ pub fn tail_topic(
         let selections: Vec<_> =
             context.select_partitions(topic, &request.scan.partitions)?.into_iter().map(select).collect();
         let client = LogClient::new(&context.connection);
+        let topic_id = client.topic_id(topic).await;
         let mut partitions = log_scan::look_up(client.clone(), request.isolation, selections.clone()).await;
         partitions.iter_mut().for_each(PartitionScan::follow);
         let log = LogScan::new(client.clone(), request.isolation, partitions);
-        let mut tail = Tail { request, client, selections, log, tally: criteria.tally(), criteria, discovery: None };
+        let mut tail =
+            Tail { request, client, topic_id, selections, log, tally: criteria.tally(), criteria, discovery: None };
         let mut created = Instant::now();
         while tail.read_for_interval(each).await?.is_continue() && each(tail.status()?).is_continue() {
-            tail.discover().await;
+            tail.discover().await?;
+            tail.log.check_epochs().await;
             if created.elapsed() >= SCHEMA_CACHE_TTL {
                 (tail.criteria, created) = (new_criteria().map_err(Failure::environment)?, Instant::now());
             }
@@ -92,12 +95,19 @@ pub fn tail_topic(
 struct Tail<'a> {
     request: &'a SearchRequest,
     client: LogClient,
+    topic_id: Option<[u8; 16]>,
     /// The start of each partition that existed when the tail began.
     selections: Vec<Selection>,
     log: LogScan,
     criteria: Criteria<'a>,
     tally: Tally,
-    discovery: Option<JoinHandle<Vec<PartitionScan>>>,
+    discovery: Option<JoinHandle<Discovery>>,
+}
+
+struct Discovery {
+    topic_id: Option<[u8; 16]>,
+    /// The partitions that the tail does not read yet.
+    partitions: Vec<PartitionScan>,
 }
 
 impl Tail<'_> {
@@ -156,9 +166,15 @@ impl Tail<'_> {
     }
 
     /// Takes over the partitions that the previous discovery has looked up, and starts the next one.
-    async fn discover(&mut self) {
+    async fn discover(&mut self) -> Result<(), Failure> {
         if let Some(finished) = self.discovery.take_if(|task| task.is_finished()) {
-            for mut found in finished.await.expect("a lookup does not panic") {
+            let Discovery { topic_id, partitions } = finished.await.expect("a lookup does not panic");
+            if topic_id.is_some_and(|id| *self.topic_id.get_or_insert(id) != id) {
+                return Err(Failure::environment(
+                    "the topic was deleted and recreated, so the offsets of the tail no longer apply; start the tail again",
+                ));
+            }
+            for mut found in partitions {
                 found.follow();
                 match self.log.partitions.iter_mut().find(|known| known.id == found.id) {
                     Some(known) => *known = found,
@@ -169,9 +185,10 @@ impl Tail<'_> {
         if self.discovery.is_none() {
             self.discovery = Some(tokio::spawn(self.next_discovery()));
         }
+        Ok(())
     }
 
-    fn next_discovery(&self) -> impl Future<Output = Vec<PartitionScan>> + use<> {
+    fn next_discovery(&self) -> impl Future<Output = Discovery> + use<> {
         let (client, request) = (self.client.clone(), self.request.clone());
         let known: Vec<_> =
             self.log.partitions.iter().map(|known| (known.id.clone(), known.readable.is_some())).collect();
@@ -188,7 +205,8 @@ impl Tail<'_> {
                 original.unwrap_or(Selection { id, start: Point::Earliest, end: i64::MAX })
             };
             let selections = unread.map(select).collect();
-            log_scan::look_up(client, request.isolation, selections).await
+            let topic_id = client.topic_id(&request.scan.topics[0]).await;
+            Discovery { topic_id, partitions: log_scan::look_up(client, request.isolation, selections).await }
         }
     }
 }

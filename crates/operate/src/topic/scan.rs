@@ -123,7 +123,8 @@ impl<'a> TopicScan<'a> {
         })
     }
 
-    /// Like [`Self::run`]. `progress` stays valid if the scan fails or is interrupted.
+    /// Like [`Self::run`]. `progress` stays valid if the scan fails or is interrupted, and a further scan with the
+    /// same filter can continue it.
     #[doc(hidden)]
     pub fn run_with_progress(
         self,
@@ -133,7 +134,9 @@ impl<'a> TopicScan<'a> {
         each: &mut dyn FnMut(ScanEvent<'_>) -> ControlFlow<()>,
     ) -> Result<(), Failure> {
         let (context, filter) = (self.context, filter.cloned().map(RecordFilter::new));
-        progress.tally = filter.as_ref().map(RecordFilter::tally).unwrap_or_default();
+        if progress.read == 0 {
+            progress.tally = filter.as_ref().map(RecordFilter::tally).unwrap_or_default();
+        }
         let mut decoder = Decoder::new(context.schemas()?).with_deserializers(self.deserializers);
         let mut next_check = (self.follows && filter.is_some()).then(|| Instant::now() + REPORT_DELAY);
         interrupt::block_on(async {

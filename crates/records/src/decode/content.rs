@@ -26,7 +26,7 @@ impl<'a> Content<'a> {
         let text = |bytes| str::from_utf8(bytes).unwrap_or_default();
         match (self.reading.format, self.schema) {
             (_, Some(Schema::Avro { codec, .. })) => Encoded::new(codec, self.payload()).datum(),
-            (_, Some(Schema::Protobuf(_))) => self.reading.message.as_ref().map_or(Datum::Null, Datum::of_value),
+            (_, Some(Schema::Protobuf(_))) => self.message().map_or(Datum::Null, Datum::of_value),
             (_, Some(Schema::Json { .. })) => Datum::of_json(text(self.payload()).trim_ascii()),
             (Format::Json, None) => Datum::of_json(text(bytes).trim_ascii()),
             (Format::Text | Format::UuidText, None) => Datum::Text(text(bytes).into()),
@@ -43,7 +43,7 @@ impl<'a> Content<'a> {
             (Some(error), ..) => Err(error.clone()),
             _ if self.bytes.is_none() => return Part::Null,
             (_, Some(Schema::Avro { codec, .. }), _) => avro::read(codec, self.payload()),
-            (_, Some(Schema::Protobuf(_)), _) => Ok(self.reading.message.clone().unwrap_or_default()),
+            (_, Some(Schema::Protobuf(_)), _) => Ok(self.message().cloned().unwrap_or_default()),
             (_, Some(Schema::Json { .. }), _) => {
                 precision::parse(self.payload()).map_err(|error| json_text::malformed(&error))
             }
@@ -71,6 +71,15 @@ impl<'a> Content<'a> {
     /// The bytes after the schema id.
     pub(crate) fn payload(self) -> &'a [u8] {
         self.bytes.and_then(Frame::of).map(|frame| frame.payload).unwrap_or_default()
+    }
+
+    /// The bytes of the Protobuf fields that the schema lacks.
+    pub(crate) fn unknown_bytes(self) -> &'a [u8] {
+        self.reading.message.as_ref().map_or(&[], |message| &message.unknown_bytes)
+    }
+
+    fn message(self) -> Option<&'a Value> {
+        self.reading.message.as_ref().map(|message| &message.json)
     }
 
     /// The error, if it leaves no value.

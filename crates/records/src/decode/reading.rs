@@ -3,8 +3,6 @@
 //! A chosen deserializer comes first, then the manifest, then detection. Detection must tell the wire format from
 //! other bytes that start with zero, because it reports a record in the wire format that does not match its schema.
 
-use serde_json::Value;
-
 use super::{Decoder, FORBIDDEN_NULL, RecordTypes, Schema, Schemas};
 use crate::avro::{self, Encoded};
 use crate::deserializer::{Deserializer, Format};
@@ -31,7 +29,7 @@ pub(crate) struct Reading {
     pub(crate) is_detected: bool,
     pub(crate) schema: Option<u32>,
     /// A Protobuf message, which can be validated only by decoding it.
-    pub(crate) message: Option<Value>,
+    pub(crate) message: Option<protobuf::Message>,
     /// Why the bytes cannot be deserialized. The format is then binary, or text for malformed JSON.
     pub(crate) error: Option<ValidationError>,
 }
@@ -122,8 +120,16 @@ impl<S: Schemas> Decoder<S> {
         };
         let is_long = bytes.len() == size_of::<i64>();
         let is_likely = !is_long && frame.schema < MAX_LIKELY_ID && !detect::is_uuid(bytes);
-        if (is_likely && !matches!(slot, Slot::Header)) || self.is_in_subject(slot, frame.schema) {
+        if is_likely && !matches!(slot, Slot::Header) {
             return self.framed(frame);
+        }
+        match self.is_in_subject(slot, frame.schema) {
+            Ok(true) => return self.framed(frame),
+            Err(why) if frame.schema < MAX_LIKELY_ID => {
+                let reason = format!("only the registry can tell whether it has schema {}: {why}", frame.schema);
+                return Ok(Reading::failed(ValidationError::new(reason)));
+            }
+            Ok(false) | Err(_) => {}
         }
         // Integer keys and headers are common, and some of them would match the schema of another topic by chance.
         let is_integer = is_long && !matches!(slot, Slot::Value(_));
@@ -146,17 +152,20 @@ impl<S: Schemas> Decoder<S> {
     }
 
     /// Whether a schema is registered under the default subject of the topic's keys or values.
-    fn is_in_subject(&mut self, slot: Slot<'_>, id: u32) -> bool {
+    fn is_in_subject(&mut self, slot: Slot<'_>, id: u32) -> Result<bool, &str> {
         let (topic, side) = match slot {
             Slot::Key(topic) => (topic, 0),
             Slot::Value(Some(topic)) => (topic, 1),
-            Slot::Value(None) | Slot::Header => return false,
+            Slot::Value(None) | Slot::Header => return Ok(false),
         };
         if !self.subjects.contains_key(topic) {
-            let ids = ["key", "value"].map(|side| self.schemas.ids_of(&format!("{topic}-{side}")));
-            self.subjects.insert(topic.to_owned(), ids);
+            self.subjects.insert(topic.to_owned(), [None, None]);
         }
-        self.subjects[topic][side].contains(&id)
+        let ids = &mut self.subjects.get_mut(topic).expect("the topic was just inserted")[side];
+        match ids.get_or_insert_with(|| self.schemas.ids_of(&format!("{topic}-{}", ["key", "value"][side]))) {
+            Ok(ids) => Ok(ids.contains(&id)),
+            Err(why) => Err(why),
+        }
     }
 
     fn framed(&mut self, Frame { schema: id, payload }: Frame<'_>) -> Result<Reading, S::Error> {

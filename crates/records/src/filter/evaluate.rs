@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::Value;
 
-use super::compare::has_text;
+use super::compare::{has_bytes, has_text};
 use super::declared::undeclared_step;
 use super::explain::{mismatch, suggestion};
 use super::moment::Zone;
@@ -159,7 +159,7 @@ impl<'a> Evaluation<'a> {
             Expression::Compare(left, operator, right) => self.compare(left, *operator, right),
             Expression::Search(wanted) => {
                 let is_found = self.subject.has(wanted, &mut self.tally.buffer);
-                let is_hidden = !is_found && (self.subject.key.is_undecodable() || self.subject.value.is_undecodable());
+                let is_hidden = !is_found && (self.subject.key.may_hide(wanted) || self.subject.value.may_hide(wanted));
                 Outcome(is_found, if is_hidden { Doubt::Undecodable } else { Doubt::None })
             }
         }
@@ -328,7 +328,9 @@ fn apply(operator: Operator, left: &Element<'_>, right: &Element<'_>, zone: Zone
     let is_container = matches!(left.datum, Datum::List(_) | Datum::Object(_));
     match (&right.datum, content.reading.format) {
         (Datum::Bytes(_), _) => by(Datum::Bytes(bytes)),
-        (Datum::Text(_), _) if is_container && operator == Operator::Contains => has_text(&left.datum, &right.datum),
+        (Datum::Text(text), _) if is_container && operator == Operator::Contains => {
+            Some(has_text(&left.datum, &right.datum)? || has_bytes(content.unknown_bytes(), text.as_bytes()))
+        }
         (Datum::Text(_), Format::Json) if is_container => by(Datum::Text(String::from_utf8_lossy(bytes))),
         (Datum::Text(text), Format::Uuid) if detect::is_uuid_text(text) => {
             operator.apply(&left.datum, &Datum::Text(text.to_ascii_lowercase().into()), zone)

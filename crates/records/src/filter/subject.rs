@@ -83,6 +83,16 @@ impl<'a> Element<'a> {
         self.content.is_some_and(|content| content.bytes.is_some() && content.reading.error.is_some())
     }
 
+    /// Whether a search for this can miss it: unreadable bytes hide anything, and unknown Protobuf fields numbers.
+    pub(super) fn may_hide(&self, wanted: &Literal) -> bool {
+        self.is_undecodable()
+            || (!self.unknown_bytes().is_empty() && matches!(wanted, Literal::Text(text) if has_digit(text)))
+    }
+
+    fn unknown_bytes(&self) -> &'a [u8] {
+        self.content.map(Content::unknown_bytes).unwrap_or_default()
+    }
+
     pub(super) fn bytes(&self) -> &'a [u8] {
         self.content.and_then(|content| content.bytes).unwrap_or_default()
     }
@@ -94,6 +104,7 @@ impl<'a> Element<'a> {
             Datum::Null | Datum::Bytes(_) => out.push_str(&String::from_utf8_lossy(self.bytes())),
             datum => datum.write_text(with_digits, out),
         }
+        out.push_str(&String::from_utf8_lossy(self.unknown_bytes()));
         out.push('\0');
     }
 }

@@ -12,6 +12,8 @@ pub struct Tally {
     pub(super) has_match: bool,
     /// The number of records that did not match because a comparison did not fit them.
     pub(super) inapplicable: u64,
+    /// A sentence about records that a search by key skipped.
+    pub remark: Option<String>,
     /// The text of the last record that was searched. It is kept for its capacity.
     pub(super) buffer: String,
 }
@@ -40,7 +42,12 @@ impl Tally {
     }
 
     /// A sentence about the comparisons that did not fit some records, unless there is an [error](Self::error).
+    /// The remark follows it.
     pub fn warning(&self) -> Option<String> {
+        self.mismatch().into_iter().chain(self.remark.clone()).reduce(|first, second| format!("{first} {second}"))
+    }
+
+    fn mismatch(&self) -> Option<String> {
         if let Some(problem) = self.paths.iter().find_map(PathUse::unresolved) {
             return self.has_match.then(|| sentence(format!("A part of the filter applies to no record: {problem}")));
         }

@@ -45,8 +45,12 @@ impl Schemas for Registry {
         Ok(Document::parse(&source, Strictness::Lenient).or_reason())
     }
 
-    fn ids_of(&mut self, subject: &str) -> Vec<u32> {
-        if subject == "t-value" { vec![1] } else { Vec::new() }
+    fn ids_of(&mut self, subject: &str) -> Result<Vec<u32>, String> {
+        match subject {
+            "t-value" => Ok(vec![1]),
+            "denied-key" => Err("access is denied".to_owned()),
+            _ => Ok(Vec::new()),
+        }
     }
 }
 
@@ -271,4 +275,31 @@ fn syntax_errors_show_their_position() {
     ] {
         assert!(error(filter).starts_with(start), "{}", error(filter));
     }
+}
+
+#[test]
+fn protobuf_fields_that_the_schema_lacks_are_named_and_searched() {
+    // Field 15 has text, and field 9 of the timestamp has the number 77.
+    let value = [&encoder(2).write(&json!({ "note": "tea" })).unwrap()[..], b"\x7a\x06secret\x1a\x02\x48\x4d"].concat();
+    let document = describe(&record(&value), TYPES, &mut Decoder::new(Registry)).unwrap().document;
+    assert_eq!(document["value_unknown_fields"], json!(["15", "at.9"]));
+    for (filter, expected) in [
+        ("SECRET", Match::Yes),
+        ("value contains 'secret'", Match::Yes),
+        ("coffee", Match::No),
+        ("'4711'", Match::Undecodable),
+    ] {
+        let test = RecordFilter::new(filter.parse().unwrap());
+        let found = test.test((&record(&value), TYPES), &mut Decoder::new(Registry), &mut test.tally());
+        assert_eq!(found, Ok(expected), "{filter}");
+    }
+}
+
+#[test]
+fn eight_bytes_are_unreadable_while_the_schemas_of_their_subject_are_unknown() {
+    let (types, mut decoder) = (RecordTypes { topic: "denied", ..TYPES }, Decoder::new(Registry));
+    let document = describe(&record(b"text"), types, &mut decoder).unwrap().document;
+    assert!(document["unreadable"]["key"]["reason"].as_str().unwrap().ends_with("access is denied"));
+    let small = Record { key: Some(7_i64.to_be_bytes().into()), ..record(b"text") };
+    assert_eq!(describe(&small, types, &mut decoder).unwrap().document["key_decoded"], "7");
 }

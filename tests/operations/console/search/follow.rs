@@ -34,3 +34,16 @@ fn a_timeline_shows_gaps_and_which_groups_have_consumed_each_record() {
     assert!(!page.contains("<k>"), "{page}");
     assert_eq!(fixture.search("/api/follow?key=k&topic=none*")["error"], "no topic of the cluster matches `none*`");
 }
+
+#[test]
+fn a_full_timeline_has_the_newest_records_even_if_timestamps_are_out_of_order() {
+    let fixture = Fixture::start(&[topic("orders", 3)]);
+    let age = |index: i32| i64::from(index * 37 % 130);
+    let aged = |index| record("orders", "k").partition(index % 3).timestamp(1_700_000_000_000 - age(index) * 1000);
+    send(&fixture.producer, (0..130).map(aged));
+    let scan = fixture.search("/api/follow?key=k&topic=orders");
+    let index =
+        |record: &serde_json::Value| i32::try_from(record["offset"].as_i64()? * 3 + record["partition"].as_i64()?).ok();
+    let ages: Vec<_> = scan["records"].as_array().into_iter().flatten().filter_map(index).map(age).collect();
+    assert_eq!((ages, &scan["is_complete"]), ((0..100).rev().collect(), &json!(false)));
+}

@@ -38,8 +38,8 @@ fn a_time_range_selects_exactly_its_records_even_if_timestamps_are_out_of_order(
         ("from=2023-10-29 00:10&to=2023-10-29 00:20:00.000", between(10, 20)),
         ("to=2023-10-29T00:05:00Z", between(0, 5)),
         ("from=1698544500000", between(115, 120)),
-        ("from_time=2023-10-29T05:40&to_time=2023-10-29T05:45&from=10m&zone=Asia/Kolkata", between(10, 15)),
-        ("from=2023-10-29 02:55 %2B02:00&to=2023-10-29 02:05 %2B01:00&zone=Europe/Berlin", between(55, 65)),
+        ("from_time=2023-10-29T05:40&to_time=2023-10-29T05:45:00&from=10m&zone=Asia/Kolkata", between(10, 15)),
+        ("from=2023-10-29 02:55 %2B02:00&to=2023-10-29 02:05:00 %2B01:00&zone=Europe/Berlin", between(55, 65)),
         ("from=1,490&to=0:1492", vec![1_490, 1_491, 1_492]),
         ("from=orders:0:1498", vec![1_498, 1_499]),
     ] {
@@ -70,4 +70,14 @@ fn a_time_range_selects_exactly_its_records_even_if_timestamps_are_out_of_order(
         assert!(matches!(&error["error"], Value::String(why) if why.contains(message)), "{query}: {error}");
     }
     assert!(fixture.page("/topics/orders?from=1698537600").contains("That offset has not been written"));
+}
+
+#[test]
+fn an_end_includes_its_whole_second_and_times_can_precede_1970() {
+    let fixture = Fixture::start(&[topic("orders", 1)]);
+    for time in [-5, 43_856, 44_000] {
+        send(&fixture.producer, [record("orders", "k").timestamp(time)]);
+    }
+    assert_eq!(all_pages(&fixture, "from=1970-01-01&to=1970-01-01 00:00:43"), [1]);
+    assert_eq!(all_pages(&fixture, "from=1969-12-31 23:59:59.995&to=1969-12-31 23:59:59.995"), [0]);
 }

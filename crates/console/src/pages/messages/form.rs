@@ -125,7 +125,7 @@ fn help() -> Markup {
                 }
                 dt { "To" }
                 dd {
-                    "The last time or offset to include; a date includes its whole day. Timestamps can be out of order, so "
+                    "The last time or offset to include; a day, a minute or a second is included whole. Timestamps can be out of order, so "
                     "the search checks the rest of the log too."
                 }
                 dt { "Time zone" } dd { "An IANA name. It applies to the list, and to typed times that have no UTC offset." }

@@ -250,7 +250,7 @@ fn buttons(record: &Value, presentation: &Presentation) -> Markup {
     }
 }
 
-/// A key or a value as it is typed into a form; `None` if it is null or too large.
+/// A value as it is typed into a form; `None` if it is null or too large.
 fn input_text(content: Content<'_>) -> Option<String> {
     let format = content.format().filter(|_| content.size() <= MAX_COPY_BYTES)?;
     match (content.decoded(), content.json()) {
@@ -262,7 +262,7 @@ fn input_text(content: Content<'_>) -> Option<String> {
 }
 
 fn follow_link(record: &Value, presentation: &Presentation) -> Markup {
-    let key = input_text(Content::key(record)).filter(|key| !key.is_empty());
+    let key = Some(Content::key(record)).filter(|key| key.size() <= MAX_COPY_BYTES).and_then(Content::search_term);
     // The lineage of a retried or dead-lettered record is that of its original topic.
     let topic = record["headers"]["topology-topic"].as_str().or(record["topic"].as_str()).unwrap_or_default();
     html! {

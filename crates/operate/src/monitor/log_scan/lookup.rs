@@ -118,7 +118,8 @@ async fn ask(
         selections.iter().map(|selection| (selection.id.clone(), time(selection.start))).collect()
     };
     let (earliest, latest) = (times(&|_| LogClient::EARLIEST), times(&|_| LogClient::LATEST));
-    let requested = times(&|start| if let Point::Time(millis) = start { millis.max(0) } else { LogClient::EARLIEST });
+    // Brokers cannot look up a time before 1970, and 0 would skip the records that have one.
+    let requested = times(&|start| if let Point::Time(millis @ 0..) = start { millis } else { LogClient::EARLIEST });
     let starts = client.offsets(leader, &earliest, Visibility::All).await?;
     let ends = client.offsets(leader, &latest, Visibility::All).await?;
     let at_times = if requested == earliest {
@@ -159,6 +160,7 @@ fn select(partition: &mut PartitionScan, selection: &Selection, log: LogOffsets,
         Point::Offset(_) => (OmissionReason::Deleted, wanted),
         // No retained record is older than the start time, so deleted ones may have been in the range.
         Point::Time(_) if wanted <= log.start => (OmissionReason::Deleted, 0),
+        _ if wanted <= log.start && selection.end <= log.start => (OmissionReason::Deleted, 0),
         Point::Earliest | Point::Relative(_) if wanted <= log.start => (OmissionReason::Retention, 0),
         _ => (OmissionReason::Retention, log.start),
     };

@@ -9,6 +9,8 @@ use monitoring::search::{Isolation, TransactionState};
 use provision::log::{FetchPosition, Fetched, LogEntry, LogError, LogRecord, Visibility};
 use records::partitions::PartitionId;
 
+use super::epochs::Epochs;
+
 /// How long the fetches of a partition may fail before a search reports the partition as unread.
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -40,6 +42,7 @@ pub(in crate::monitor) struct PartitionScan {
     /// Since when the log has had offsets past the current `stable`, if this is a live tail that cannot read them.
     blocked_since: Option<Instant>,
     is_following: bool,
+    pub(super) epochs: Epochs,
     min_fetch_bytes: i32,
     backoff_until: Instant,
     /// The last error, and since when no fetch has succeeded.
@@ -60,6 +63,7 @@ impl PartitionScan {
             end: 0,
             blocked_since: None,
             is_following: false,
+            epochs: Epochs::default(),
             min_fetch_bytes: FETCH_BYTES.start,
             backoff_until: Instant::now(),
             stall: None,
@@ -174,6 +178,7 @@ impl PartitionScan {
             // A search asks only for offsets that existed, so its log has been truncated or has a new leader.
             return if self.is_following { Ok(false) } else { Err(LogError::OutOfRange) };
         }
+        let batches = self.is_following.then(|| fetched.clone());
         let visited = fetched.visit(self.window.clone(), &mut |entry| {
             match entry {
                 LogEntry::Marker(offset) => self.skip(OmissionReason::TransactionMarker, offset + 1),
@@ -188,6 +193,10 @@ impl PartitionScan {
             }
             ControlFlow::Continue(())
         });
+        let last = self.window.start - 1;
+        if let Some(epoch) = batches.and_then(|batches| batches.epoch_at(last)) {
+            self.epochs.advance(last, epoch);
+        }
         visited.map(|()| true)
     }
 

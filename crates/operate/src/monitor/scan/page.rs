@@ -2,11 +2,12 @@
 //!
 //! The page holds the first matches of each partition in scan order, without gaps. When it overflows, timestamps only
 //! decide which partition drops its last match, so paging skips no record even if timestamps are out of order.
+//! A page in [timestamp order](MatchOrder::Timestamp) drops the match with the last timestamp instead.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use monitoring::search::TransactionState;
+use monitoring::search::{MatchOrder, TransactionState};
 use records::Record;
 use serde_json::Value;
 
@@ -24,6 +25,7 @@ pub(super) enum Direction {
 /// The best matches so far.
 pub(super) struct Page {
     direction: Direction,
+    order: MatchOrder,
     max_records: usize,
     /// The size limit of the page. A page with a single record may exceed it.
     max_bytes: usize,
@@ -31,9 +33,14 @@ pub(super) struct Page {
     partitions: BTreeMap<i32, BTreeMap<i64, Entry>>,
     /// For each partition, the offset of the first match that did not fit on the page.
     overflow: BTreeMap<i32, i64>,
+    /// In timestamp order, the first match that did not fit on the page.
+    cutoff: Option<Rank>,
     records: usize,
     bytes: usize,
 }
+
+/// The ranks of the timestamp and of the offset of a match, and its partition.
+type Rank = (i64, i64, i32);
 
 struct Entry {
     record: Record,
@@ -57,29 +64,38 @@ impl Direction {
 }
 
 impl Page {
-    pub(super) fn new(direction: Direction, max_records: usize, max_bytes: usize) -> Self {
+    pub(super) fn new(direction: Direction, order: MatchOrder, max_records: usize, max_bytes: usize) -> Self {
         let (partitions, overflow) = (BTreeMap::new(), BTreeMap::new());
-        Self { direction, max_records, max_bytes, partitions, overflow, records: 0, bytes: 0 }
+        Self { direction, order, max_records, max_bytes, partitions, overflow, cutoff: None, records: 0, bytes: 0 }
     }
 
     pub(super) fn overflow(&self, partition: i32) -> Option<i64> {
         self.overflow.get(&partition).copied()
     }
 
+    /// Whether no further match of a partition can enter the page.
+    pub(super) fn is_closed(&self, partition: i32) -> bool {
+        self.order == MatchOrder::Offset && self.overflow.contains_key(&partition)
+    }
+
     /// Whether a record is at or past the first match of its partition that did not fit on the page.
     pub(super) fn is_beyond(&self, Record { place, .. }: &Record) -> bool {
         self.overflow(place.partition)
+            .filter(|_| self.order == MatchOrder::Offset)
             .is_some_and(|offset| self.direction.rank(place.offset) >= self.direction.rank(offset))
     }
 
     /// The time rank below which a record can still enter a full page; `None` while the page has room.
     pub(super) fn threshold(&self) -> Option<i64> {
         let is_full = self.records >= self.max_records || !self.overflow.is_empty();
-        self.last().filter(|_| is_full).map(|(rank, _)| rank)
+        self.last().filter(|_| is_full && self.order == MatchOrder::Offset).map(|(rank, _)| rank)
     }
 
     /// Adds a match that is not [beyond](Self::is_beyond) the page.
     pub(super) fn insert(&mut self, record: Record, transaction: Option<TransactionState>) {
+        if self.cutoff.is_some_and(|cutoff| self.rank(&record) > cutoff) {
+            return self.leave_out(&record);
+        }
         self.records += 1;
         self.bytes += size(&record);
         let entries = self.partitions.entry(record.place.partition).or_default();
@@ -116,15 +132,35 @@ impl Page {
         last.max()
     }
 
+    fn rank(&self, record: &Record) -> Rank {
+        (self.direction.time_rank(record), self.direction.rank(record.place.offset), record.place.partition)
+    }
+
     fn evict(&mut self) {
-        let (_, partition) = self.last().expect("a page that overflows has a record");
+        let last = match self.order {
+            MatchOrder::Offset => {
+                self.last().and_then(|(_, partition)| self.partitions[&partition].values().next_back())
+            }
+            MatchOrder::Timestamp => {
+                self.partitions.values().flat_map(BTreeMap::values).max_by_key(|entry| self.rank(&entry.record))
+            }
+        };
+        let rank @ (_, offset, partition) = self.rank(&last.expect("a page that overflows has a record").record);
         let entries = self.partitions.get_mut(&partition).expect("the partition was just found");
-        let (_, Entry { record, .. }) = entries.pop_last().expect("no partition is empty");
+        let Entry { record, .. } = entries.remove(&offset).expect("the match was just found");
         if entries.is_empty() {
             self.partitions.remove(&partition);
         }
         self.records -= 1;
         self.bytes -= size(&record);
-        self.overflow.insert(partition, record.place.offset);
+        self.cutoff = (self.order == MatchOrder::Timestamp).then_some(rank);
+        self.leave_out(&record);
+    }
+
+    fn leave_out(&mut self, Record { place, .. }: &Record) {
+        let first = self.overflow.entry(place.partition).or_insert(place.offset);
+        if self.direction.rank(place.offset) < self.direction.rank(*first) {
+            *first = place.offset;
+        }
     }
 }

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use monitoring::messages::{ScanRequest, TopicReport};
+use monitoring::messages::TopicReport;
 use monitoring::omission::{Omission, OmissionReason, OmittedOffsets};
-use monitoring::search::{SearchReport, TransactionState};
+use monitoring::search::{SearchReport, SearchRequest, TransactionState};
 use records::Record;
 use records::internal::Tally;
 
@@ -41,17 +41,19 @@ struct PartitionProgress {
     window_end: i64,
     /// The highest time rank of the records that were read.
     reached: Option<i64>,
+    /// The earliest timestamp of the records that were read.
+    earliest: Option<i64>,
     undecodable: OmittedOffsets,
     is_finished: bool,
 }
 
 impl TopicProgress {
-    pub(super) fn new(name: &str, request: &ScanRequest, direction: Direction, tally: Tally) -> Self {
+    pub(super) fn new(name: &str, request: &SearchRequest, direction: Direction, tally: Tally) -> Self {
         Self {
             direction,
             indexes: 0..0,
             partitions: Vec::new(),
-            page: Page::new(direction, request.limit, MAX_BYTES / request.topics.len()),
+            page: Page::new(direction, request.order, request.scan.limit, MAX_BYTES / request.scan.topics.len()),
             tally,
             summary: TopicReport { topic: name.to_owned(), ..TopicReport::default() },
         }
@@ -126,6 +128,7 @@ impl TopicProgress {
     ) -> Result<(), Failure> {
         let partition = &mut self.partitions[index - self.indexes.start];
         partition.reached = partition.reached.max(Some(self.direction.time_rank(record)));
+        partition.earliest = partition.earliest.into_iter().chain(record.timestamp).min();
         self.summary.records_scanned += 1;
         if !self.page.is_beyond(record) {
             match criteria.test(record, &mut self.tally)? {
@@ -142,9 +145,8 @@ impl TopicProgress {
         let threshold = self.page.threshold();
         for (partition, scan) in self.partitions.iter_mut().zip(&scans[self.indexes.clone()]) {
             let is_past_page = threshold.is_some() && partition.reached >= threshold;
-            let has_overflow = self.page.overflow(partition.number).is_some();
-            partition.is_finished |=
-                partition.remaining.is_empty() || has_overflow || is_past_page || scan.is_abandoned();
+            let is_closed = self.page.is_closed(partition.number);
+            partition.is_finished |= partition.remaining.is_empty() || is_closed || is_past_page || scan.is_abandoned();
         }
     }
 
@@ -174,12 +176,15 @@ impl TopicProgress {
             ..self.summary.clone()
         });
         report.filter_warning = report.filter_warning.take().or_else(|| self.tally.warning());
-        report.omissions.extend(self.omissions(scans, left));
+        report.omissions.extend(self.omissions(scans, range, left));
         Ok(())
     }
 
-    fn omissions(&self, scans: &[PartitionScan], left: Vec<OmittedOffsets>) -> Vec<Omission> {
+    fn omissions(&self, scans: &[PartitionScan], range: &ScanRange, left: Vec<OmittedOffsets>) -> Vec<Omission> {
         let mut omissions = log_scan::omissions(scans);
+        if let Some(end) = range.times.to.filter(|_| range.is_first_page() && self.is_finished()) {
+            self.report_deleted_range(end, &mut omissions);
+        }
         // Deleted records are a matter for the last page of a backward scan.
         let is_far_from_start = self.direction == Direction::Backward && !left.is_empty();
         omissions.retain(|omission| omission.reason != OmissionReason::Retention || !is_far_from_start);
@@ -192,6 +197,28 @@ impl TopicProgress {
         }
         omissions.sort_by_key(|omission| omission.reason);
         omissions
+    }
+
+    /// If the end time precedes every retained record of a partition, its whole range has been deleted.
+    fn report_deleted_range(&self, end: i64, omissions: &mut Vec<Omission>) {
+        let is_deleted = |offsets: &OmittedOffsets| {
+            let own = self.partitions.iter().find(|own| own.number == offsets.partition);
+            own.is_some_and(|own| own.remaining.is_empty() && own.earliest.is_none_or(|time| time > end))
+        };
+        let mut take = |reason| -> Vec<_> {
+            omissions
+                .extract_if(.., |omission| omission.reason == reason)
+                .flat_map(|omission| omission.partitions)
+                .collect()
+        };
+        let (mut deleted, retention): (Vec<_>, Vec<_>) =
+            take(OmissionReason::Retention).into_iter().partition(is_deleted);
+        deleted.extend(take(OmissionReason::Deleted));
+        for (reason, offsets) in [(OmissionReason::Deleted, deleted), (OmissionReason::Retention, retention)] {
+            if !offsets.is_empty() {
+                omissions.push(Omission::new(&self.summary.topic, reason, offsets, None));
+            }
+        }
     }
 
     /// The readable offsets that did not fit on the page.

@@ -14,7 +14,7 @@ const LENGTH: Range<usize> = 8..12;
 const MAGIC_POSITION: usize = 16;
 
 /// The response for one partition.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Fetched {
     /// The last stable offset: the first offset of the oldest open transaction, or else the high watermark.
     pub stable: i64,
@@ -98,6 +98,18 @@ impl Fetched {
             }
         }
         Ok(())
+    }
+
+    /// The leader epoch of the batch that has this offset. The two identify a record: if a log is truncated, the
+    /// records that take its offsets have a later epoch.
+    pub fn epoch_at(mut self, offset: i64) -> Option<i32> {
+        loop {
+            if let RawBatch::Current { header, .. } = self.next_batch().ok()??
+                && header.last_offset() >= offset
+            {
+                return (header.base_offset <= offset).then_some(header.partition_leader_epoch);
+            }
+        }
     }
 
     /// Takes the next batch. A response may end with a part of a batch, which is ignored.

@@ -111,11 +111,7 @@ impl LogClient {
 
     /// The leaders of the partitions of these topics, according to the first broker that responds.
     pub async fn leaders(&self, topics: &[String]) -> Result<Leaders, LogError> {
-        let known = self.brokers().addresses.values().cloned().collect();
-        let metadata = match self.metadata(self.connection.bootstrap_servers.clone(), topics).await {
-            Ok(metadata) => metadata,
-            Err(error) => self.metadata(known, topics).await.map_err(|_| error)?,
-        };
+        let metadata = self.any_metadata(topics).await?;
         let addresses = metadata.brokers.iter().map(|broker| {
             let host = if broker.host.contains(':') { format!("[{}]", broker.host) } else { broker.host.clone() };
             (broker.node_id, format!("{host}:{}", broker.port))
@@ -129,6 +125,12 @@ impl LogClient {
             }));
         }
         Ok(leaders)
+    }
+
+    /// The id of a topic, which changes if it is recreated; `None` if no broker reports one.
+    pub async fn topic_id(&self, topic: &str) -> Option<[u8; 16]> {
+        let metadata = self.any_metadata(&[topic.to_owned()]).await.ok()?;
+        metadata.topics.first()?.topic_id.filter(|id| *id != [0; 16])
     }
 
     /// For each partition, in order, the first offset at or after its timestamp, or -1 if there is none.
@@ -159,6 +161,15 @@ impl LogClient {
         // The time that the broker has muted the connection for must not count towards the timeout.
         broker.await_throttle().await;
         requests::fetch(&broker, positions, FetchLimits { visibility, max_bytes, timeout: FETCH_TIMEOUT }).await
+    }
+
+    /// Asks the bootstrap servers, and then the other known brokers.
+    async fn any_metadata(&self, topics: &[String]) -> Result<MetadataResponse, LogError> {
+        let known = self.brokers().addresses.values().cloned().collect();
+        match self.metadata(self.connection.bootstrap_servers.clone(), topics).await {
+            Ok(metadata) => Ok(metadata),
+            Err(error) => self.metadata(known, topics).await.map_err(|_| error),
+        }
     }
 
     /// Asks all these brokers at once, so that a frozen one causes no delay.

@@ -32,6 +32,7 @@ pub(super) fn render(view: &View, followed: &Followed<'_>) -> Markup {
         @if is_finished && !scan.is_complete() {
             (notice(Tone::Warning, html! { strong { "The timeline is incomplete. " } "The table below says what is missing in each topic." }))
         }
+        @if let Some(why) = &scan.report.filter_warning { (notice(Tone::Warning, why)) }
         @if let (Some(why), false) = (&readers.problem, records.is_empty()) {
             (notice(Tone::Warning, html! { strong { "Consumer groups may be missing: " } (why) }))
         }

@@ -22,6 +22,7 @@ pub(super) fn line(content: Content<'_>) -> Markup {
             // The label and its space cannot be selected, so that a copied key can be pasted into a search.
             span .record-prefix { span .record-format { (label) } " " }
         }
+        @if let Some(note) = content.unknown_fields() { span .record-prefix { (badge(Tone::Warning, &note)) " " } }
         @match content.line(PREVIEW_BYTES) {
             Some(text) => span .record-text { (text) },
             None => span .record-null { "null" },
@@ -42,6 +43,9 @@ pub(super) fn facts(content: Content<'_>) -> Markup {
 pub(super) fn body(content: Content<'_>) -> Markup {
     html! {
         @if let Some(failure) = content.failure() { (attempts(failure)) }
+        @if let Some(note) = content.unknown_fields() {
+            p { "The record has data that its schema does not declare: " (note) ". The hex dump shows it." }
+        }
         @match (content.format(), content.text(), content.decoded()) {
             (None, ..) => div .json { span .record-null { "null" } },
             (Some("binary"), ..) => {},
