@@ -16,6 +16,7 @@
 //! * [`duration`]: the parser of durations such as `1h30m`.
 //! * [`offset_metadata`]: the description of its flow that a processor commits with each offset.
 //! * [`flow_record`]: the description of its flow that a processor records in its changelogs.
+//! * [`source_ids`]: the topic ids of the sources that a processor has read, which it also records there.
 //! * `text`: Serde support, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
@@ -42,6 +43,7 @@ pub mod convert;
 pub mod duration;
 pub mod offset_metadata;
 pub mod flow_record;
+pub mod source_ids;
 #[cfg(feature = "serde")]
 pub mod text;
 #[cfg(feature = "dynamic")]

@@ -186,6 +186,7 @@ pub(crate) fn inputs_recreated_during_downtime_are_read_from_the_beginning() {
     }
     let log = counter.count_round("late counter").stop();
     assert!(log.contains("was deleted and recreated since the last checkpoint"), "{log}");
+    assert!(log.contains("it is unknown whether that was its end"), "{log}");
 }
 
 pub(crate) fn an_offset_of_a_deleted_input_skips_no_record() {

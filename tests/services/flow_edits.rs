@@ -3,6 +3,7 @@
 //!
 //! No service is built here. A [`stand_in`] runs each processor with the flow record from its generated code.
 
+mod leftovers;
 pub(crate) mod stand_in;
 
 use std::fmt::Write as _;
@@ -19,6 +20,10 @@ use topology_tests::poll;
 use crate::admin::{self, Servers as _};
 use crate::checkpoints;
 use crate::process::{ROLE, Service};
+pub(crate) use leftovers::{
+    a_replay_after_a_recreated_source_requires_confirmation,
+    a_stage_whose_changelog_was_deleted_returns_with_empty_state, an_accepted_removal_outlives_the_offsets,
+};
 
 const MANIFEST: &str = "\
 topology: shop

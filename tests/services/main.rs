@@ -145,6 +145,9 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_outbox_relays_inside_an_application,
     }
     flow_edits as "flow_edits::" {
+        an_accepted_removal_outlives_the_offsets,
+        a_stage_whose_changelog_was_deleted_returns_with_empty_state,
+        a_replay_after_a_recreated_source_requires_confirmation,
         a_holding_stage_cannot_leave_with_all_sources,
         a_holding_stage_cannot_leave_after_the_offsets_have_expired,
         a_removed_stage_cannot_return_after_the_offsets_have_expired,

@@ -4,6 +4,7 @@
 //! the instances are stopped briefly, and the process replaces the rows that differ.
 
 mod handshake;
+mod recreated_sources;
 
 use std::collections::BTreeSet;
 use std::panic::resume_unwind;
@@ -73,7 +74,10 @@ impl<'a> Rebuild<'a> {
     /// Prepares the rebuild of a stateful processor.
     pub fn plan(context: &'a ClusterContext, topology: &'a Topology, name: &str) -> Result<Self, Failure> {
         let (service, group) = (stateful_processor(topology, name)?, context.group(name)?);
-        Ok(Self { context, service, warnings: warnings(topology, service, &truncated(&group)), group })
+        let mut warnings = warnings(topology, service, &truncated(&group));
+        let recreated = recreated_sources::find(context, topology, service)?;
+        warnings.extend(recreated.iter().map(|topic| codec::source_ids::replay_warning(topic)));
+        Ok(Self { context, group, service, warnings })
     }
 
     /// Fails if the final swap would have to stop instances of `topology up`, and `options` does not allow that.

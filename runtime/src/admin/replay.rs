@@ -38,7 +38,7 @@ use crate::processor::stateful::offline::OfflineConfig;
 use crate::record::time::EventTimeLimit;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
-use crate::streams::checkpoint::{Recovery, Rewrite};
+use crate::streams::checkpoint::{Recovery, RecreatedSource, Rewrite};
 use crate::streams::watermark::ends::Offsets;
 use diff::{Difference, StateDiff};
 use flow::{Flow, ReplayFailure};
@@ -67,7 +67,8 @@ pub(super) async fn run(
         || replay.schemas.has_obsolete()
         || replay.placements.are_outdated()
         || replay.identities.are_outdated()
-        || replay.stranded.is_some();
+        || replay.stranded.is_some()
+        || !replay.recreated.is_empty();
     if request.swap && (is_outdated || replay.needs_checkpoints()?) {
         return replay.swap(difference).await;
     }
@@ -92,6 +93,7 @@ struct Replay<'d> {
     recovered: Vec<GroupOffset>,
     /// Why the service would refuse to resume at the `recovered` offsets, if it would.
     stranded: Option<String>,
+    recreated: Vec<RecreatedSource>,
 }
 
 impl<'d> Replay<'d> {
@@ -133,6 +135,7 @@ impl<'d> Replay<'d> {
         let stranded = recovered.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata));
         // This also derives the flow record that a swap writes, so it must run in any case.
         let stranded = stranded.or(blocking(|| recovery.outdated())?);
+        let recreated = blocking(|| recovery.recreated_sources())?;
         let outputs = offline.application.written;
         Ok(Self {
             driver,
@@ -148,6 +151,7 @@ impl<'d> Replay<'d> {
             recovery,
             recovered,
             stranded,
+            recreated,
         })
     }
 

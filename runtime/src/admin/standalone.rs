@@ -12,6 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use rdkafka::consumer::Consumer as _;
 use topology_codec::admin::{HistoryRequest, Operation, ReplayRequest, TimelineRequest};
+use topology_codec::source_ids;
 
 use super::arguments::{self, AdminCommand, ReplayMode, USAGE};
 use super::driver::{Driver, blocking, error, send_line};
@@ -24,6 +25,7 @@ use crate::processor::stateful::ReplayScope;
 use crate::record::error::Chain;
 use crate::service::settings::{Settings, SettingsError};
 use crate::service::{self, ServiceError};
+use crate::streams::checkpoint::Recovery;
 
 /// The same exit codes as the CLI's.
 const USAGE_ERROR: u8 = 2;
@@ -133,7 +135,9 @@ async fn checked_replay(
     let truncated = truncated_sources(&processor, &driver)?.into_iter().map(|topic| {
         format!("the earliest records of `{topic}` were deleted: the rebuilt state will not include them")
     });
-    let warnings: Vec<String> = scope.warnings.iter().map(ToString::to_string).chain(truncated).collect();
+    let recreated = recreated_sources(&processor, &driver)?.into_iter().map(source_ids::replay_warning);
+    let declared = scope.warnings.iter().map(ToString::to_string);
+    let warnings: Vec<String> = declared.chain(truncated).chain(recreated).collect();
     for warning in &warnings {
         note(&format!("warning: {warning}"));
     }
@@ -162,6 +166,18 @@ fn truncated_sources(
         }
         Ok(truncated)
     })
+}
+
+/// The source topics that were recreated after the state had read them.
+fn recreated_sources(
+    processor: &Processor,
+    driver: &Driver<ReplayRequest>,
+) -> Result<BTreeSet<&'static str>, ServiceError> {
+    let Some(layout) = processor.layout() else { return Ok(BTreeSet::new()) };
+    // This names an input that does not exist.
+    driver.partitions(&layout.inputs)?;
+    let recreated = blocking(|| Recovery::new(layout, &driver.config, driver.service.shutdown())?.recreated_sources())?;
+    Ok(recreated.into_iter().map(|source| source.topic).collect())
 }
 
 fn note_target<O>(driver: &Driver<O>) -> Result<(), ServiceError> {

@@ -50,7 +50,7 @@ impl StateWriter {
     /// Writes the checkpoints that declare the state complete.
     pub(super) fn write_checkpoints(&self, checkpoints: &[CheckpointRecord]) -> Result<(), SendError> {
         checkpoints.iter().try_for_each(|CheckpointRecord { changelog, partition, key, value }| {
-            let (partition, value) = (Some(*partition), Some(value.as_slice()));
+            let (partition, value) = (Some(*partition), value.as_deref());
             self.write(StateRecord { topic: changelog, partition, key, value, timestamp: None })
         })
     }

@@ -11,7 +11,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use auth::kafka::ClientConfig;
-use rdkafka::error::KafkaResult;
+use rdkafka::error::{KafkaError, KafkaResult};
 use topology_codec::flow_record::{Conflict, Continuation, FlowRecord, History};
 
 use crate::client::config;
@@ -38,6 +38,7 @@ pub(crate) struct FlowCheck {
 struct Checked {
     record: Vec<u8>,
     new_sources: BTreeSet<String>,
+    last_changelogs: Option<BTreeSet<String>>,
 }
 
 impl FlowCheck {
@@ -52,7 +53,9 @@ impl FlowCheck {
         let mut backoff = Backoff::startup();
         while !service.shutdown().is_set() {
             let (check, config, shutdown) = (Arc::clone(self), config.clone(), service.shutdown().clone());
-            let result = tokio::task::spawn_blocking(move || check.conflict(&config, &shutdown)).await;
+            let run =
+                move || check.conflict(&config, &shutdown).map_err(|error| check.explain(&error, &config, &shutdown));
+            let result = tokio::task::spawn_blocking(run).await;
             match result.map_err(ServiceError::client)? {
                 Ok(None) => break,
                 Ok(Some(conflict)) => return Err(self.refusal(&conflict)),
@@ -68,13 +71,18 @@ impl FlowCheck {
     pub(crate) fn conflict(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Option<Conflict>> {
         let (reader, mut flow) = (HistoryReader::new(config, shutdown)?, self.declared.clone());
         (self.add_identities)(&mut flow);
-        let mut continuation = self.continuation(&flow, &reader, End::Stable)?;
+        let mut history = self.history(&flow, &reader, End::Stable)?;
+        let mut continuation = flow.continue_from(&history);
         if continuation.conflict.is_some() {
             // An open transaction can hide the record of a replay that has just resolved the conflict.
-            continuation = self.continuation(&flow, &reader, End::Written)?;
+            history = self.history(&flow, &reader, End::Written)?;
+            continuation = flow.continue_from(&history);
         }
         let Continuation { conflict, record, new_sources } = continuation;
-        self.checked.set(Checked { record: record.to_bytes(), new_sources }).ok();
+        let recorded = flow.changelogs_on_cluster().filter_map(|changelog| history.records.get(&changelog));
+        let last_changelogs =
+            recorded.max_by_key(|last| last.started).map(|last| last.changelogs_on_cluster().collect());
+        self.checked.set(Checked { record: record.to_bytes(), new_sources, last_changelogs }).ok();
         Ok(conflict)
     }
 
@@ -89,7 +97,23 @@ impl FlowCheck {
         self.checked.get().is_some_and(|checked| checked.new_sources.iter().any(is_it))
     }
 
-    fn continuation(&self, flow: &FlowRecord, reader: &HistoryReader, end: End) -> KafkaResult<Continuation> {
+    /// The changelogs of the last flow that has committed before the check; `None` if no own changelog records one.
+    pub(crate) fn last_changelogs(&self) -> Option<&BTreeSet<String>> {
+        self.checked.get()?.last_changelogs.as_ref()
+    }
+
+    /// Describes a failed check, and names the changelogs that it may have waited for. Blocks.
+    fn explain(&self, error: &KafkaError, config: &ClientConfig, shutdown: &Shutdown) -> String {
+        let mut offline = HistoryReader::new(config, shutdown).and_then(|reader| reader.offline()).unwrap_or_default();
+        let flow = &self.declared;
+        offline.retain(|topic| flow.is_other_changelog(topic) || flow.changelogs_on_cluster().any(|own| own == *topic));
+        if offline.is_empty() {
+            return error.to_string();
+        }
+        format!("partition 0 of `{}` has no leader, and may record such a flow", offline.join("`, `"))
+    }
+
+    fn history(&self, flow: &FlowRecord, reader: &HistoryReader, end: End) -> KafkaResult<History> {
         let records = reader.records(&Vec::from_iter(flow.changelogs_on_cluster()), end)?;
         let mut history = History { offsets: reader.offset_metadata(&self.inputs)?, records, now: now() };
         if flow.needs_other_changelogs(&history) {
@@ -97,7 +121,7 @@ impl FlowCheck {
             others.retain(|topic| flow.is_other_changelog(topic));
             history.records.extend(reader.records(&others, End::Stable)?);
         }
-        Ok(flow.continue_from(&history))
+        Ok(history)
     }
 
     fn refusal(&self, conflict: &Conflict) -> ServiceError {
@@ -111,5 +135,26 @@ impl FlowCheck {
 impl fmt::Debug for FlowCheck {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("FlowCheck").field("declared", &self.declared).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rdkafka::mocking::MockCluster;
+
+    use super::*;
+
+    #[test]
+    fn a_failed_check_names_the_changelog_that_is_offline() {
+        let cluster = MockCluster::new(1).unwrap();
+        for (topic, leader) in [("other-changelog", None), ("online-changelog", Some(1)), ("unrelated", None)] {
+            cluster.create_topic(topic, 1, 1).unwrap();
+            cluster.partition_leader(topic, 0, leader).unwrap();
+        }
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", cluster.bootstrap_servers()).set("group.id", "shop");
+        let check = FlowCheck::new(FlowRecord::default(), Vec::new(), Box::new(|_| {}));
+        let reason = check.explain(&KafkaError::Canceled, &config, &Shutdown::new());
+        assert!(reason.starts_with("partition 0 of `other-changelog` has no leader"), "{reason}");
     }
 }

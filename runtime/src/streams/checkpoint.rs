@@ -12,6 +12,7 @@
 //! * `earlier_flow`: rejects offsets that were committed by a flow with other stores.
 //! * `guard`: runs these checks in a service; `monitor` stops the service when a changelog is lost.
 //! * `rewrite`: the checkpoints for state that `replay` or `aggregates rebuild` has written.
+//! * `recreated_sources`: the sources whose deleted topic has contributed to the state.
 //! * `placement`: the partition count by which the state is distributed.
 //! * `loss`: the errors with which the service stops.
 
@@ -24,6 +25,7 @@ mod monitor;
 pub(crate) mod placement;
 mod probe;
 mod recovery;
+mod recreated_sources;
 mod rewrite;
 mod scan;
 mod task;
@@ -33,5 +35,6 @@ pub(crate) use format::{LogIdentity, STORE_KEY, is_reserved};
 pub(crate) use guard::CheckpointGuard;
 pub(crate) use loss::Repair;
 pub(crate) use recovery::{Layout, Recovery};
+pub(crate) use recreated_sources::RecreatedSource;
 pub(crate) use rewrite::{CheckpointRecord, Rewrite};
 pub(crate) use task::TaskCheckpoint;

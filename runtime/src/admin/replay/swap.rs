@@ -124,7 +124,8 @@ impl Replay<'_> {
             offsets.push((topic, partition, blocking(|| self.sources.end_of(topic, partition))?));
         }
         let rewrite = blocking(|| Rewrite::new(&self.recovery))?;
-        let (checkpoints, metadata) = (blocking(|| rewrite.at(&offsets))?, blocking(|| rewrite.metadata())?);
+        let (checkpoints, metadata) =
+            (blocking(|| rewrite.at(&offsets, &self.recreated))?, blocking(|| rewrite.metadata())?);
         transaction.open().map_err(not_replaced)?;
         let written = self.write_rows(writer, &checkpoints).map_err(not_replaced);
         let count = match written.and_then(|count| transaction.flush().map(|()| count).map_err(not_replaced)) {

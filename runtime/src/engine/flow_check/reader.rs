@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::metadata::MetadataPartition;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_codec::flow_record::{FlowRecord, TailSearch};
 
@@ -40,6 +41,7 @@ pub(super) struct HistoryReader {
 
 /// A range of partition 0 that is being read.
 struct RangeRead<'s> {
+    topic: &'s String,
     search: &'s mut TailSearch,
     offsets: Range<i64>,
     queue: PartitionQueue,
@@ -56,6 +58,16 @@ impl HistoryReader {
     pub(super) fn topics(&self) -> KafkaResult<Vec<String>> {
         let metadata = self.probe.fetch_metadata(None, REQUEST_TIMEOUT)?;
         Ok(metadata.topics().iter().map(|topic| topic.name().to_owned()).collect())
+    }
+
+    /// The topics whose partition 0 has no leader, in the order of their names.
+    pub(super) fn offline(&self) -> KafkaResult<Vec<String>> {
+        let metadata = self.probe.fetch_metadata(None, REQUEST_TIMEOUT)?;
+        let is_offline = |partition: &MetadataPartition| partition.id() == 0 && partition.leader() < 0;
+        let offline = metadata.topics().iter().filter(|topic| topic.partitions().iter().any(is_offline));
+        let mut names: Vec<String> = offline.map(|topic| topic.name().to_owned()).collect();
+        names.sort_unstable();
+        Ok(names)
     }
 
     /// The metadata of each offset that the group has committed in these topics.
@@ -104,15 +116,24 @@ impl HistoryReader {
             assigned.add_partition_offset(topic, 0, Offset::Offset(offsets.start))?;
             let queue = PartitionQueue::open(client, topic, 0);
             let queue = queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
-            reads.push(RangeRead { search, offsets, queue });
+            reads.push(RangeRead { topic, search, offsets, queue });
         }
         if reads.is_empty() {
             return Ok(false);
         }
         client.assign(&assigned)?;
+        let mut checked = Instant::now();
         while !reads.is_empty() {
             if self.shutdown.is_set() {
                 return Err(KafkaError::Canceled);
+            }
+            // The client reports no error while a partition has no leader.
+            if checked.elapsed() >= REQUEST_TIMEOUT {
+                let offline = self.offline().unwrap_or_default();
+                if reads.iter().any(|read| offline.contains(read.topic)) {
+                    return Err(KafkaError::MessageConsumption(RDKafkaErrorCode::LeaderNotAvailable));
+                }
+                checked = Instant::now();
             }
             client.poll(Duration::ZERO);
             reads.iter_mut().try_for_each(RangeRead::take_fetched)?;

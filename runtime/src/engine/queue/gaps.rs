@@ -31,8 +31,8 @@ impl GapReporter {
     pub(super) fn report_recreated(&self, read_up_to: i64) {
         let Self { topic, partition, task_context, .. } = self;
         let what = format!(
-            "`{topic}` was deleted and recreated since the last checkpoint; any records from offset {read_up_to} of \
-             the old {topic}[{partition}] were never read"
+            "`{topic}` was deleted and recreated since the last checkpoint; the old {topic}[{partition}] was read up \
+             to offset {read_up_to}, and it is unknown whether that was its end"
         );
         task_context.readiness.note_error(&what);
         tracing::warn!(topic, partition, "{what}");

@@ -55,6 +55,16 @@ impl ChangelogIds {
         self.0.iter().all(|entry| names.iter().any(|name| self.entry(name) == Some(*entry)))
     }
 
+    /// Whether every changelog in the list is also in `later`, with the same topic id.
+    pub(super) fn remain_in(&self, later: &Self) -> bool {
+        self.0.iter().all(|entry| later.0.contains(entry))
+    }
+
+    /// Whether both lists have `changelog`, with the same topic id.
+    pub(super) fn agree_on(&self, other: &Self, changelog: &str) -> bool {
+        self.entry(changelog).is_some_and(|entry| other.entry(changelog) == Some(entry))
+    }
+
     /// Whether the topic id of `changelog` differs in `later`.
     pub(super) fn is_recreated_in(&self, later: &Self, changelog: &str) -> bool {
         self.entry(changelog).zip(later.entry(changelog)).is_some_and(|(before, after)| before != after)

@@ -3,6 +3,7 @@
 //! The offset metadata usually decides this without a scan. But offsets expire, and tools and earlier releases
 //! overwrite their metadata, so the checkpoints in the changelogs are the fallback. All methods block.
 
+use std::collections::BTreeSet;
 use std::sync::PoisonError;
 
 use rdkafka::error::KafkaResult;
@@ -10,7 +11,7 @@ use rdkafka::topic_partition_list::Offset;
 use topology_codec::offset_metadata::RetiredChangelogs;
 
 use super::changelog_ids::ChangelogIds;
-use super::format::{InputOffset, differ};
+use super::format::{InputOffset, OffsetCheckpoint, differ};
 use super::recovery::{Recovered, Recovery};
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::librdkafka::TopicId;
@@ -61,7 +62,11 @@ impl Recovery {
             ChangelogIds::listed_in(&offsets[commit.index].metadata).is_none()
                 && commit.changelogs.iter().all(|flow| !flow.are_among(changelogs))
         };
-        if commits.iter().any(has_removed_store) {
+        // A partition retains the checkpoint of an earlier flow until its task commits. If the last flow lacked the store
+        // too, the removal was accepted then.
+        let is_accepted =
+            self.last_changelogs().is_some_and(|last| last.iter().all(|it| changelogs.contains(&it.as_str())));
+        if commits.iter().any(has_removed_store) && (!is_accepted || self.may_lack_checkpoint(ids, &commits, offsets)) {
             return Ok(Some(REMOVED_STORE.to_owned()));
         }
         commits.extend(offsets.iter().enumerate().filter_map(listed));
@@ -71,6 +76,51 @@ impl Recovery {
             }
         }
         Ok(None)
+    }
+
+    /// Finds a changelog that was recreated after a flow with the ids `before`, and whose state this flow needs.
+    ///
+    /// It is not needed if its stage was removed in between, because a stage that returns then starts with empty state.
+    /// Nor is it if an offset has the new id, which only a replay or an instance that has passed this check commits.
+    pub(super) fn lost_changelog(
+        &self,
+        (before, ids): (&ChangelogIds, &ChangelogIds),
+        offsets: &[GroupOffset],
+    ) -> Option<&'static str> {
+        let was_removed = |name: &str| match self.last_changelogs() {
+            Some(last) => !last.contains(name),
+            None => offsets.iter().any(|offset| before.is_retired(name, &offset.metadata)),
+        };
+        let is_in_use =
+            |name: &str| offsets.iter().any(|offset| ChangelogIds::split(&offset.metadata).1.agree_on(ids, name));
+        let mut recreated = self.layout.changelogs.iter().copied().filter(|name| before.is_recreated_in(ids, name));
+        recreated.find(|name| !was_removed(name) && !is_in_use(name))
+    }
+
+    /// Whether the last checkpoint of a partition may have been in a changelog that was removed or recreated: a flow with
+    /// such a changelog has announced the partition, and `commits` has no checkpoint of that flow or a later one.
+    pub(super) fn may_lack_checkpoint(
+        &self,
+        ids: &ChangelogIds,
+        commits: &[Recovered],
+        offsets: &[GroupOffset],
+    ) -> bool {
+        let is_missing = |input: &InputOffset, flow: &ChangelogIds| {
+            let is_same = |offset: &GroupOffset| offset.topic == input.topic && offset.partition == input.partition;
+            let Some(index) = offsets.iter().position(is_same) else { return false };
+            let is_found = |commit: &Recovered| {
+                commit.index == index && (commit.offset > input.offset || commit.changelogs.contains(flow))
+            };
+            input.offset > 0 && !offsets[index].has_checkpoint() && !commits.iter().any(is_found)
+        };
+        self.scan().announcements().any(|OffsetCheckpoint { inputs, flow, .. }| {
+            !flow.changelogs.remain_in(ids) && inputs.iter().any(|input| is_missing(input, &flow.changelogs))
+        })
+    }
+
+    /// The changelogs of the last flow that has committed, if one of this flow's changelogs records that.
+    fn last_changelogs(&self) -> Option<&BTreeSet<String>> {
+        self.layout.flow_check.as_ref()?.last_changelogs()
     }
 
     /// Whether a flow that lacked this changelog has committed an input offset past the changelog's own checkpoint.

@@ -137,7 +137,8 @@ impl CheckpointGuard {
     /// The changelogs in `written` receive the offset with every commit.
     ///
     /// If a later flow removes a stage, it stops writing to that stage's changelog. These records then still show which
-    /// input partitions the stage depends on. That commit also writes the flow record to all changelogs.
+    /// input partitions the stage depends on. That commit also writes the flow record and the id of the source to all
+    /// changelogs.
     pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
         if end.partition_state.has_committed() {
             return;
@@ -145,6 +146,9 @@ impl CheckpointGuard {
         for changelog in &self.recovery.layout.changelogs {
             if !written.contains(changelog) {
                 acks.broadcast(self.flow.announcement(InputOffset::of(end), changelog));
+            }
+            if let Some(record) = self.recovery.source_record(end.topic, end.topic_id, changelog) {
+                acks.broadcast(record);
             }
             self.record_flow(changelog, acks);
         }

@@ -101,14 +101,24 @@ impl Recovery {
     pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
-        let recreated = |before: &ChangelogIds| changelogs.iter().find(|name| before.is_recreated_in(ids, name));
-        if let Some(changelog) = offsets.iter().find_map(|offset| recreated(&ChangelogIds::split(&offset.metadata).1)) {
+        let lost = |before: &ChangelogIds| self.lost_changelog((before, ids), &offsets);
+        if let Some(changelog) = offsets.iter().find_map(|offset| lost(&ChangelogIds::split(&offset.metadata).1)) {
             return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
         }
         if let Err(error) = self.check_flow(ids, &offsets)? {
             return Ok(Err(error));
         }
-        for found in self.find(&offsets)? {
+        let commits = self.find(&offsets)?;
+        // Even if its state is not needed, a recreated changelog may have had the only copy of an offset.
+        let may_lack_checkpoint = self.may_lack_checkpoint(ids, &commits, &offsets);
+        let recreated = |before: &ChangelogIds| {
+            if may_lack_checkpoint {
+                changelogs.iter().copied().find(|name| before.is_recreated_in(ids, name))
+            } else {
+                lost(before)
+            }
+        };
+        for found in commits {
             // A repair adds a checkpoint for the same offset, so state is lost only if all checkpoints are outdated.
             let lost: Option<Vec<_>> = found.changelogs.iter().map(recreated).collect();
             if let Some(changelog) = lost.and_then(|lost| lost.first().copied()) {
@@ -208,7 +218,7 @@ impl Recovery {
         Ok(ChangelogIds::of(changelogs.iter().copied().zip(self.probe.ids(changelogs)?)))
     }
 
-    fn scan(&self) -> MutexGuard<'_, Scan> {
+    pub(super) fn scan(&self) -> MutexGuard<'_, Scan> {
         self.scan.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

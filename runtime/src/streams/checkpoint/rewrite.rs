@@ -8,6 +8,7 @@ use rdkafka::topic_partition_list::Offset;
 
 use super::format::{FlowSummary, InputOffset, LogIdentity, STORE_KEY, StoreSummary, flow_record, store_record};
 use super::recovery::Recovery;
+use super::recreated_sources::RecreatedSource;
 use super::task::loss;
 use crate::client::producer::{Broadcast, BroadcastContent};
 use crate::engine::offset_metadata::OffsetMetadata;
@@ -25,7 +26,8 @@ pub(crate) struct CheckpointRecord {
     pub(crate) changelog: &'static str,
     pub(crate) partition: i32,
     pub(crate) key: Vec<u8>,
-    pub(crate) value: Vec<u8>,
+    /// `None` for a tombstone.
+    pub(crate) value: Option<Vec<u8>>,
 }
 
 impl<'r> Rewrite<'r> {
@@ -51,8 +53,13 @@ impl<'r> Rewrite<'r> {
         Ok(self.logs.iter().any(|(tp, log)| loss(summary(*tp), *log, tp.1).is_some()))
     }
 
-    /// The checkpoint records for state that reflects its inputs up to `offsets`.
-    pub(crate) fn at(&self, offsets: &[(&str, i32, i64)]) -> KafkaResult<Vec<CheckpointRecord>> {
+    /// The checkpoint records for state that reflects its inputs up to `offsets`, and no deleted topic of a `recreated`
+    /// source.
+    pub(crate) fn at(
+        &self,
+        offsets: &[(&str, i32, i64)],
+        recreated: &[RecreatedSource],
+    ) -> KafkaResult<Vec<CheckpointRecord>> {
         let Recovery { layout, probe, .. } = self.recovery;
         let (ids, first) = (probe.ids(&layout.inputs)?, layout.changelogs[0]);
         let partitions =
@@ -68,7 +75,18 @@ impl<'r> Rewrite<'r> {
         });
         let stores = self.logs.iter().map(|(tp, log)| self.store_record(*tp, *log, &Vec::new()));
         let flows = layout.changelogs.iter().filter_map(|topic| Some(flow_record(topic, self.recovery.flow_record()?)));
-        Ok(stores.chain(inputs).chain(flows).filter_map(CheckpointRecord::of).collect())
+        let is_read = |topic: &str| offsets.iter().any(|(own, _, offset)| *own == topic && *offset > 0);
+        let sources = layout.inputs.iter().zip(&ids).filter(|(topic, _)| is_read(topic)).flat_map(|(topic, id)| {
+            layout.changelogs.iter().filter_map(|changelog| self.recovery.source_record(topic, Some(*id), changelog))
+        });
+        let tombstones = recreated.iter().map(|RecreatedSource { changelog, key, .. }| CheckpointRecord {
+            changelog,
+            partition: 0,
+            key: key.clone(),
+            value: None,
+        });
+        let records = stores.chain(inputs).chain(sources).chain(flows).filter_map(CheckpointRecord::of);
+        Ok(tombstones.chain(records).collect())
     }
 
     /// Checkpoint records that retain the input offsets of the existing checkpoints, if there are any.
@@ -99,6 +117,6 @@ impl<'r> Rewrite<'r> {
 impl CheckpointRecord {
     fn of(broadcast: Broadcast) -> Option<Self> {
         let BroadcastContent::Keyed { key, value } = broadcast.content else { return None };
-        Some(Self { changelog: broadcast.topic, partition: broadcast.partitions.start, key, value })
+        Some(Self { changelog: broadcast.topic, partition: broadcast.partitions.start, key, value: Some(value) })
     }
 }

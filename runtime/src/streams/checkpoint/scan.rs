@@ -51,15 +51,23 @@ impl Scan {
     /// The checkpoints that this release can read. An announcement is behind the state, and remains after the flow has
     /// stopped reading its input. So announcements are included only if nothing else shows that a flow has run.
     pub(super) fn checkpoints(&self) -> Vec<OffsetCheckpoint> {
-        let read = |announced: bool| {
-            let chosen = self.checkpoints.iter().filter(move |((_, key), _)| is_announcement(key) == announced);
-            chosen.filter_map(|(_, value)| OffsetCheckpoint::read(value).ok())
-        };
-        let mut checkpoints: Vec<OffsetCheckpoint> = read(false).collect();
+        let current = self.checkpoints.iter().filter(|((_, key), _)| !is_announcement(key));
+        let mut checkpoints: Vec<_> = current.filter_map(|(_, value)| OffsetCheckpoint::read(value).ok()).collect();
         if checkpoints.iter().flat_map(|checkpoint| &checkpoint.inputs).all(|input| input.offset == 0) {
-            checkpoints.extend(read(true));
+            checkpoints.extend(self.announcements());
         }
         checkpoints
+    }
+
+    pub(super) fn announcements(&self) -> impl Iterator<Item = OffsetCheckpoint> {
+        let announced = self.checkpoints.iter().filter(|((_, key), _)| is_announcement(key));
+        announced.filter_map(|(_, value)| OffsetCheckpoint::read(value).ok())
+    }
+
+    /// The keys with the prefix of checkpoints that have a value, each with its changelog.
+    pub(super) fn reserved_keys(&self) -> impl Iterator<Item = (&'static str, &[u8])> {
+        let live = self.checkpoints.iter().filter(|(_, value)| !value.is_empty());
+        live.map(|(((changelog, _), key), _)| (*changelog, key.as_slice()))
     }
 
     /// The input offsets in the checkpoints of one changelog.

@@ -1,0 +1,47 @@
+//! Finds the sources that were recreated after a processor had read them, from their [ids](codec::source_ids).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use codec::source_ids;
+use records::partitions::{Bounds, PartitionId};
+use records::read::Range;
+use records::{Reader, Record};
+use topology::Topology;
+use topology::ir::Service;
+
+use crate::context::ClusterContext;
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// The sources whose earlier topic has contributed to the state. Reads all of partition 0 of each changelog.
+pub(super) fn find(
+    context: &ClusterContext,
+    topology: &Topology,
+    service: &Service,
+) -> Result<BTreeSet<String>, Failure> {
+    let mut partitions: Vec<PartitionId> = Vec::new();
+    for topic in topology.flow_topics(service).iter().filter(|topic| topic.role.is_changelog()) {
+        partitions.extend(context.client.of(topic.name.as_str())?.map(|_| (topic.name.to_string(), 0)));
+    }
+    if partitions.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let whole =
+        |(partition, bounds): (PartitionId, Bounds)| (partition, Range { from: bounds.first, to: Some(bounds.end) });
+    let ranges: BTreeMap<PartitionId, Range> = context.client.bounds(&partitions)?.into_iter().map(whole).collect();
+    let sources: BTreeSet<String> =
+        service.reads_as_group().map(|topic| topology[topic.value].name.to_string()).collect();
+    interrupt::block_on(async {
+        let topics = provision::observe::placement(&context.connection, &sources).await?.topics;
+        let current = |topic: &str| u128::from_str_radix(topics.get(topic)?.id.as_deref()?, 16).ok();
+        let (mut reader, mut recreated) = (Reader::open(&context.cluster, ranges)?, BTreeSet::new());
+        while let Some(Record { key, value, place, .. }) = reader.next().await? {
+            let Some((topic, id)) = key.as_deref().and_then(source_ids::parse_key) else { continue };
+            if sources.contains(topic) && current(topic).is_some_and(|current| current != id) {
+                let entry = (topic.to_owned(), id, place.topic);
+                _ = if value.is_some() { recreated.insert(entry) } else { recreated.remove(&entry) };
+            }
+        }
+        Ok(recreated.into_iter().map(|(topic, ..)| topic).collect())
+    })
+}
