@@ -3,27 +3,30 @@
 //! The identity of a store protects that store, and the [offset metadata](crate::offset_metadata) protects the inputs
 //! that a flow still reads. Neither covers an edit that replaces the sources, the group or the writer of a topic, or
 //! that spans several processors. A changelog outlives all of these, so it records the flow and its place in the
-//! manifest. `lint --against`, `plan` and the service all call [`FlowRecord::conflict`] to compare two flows.
+//! manifest. `lint --against`, `plan` and the service all call [`FlowRecord::conflicts`] to compare two flows.
 //!
 //! All names are those of the manifest, without the prefix of the environment.
 //!
 //! * `format`: the lines of a record.
 //! * `graph`: follows records from topic to topic.
 //! * `conflict`: compares a flow with earlier ones.
+//! * `repeat`: finds records that would reach a store twice.
 //! * `history`: finds the earlier flows among the offsets and records of a cluster.
 //! * `search`: finds the last record in a changelog.
 
 mod format;
 mod graph;
 mod conflict;
+mod repeat;
 mod history;
 mod search;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use conflict::{Conflict, SourceSwitch};
+pub use conflict::Conflict;
 pub use graph::TopicGraph;
 pub use history::{Continuation, History};
+pub use repeat::Repeat;
 pub use search::TailSearch;
 
 use crate::offset_metadata::PendingResults;
@@ -71,6 +74,12 @@ pub struct FlowRecord {
     pub started: i64,
     /// The sources of its earlier flows. The group may still have offsets in them.
     pub former_sources: BTreeSet<String>,
+    /// The stage sources of its earlier flows, since the state was last rebuilt.
+    pub former_stage_sources: BTreeSet<(String, String)>,
+    /// The links of its earlier flows. Their records remain in their output topics.
+    pub former_links: BTreeSet<Link>,
+    /// Those of its links that [repeat](Repeat) records unless their group starts after them.
+    pub repeating_links: BTreeSet<Link>,
     /// The holders that were removed together with their sink, each with the time of the removal.
     pub removed_holders: BTreeMap<(String, String), i64>,
     /// The groups that were reset after the changelog was abandoned, and may therefore ignore this record.
@@ -105,12 +114,8 @@ impl FlowRecord {
 
     /// Tells the user how to start this flow despite a [`Conflict`].
     pub fn remedy(&self, conflict: &Conflict) -> String {
-        let service = &self.service;
         match conflict {
-            Conflict::Repeated(SourceSwitch { to, .. }) => format!(
-                "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds the state \
-                 from `{to}`. `topology processors reset {service}` does so too, but repeats earlier results"
-            ),
+            Conflict::Repeated(repeat) => repeat.remedy(self),
             _ => self.pending().remedy(),
         }
     }
@@ -136,11 +141,15 @@ impl FlowRecord {
         let names = |topics: &BTreeSet<String>| topics.iter().map(name).collect();
         let held = |(topic, holder): &(String, String)| (name(topic), holder.clone());
         let link = |link: &Link| Link { input: name(&link.input), output: name(&link.output), ..link.clone() };
+        let read = |(stage, topic): &(String, String)| (stage.clone(), name(topic));
         Self {
             sources: names(&earlier.sources),
             sinks: names(&earlier.sinks),
             holders: earlier.holders.iter().map(held).collect(),
-            stage_sources: earlier.stage_sources.iter().map(|(stage, topic)| (stage.clone(), name(topic))).collect(),
+            stage_sources: earlier.stage_sources.iter().map(read).collect(),
+            former_stage_sources: earlier.former_stage_sources.iter().map(read).collect(),
+            former_links: earlier.former_links.iter().map(link).collect(),
+            repeating_links: earlier.repeating_links.iter().map(link).collect(),
             links: earlier.links.iter().map(link).collect(),
             former_sources: names(&earlier.former_sources),
             removed_holders: earlier.removed_holders.iter().map(|(holder, time)| (held(holder), *time)).collect(),

@@ -44,6 +44,8 @@ type Declaration = (&'static str, String);
 enum Remedy {
     Replay,
     Reset,
+    /// Moves the offsets in this topic to its end.
+    Skip(&'static str),
 }
 
 /// A project in a Git repository, and its cluster.
@@ -165,6 +167,7 @@ impl Shop {
         let command = match remedy {
             Remedy::Replay => format!("topology replay {name}"),
             Remedy::Reset => format!("topology processors reset {name}"),
+            Remedy::Skip(topic) => format!("topology offsets reset {name} --topic {topic} --to latest"),
         };
         for arguments in [&["plan"][..], &["apply", "--yes"]] {
             let output = self.run(arguments).expect_code(1).stderr;
@@ -181,6 +184,9 @@ impl Shop {
                 assert_eq!(replay.wait_exit(), 0, "{}", replay.final_output());
             }
             Remedy::Reset => drop(self.run(&["processors", "reset", name, "--yes"]).expect_code(0)),
+            Remedy::Skip(topic) => {
+                self.run(&["offsets", "reset", name, "--topic", topic, "--to", "latest"]).expect_code(0);
+            }
         }
         self.declare(processors, "");
         self.run(&["plan"]).expect_code(0);
@@ -260,4 +266,27 @@ pub(crate) fn a_count_can_switch_to_other_records_but_not_to_a_copy() {
     let new = [processor("p", "y", COUNT, "x"), copier];
     shop.expect_refusal(&new, ("p", "would process records twice"), &Remedy::Replay);
     assert_eq!(usize::try_from(shop.last_count()), Ok(admin::committed_pairs(&shop.cluster, "y").len()));
+}
+
+pub(crate) fn a_count_cannot_reach_a_copy_in_two_edits() {
+    let [first, other, copy] =
+        ["a", "b", "y"].map(|source| [processor("p", source, COUNT, "x"), processor("q", "a", COPY, "y")]);
+    let shop = Shop::after(&first);
+    shop.deploy(&other);
+    shop.declare(&copy, "");
+    shop.expect_refusal_on_cluster(&copy, ("p", "repeats records of `a`"), &Remedy::Replay);
+}
+
+pub(crate) fn an_upstream_processor_cannot_write_counted_records_again() {
+    let (copier, count) = (processor("q", "a", COPY, "y"), processor("p", "y", COUNT, "x"));
+    let shop = Shop::after(&[copier.clone(), count.clone()]);
+    let new = [with(copier, "    group: fresh\n"), count];
+    // The processor with the state is not refused, and its new record does not hide the edit.
+    shop.declare(&new, "");
+    shop.process_record("p");
+    shop.expect_refusal(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("a"));
+    shop.process_record("p");
+    shop.run(&["plan"]).expect_code(0);
+    // Two records were written to `a`, and three to `y`.
+    assert_eq!(shop.last_count(), 5);
 }

@@ -156,6 +156,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_sink_cannot_move_even_after_its_processor_has_dropped_it,
         held_back_results_cannot_be_rerouted,
         a_count_can_switch_to_other_records_but_not_to_a_copy,
+        a_count_cannot_reach_a_copy_in_two_edits,
+        an_upstream_processor_cannot_write_counted_records_again,
     }
     evolution as "evolution::" {
         a_rolling_upgrade_converts_state_on_apache_kafka,

@@ -1,12 +1,12 @@
 //! Decides whether a flow can follow the earlier flows of its manifest.
 //!
 //! Pending results must reach their topics for as long as any processor writes those topics, and no record may reach a
-//! store twice. A source that is only added is accepted: a fresh computation would also read both topics.
+//! store [twice](super::repeat).
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{FlowRecord, Link, TopicGraph};
+use super::{FlowRecord, Repeat, TopicGraph};
 use crate::offset_metadata::{PendingResults, RetiredChangelogs, rows_of};
 #[cfg(feature = "admin")]
 use crate::state_identity::StateIdentity;
@@ -26,55 +26,32 @@ pub enum Conflict {
         reason: String,
     },
     /// A stage would process records twice.
-    Repeated(SourceSwitch),
+    Repeated(Repeat),
     /// This changelog belongs to a stage that was removed and has returned.
     Outdated(String),
     /// A store was removed, and the offsets have expired. Its changelog may have the only copy of some of them.
     LostCheckpoint,
 }
 
-/// A stateful stage that no longer reads one topic, and instead reads another whose records have the same origin.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SourceSwitch {
-    /// The stage.
-    pub stage: String,
-    /// Its earlier source.
-    pub from: String,
-    /// Its new source.
-    pub to: String,
-    /// A topic that the records of both come from.
-    pub origin: String,
-}
-
 impl FlowRecord {
-    /// Why this flow cannot start; `None` if it can. `earlier` is the last flow of its group, unless the group is new.
-    /// `others` are the last flows of other groups.
-    pub fn conflict(&self, earlier: Option<&Self>, others: &[&Self]) -> Option<Conflict> {
+    /// Why this flow cannot start. `earlier` is the last flow of its group, unless the group is new. `others` are the
+    /// last flows of other groups. `written` is the result of [`repeats_for`](Self::repeats_for) for all last flows.
+    pub fn conflicts(&self, earlier: Option<&Self>, others: &[&Self], written: Vec<Repeat>) -> Vec<Conflict> {
         let earlier = earlier.map(|earlier| self.with_current_names(earlier));
-        let own = earlier.as_ref().and_then(|earlier| self.conflict_in_group(earlier));
-        own.or_else(|| self.takeover(earlier.as_ref(), others))
+        let loss = earlier.as_ref().and_then(|earlier| self.loss_in_group(earlier));
+        let mut found = Vec::from_iter(loss.or_else(|| self.takeover(earlier.as_ref(), others)));
+        let own = earlier.iter().flat_map(|earlier| self.repeats_since(earlier)).filter(|repeat| repeat.link.is_none());
+        let mut repeats: Vec<Repeat> = own.chain(written).collect();
+        // The remedy depends only on the topic, so one repeat for each is enough.
+        repeats.sort_by_key(|repeat| (repeat.topic.clone(), repeat.link.is_some(), !repeat.is_certain));
+        repeats.dedup_by_key(|repeat| (repeat.topic.clone(), repeat.link.is_some()));
+        found.extend(repeats.into_iter().map(Conflict::Repeated));
+        found
     }
 
-    /// A new source that `start: latest` protects only if it is filled before this flow starts.
-    pub fn racing_source(&self, earlier: &Self) -> Option<SourceSwitch> {
-        let earlier = self.with_current_names(earlier);
-        let before = TopicGraph::upstream(&earlier.links);
-        let is_unfilled = |switch: &SourceSwitch| {
-            before.reachable([switch.to.as_str()]).is_disjoint(&before.reachable([switch.from.as_str()]))
-        };
-        self.switches(&earlier).into_iter().filter(|_| self.starts_at_end).find(is_unfilled)
-    }
-
-    fn conflict_in_group(&self, earlier: &Self) -> Option<Conflict> {
-        if let Some(reason) = self.pending().stranded_among(pairs(&earlier.holders)) {
-            return Some(Conflict::Stranded(reason));
-        }
-        if let Some(reason) = self.chained().stranded_among(pairs(&earlier.chained().holders)) {
-            return Some(Conflict::Rerouted(reason));
-        }
-        // `start: latest` does not apply to a topic in which the group has offsets.
-        let is_read = |switch: &SourceSwitch| !self.starts_at_end || earlier.former_sources.contains(&switch.to);
-        self.switches(earlier).into_iter().find(is_read).map(Conflict::Repeated)
+    fn loss_in_group(&self, earlier: &Self) -> Option<Conflict> {
+        let stranded = self.pending().stranded_among(pairs(&earlier.holders)).map(Conflict::Stranded);
+        stranded.or_else(|| self.chained().stranded_among(pairs(&earlier.chained().holders)).map(Conflict::Rerouted))
     }
 
     /// The sinks and the buffering stages, extended to the topics that other processors derive from those sinks. Output
@@ -87,27 +64,6 @@ impl FlowRecord {
             holders.extend(downstream.reachable([topic]).into_iter().map(|it| (it.to_owned(), holder.to_owned())));
         }
         PendingResults { outputs: outputs.into_iter().map(str::to_owned).collect(), holders, ..Default::default() }
-    }
-
-    fn switches(&self, earlier: &Self) -> Vec<SourceSwitch> {
-        // A new link passes on the existing records of its input only if it reads that topic from the beginning.
-        let backfills = self.links.iter().filter(|link| {
-            let has_offsets = |known: &Link| (&known.group, &known.input) == (&link.group, &link.input);
-            !link.starts_at_end && !earlier.links.iter().any(has_offsets)
-        });
-        let mut found = Vec::new();
-        let after = TopicGraph::upstream(earlier.links.iter().chain(backfills));
-        let before = TopicGraph::upstream(&earlier.links);
-        for (stage, from) in earlier.stage_sources.difference(&self.stage_sources) {
-            let processed = before.reachable([from.as_str()]);
-            for (_, to) in self.stage_sources.iter().filter(|(own, to)| own == stage && !earlier.sources.contains(to)) {
-                if let Some(origin) = after.reachable([to.as_str()]).intersection(&processed).next() {
-                    let (stage, from, to) = (stage.clone(), from.clone(), to.clone());
-                    found.push(SourceSwitch { stage, from, to, origin: (*origin).to_owned() });
-                }
-            }
-        }
-        found
     }
 
     fn takeover(&self, earlier: Option<&Self>, others: &[&Self]) -> Option<Conflict> {
@@ -164,6 +120,11 @@ impl FlowRecord {
 }
 
 impl Conflict {
+    /// Whether the results would be wrong in any case. Only then does the service refuse, because it ignores `allow`.
+    pub fn is_certain(&self) -> bool {
+        !matches!(self, Self::Repeated(Repeat { is_certain: false, .. }))
+    }
+
     /// What the processor would do if it started, as a predicate.
     pub fn consequence(&self) -> &'static str {
         if matches!(self, Self::Repeated(_)) { "would process records twice" } else { "would lose results" }
@@ -175,11 +136,7 @@ impl fmt::Display for Conflict {
         match self {
             Self::Stranded(reason) | Self::Rerouted(reason) => f.write_str(reason),
             Self::TakenOver { group, reason } => write!(f, "it takes over a sink of group `{group}`, and {reason}"),
-            Self::Repeated(SourceSwitch { stage, from, to, origin }) => write!(
-                f,
-                "the source of stage `{stage}` changes from topic `{from}` to `{to}`, which repeats records of `{origin}` that its \
-                 state already includes"
-            ),
+            Self::Repeated(repeat) => repeat.fmt(f),
             Self::Outdated(changelog) => f.write_str(&RetiredChangelogs::reason(changelog)),
             Self::LostCheckpoint => f.write_str(
                 "the flow no longer has a state store of its last checkpoint, and the group's offsets have expired or were reset",

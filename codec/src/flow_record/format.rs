@@ -31,7 +31,9 @@ impl FlowRecord {
         ] {
             lines.extend(names.iter().map(|name| format!("{keyword} {name}")));
         }
-        for (keyword, pairs) in [("holder", &self.holders), ("stage", &self.stage_sources)] {
+        for (keyword, pairs) in
+            [("holder", &self.holders), ("stage", &self.stage_sources), ("former-stage", &self.former_stage_sources)]
+        {
             lines.extend(pairs.iter().map(|(first, second)| format!("{keyword} {first} {second}")));
         }
         for (keyword, pairs) in [("renamed", &self.renames), ("deletions", &self.deletions)] {
@@ -40,8 +42,12 @@ impl FlowRecord {
         for ((topic, holder), time) in &self.removed_holders {
             lines.push(format!("removed-holder {time} {topic} {holder}"));
         }
-        for Link { input, output, group, starts_at_end } in &self.links {
-            lines.push(format!("link {input} {output} {} {group}", start(*starts_at_end)));
+        for (keyword, links) in
+            [("link", &self.links), ("former-link", &self.former_links), ("repeating-link", &self.repeating_links)]
+        {
+            for Link { input, output, group, starts_at_end } in links {
+                lines.push(format!("{keyword} {input} {output} {} {group}", start(*starts_at_end)));
+            }
         }
         lines
     }
@@ -59,7 +65,7 @@ impl FlowRecord {
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut lines = self.to_lines();
         if lines.iter().map(String::len).sum::<usize>() > MAX_LENGTH {
-            lines.truncate(lines.len() - self.links.len());
+            lines.truncate(lines.len() - self.links.len() - self.former_links.len() - self.repeating_links.len());
         }
         [HEADER, &lines.join("\n")].concat().into_bytes()
     }
@@ -72,6 +78,12 @@ impl FlowRecord {
     /// Returns `None` if the line is not understood.
     fn add_line(&mut self, line: &str) -> Option<()> {
         let split = |text: &str| text.split_once(' ').map(|(first, rest)| (first.to_owned(), rest.to_owned()));
+        let link = |text: &str| {
+            let (input, rest) = split(text)?;
+            let (output, rest) = split(&rest)?;
+            let (start, group) = split(&rest)?;
+            Some(Link { input, output, group, starts_at_end: start == "latest" })
+        };
         let (keyword, rest) = split(line)?;
         match keyword.as_str() {
             "topology" => self.topology = rest,
@@ -87,18 +99,16 @@ impl FlowRecord {
             "reset" => self.reset_groups.extend([rest]),
             "holder" => self.holders.extend(split(&rest)),
             "stage" => self.stage_sources.extend(split(&rest)),
+            "former-stage" => self.former_stage_sources.extend(split(&rest)),
             "renamed" => self.renames.extend(split(&rest)),
             "deletions" => self.deletions.extend(split(&rest)),
             "removed-holder" => {
                 let (time, holder) = split(&rest)?;
                 self.removed_holders.insert(split(&holder)?, time.parse().ok()?);
             }
-            "link" => {
-                let (input, rest) = split(&rest)?;
-                let (output, rest) = split(&rest)?;
-                let (start, group) = split(&rest)?;
-                self.links.insert(Link { input, output, group, starts_at_end: start == "latest" });
-            }
+            "link" => self.links.extend(link(&rest)),
+            "former-link" => self.former_links.extend(link(&rest)),
+            "repeating-link" => self.repeating_links.extend(link(&rest)),
             _ => return None,
         }
         Some(())

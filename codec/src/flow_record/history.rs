@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord};
+use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord, Link, Repeat};
 use crate::offset_metadata::{CHANGELOGS_LABEL, MAX_CHANGELOG_IDS, hash, ids_after, sinks};
 
 /// How long a record lists a holder that was removed together with its sink: 7 days, in milliseconds. A processor that
@@ -16,8 +16,10 @@ const REMOVED_HOLDER_RETENTION: i64 = 7 * 24 * 60 * 60 * 1000;
 /// What a cluster has recorded about earlier flows.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    /// The metadata of each committed offset in the processor's current inputs.
-    pub offsets: Vec<String>,
+    /// The topic and the metadata of each committed offset in the processor's current inputs.
+    pub offsets: Vec<(String, String)>,
+    /// The present flows of the manifest, by group. A service does not know them.
+    pub declared: BTreeMap<String, FlowRecord>,
     /// The last flow record of each changelog that was searched, by the changelog's name on the cluster.
     pub records: BTreeMap<String, FlowRecord>,
     /// The current time, in milliseconds since the Unix epoch.
@@ -28,7 +30,7 @@ pub struct History {
 #[derive(Clone, Debug)]
 pub struct Continuation {
     /// Why it must not start.
-    pub conflict: Option<Conflict>,
+    pub conflicts: Vec<Conflict>,
     /// The record to write from now on.
     pub record: FlowRecord,
     /// The sources that the state of the group is known not to include.
@@ -54,7 +56,15 @@ impl FlowRecord {
         if self.own_record(history).is_none() && self.may_have_abandoned_stores(history) {
             return true;
         }
-        self.predecessor(history).is_none_or(|earlier| !self.sinks.is_subset(&earlier.sinks))
+        let may_repeat = |own: &Link| {
+            let is_new = self.own_record(history).map_or_else(
+                || self.metadata_in(&own.input, history).is_empty(),
+                |record| !own.is_in(&self.with_current_names(record).links),
+            );
+            is_new && self.links.iter().any(|link| link.input == own.output)
+        };
+        self.own_links().any(may_repeat)
+            || self.predecessor(history).is_none_or(|earlier| !self.sinks.is_subset(&earlier.sinks))
     }
 
     /// Compares this flow with the flows that have run before.
@@ -67,9 +77,11 @@ impl FlowRecord {
                 others.insert(&other.group, Self { removed_holders, ..other.clone() });
             }
         }
-        let conflict = self.conflict(earlier.as_ref(), &Vec::from_iter(others.values()));
-        let conflict = conflict.or_else(|| self.store_conflict(history));
+        let written = others.values().flat_map(|reader| self.written_repeats(reader, history)).collect();
+        let mut conflicts = self.conflicts(earlier.as_ref(), &Vec::from_iter(others.values()), written);
+        conflicts.extend(self.store_conflict(history));
         let earlier = earlier.unwrap_or_default();
+        let with_paths = self.with_paths_of(&earlier);
         let (mut removed_holders, read) = (earlier.removed_holders, &earlier.sources | &earlier.former_sources);
         let held = earlier.holders.into_iter().filter(|(topic, _)| earlier.sinks.contains(topic));
         removed_holders.extend(held.map(|holder| (holder, history.now)));
@@ -79,10 +91,66 @@ impl FlowRecord {
             started: history.now.max(earlier.started.saturating_add(1)),
             former_sources: &read - &self.sources,
             removed_holders: unexpired(&removed_holders, history.now),
-            ..self.clone()
+            ..with_paths
         };
         let new_sources = if self.own_record(history).is_some() { &self.sources - &read } else { BTreeSet::new() };
-        Continuation { conflict, record, new_sources }
+        Continuation { conflicts, record, new_sources }
+    }
+
+    /// This flow, with the paths over which records have reached its stores in `earlier` and before.
+    fn with_paths_of(&self, earlier: &Self) -> Self {
+        let mut former_stage_sources = &(&earlier.stage_sources | &earlier.former_stage_sources) - &self.stage_sources;
+        former_stage_sources.retain(|(stage, _)| self.stage_sources.iter().any(|(own, _)| own == stage));
+        let mut former_links = &earlier.links | &earlier.former_links;
+        former_links.retain(|link| !link.is_in(&self.links));
+        let mut repeating_links = earlier.repeating_links.clone();
+        repeating_links.retain(|link| link.is_in(&self.links));
+        repeating_links.extend(self.repeats_since(earlier).into_iter().filter_map(|repeat| repeat.link));
+        Self { former_stage_sources, former_links, repeating_links, ..self.clone() }
+    }
+
+    /// The repeats that this flow would write for `reader`, from where its group would start.
+    fn written_repeats(&self, reader: &Self, history: &History) -> Vec<Repeat> {
+        let declared = history.declared.get(&reader.group);
+        if reader.reset_groups.contains(&reader.group) || (declared.is_none() && !history.declared.is_empty()) {
+            return Vec::new();
+        }
+        let own = self.own_record(history).map(|own| self.with_current_names(own)).unwrap_or_default();
+        let known = self.with_current_names(reader);
+        let is_ahead = |repeat: &mut Repeat| {
+            let Some(link) = repeat.link.as_ref().filter(|link| !link.is_in(&own.links)) else { return false };
+            let offsets = self.metadata_in(&link.input, history);
+            if offsets.is_empty() {
+                return true;
+            }
+            // A tool has chosen the offsets.
+            if !offsets.iter().all(|metadata| describes_flow(metadata)) {
+                return false;
+            }
+            repeat.is_certain &= own.former_sources.contains(&link.input);
+            // The offsets are those of the new link, unless the group has read the topic for another purpose.
+            let lists_output = |metadata: &&str| {
+                sinks::listed_in(metadata).is_some_and(|list| list.contains(&hash(link.output.as_bytes())))
+            };
+            let is_other_purpose = if link.shares_offsets_with(&known.links) {
+                !offsets.iter().any(lists_output)
+            } else {
+                link.shares_offsets_with(&known.former_links)
+            };
+            repeat.is_certain || (is_other_purpose && !link.is_in(&known.links))
+        };
+        let mut found = self.repeats_for(reader, declared);
+        found.retain_mut(is_ahead);
+        found
+    }
+
+    /// The metadata of the group's offsets in a declared topic, which has no prefix if it is external.
+    fn metadata_in<'h>(&self, topic: &str, history: &'h History) -> Vec<&'h str> {
+        let is_topic = |name: &str| name == topic || self.renames.get(name).is_some_and(|current| current == topic);
+        let offsets = history.offsets.iter();
+        let offsets =
+            offsets.filter(|(name, _)| is_topic(name) || name.strip_prefix(&self.prefix).is_some_and(is_topic));
+        offsets.map(|(_, metadata)| metadata.as_str()).collect()
     }
 
     /// The last flow of this group, as far as it is known; `None` if the group is new.
@@ -94,7 +162,8 @@ impl FlowRecord {
         if let Some(record) = self.own_record(history).or_else(abandoned) {
             return Some(self.with_current_names(record));
         }
-        let lists: Vec<Vec<u32>> = history.offsets.iter().filter_map(|metadata| sinks::listed_in(metadata)).collect();
+        let lists: Vec<Vec<u32>> =
+            history.offsets.iter().filter_map(|(_, metadata)| sinks::listed_in(metadata)).collect();
         let is_listed = |name: &String| lists.iter().any(|list| list.contains(&hash(name.as_bytes())));
         let was_written = |sink: &&String| {
             let mut earlier_names = self.renames.iter().filter(|(_, current)| current == sink);
@@ -117,15 +186,14 @@ impl FlowRecord {
     /// Whether every offset, if there is any, was committed with a store that this flow lacks.
     fn may_have_abandoned_stores(&self, history: &History) -> bool {
         let own: Vec<u32> = self.changelogs_on_cluster().map(|name| hash(name.as_bytes())).collect();
-        history.offsets.iter().all(|metadata| changelogs_in(metadata).any(|listed| !own.contains(&listed)))
+        history.offsets.iter().all(|(_, metadata)| changelogs_in(metadata).any(|listed| !own.contains(&listed)))
     }
 
     /// Finds a store that has missed records, or a removed store whose checkpoint is needed.
     fn store_conflict(&self, history: &History) -> Option<Conflict> {
         let last = self.own_record(history)?;
-        let describes_flow =
-            |metadata: &&String| changelogs_in(metadata).next().is_some() || sinks::listed_in(metadata).is_some();
-        let offsets: Vec<&String> = history.offsets.iter().filter(describes_flow).collect();
+        let offsets = history.offsets.iter().map(|(_, metadata)| metadata);
+        let offsets: Vec<&String> = offsets.filter(|metadata| describes_flow(metadata)).collect();
         let is_current = |name: &String| {
             let may_list = |metadata: &&String| {
                 let listed: Vec<u32> = changelogs_in(metadata).collect();
@@ -141,6 +209,11 @@ impl FlowRecord {
         let needs_checkpoint = offsets.is_empty() && !self.with_current_names(last).sources.is_disjoint(&self.sources);
         (needs_checkpoint && !last.changelogs.is_subset(&self.changelogs)).then_some(Conflict::LostCheckpoint)
     }
+}
+
+/// Whether an offset was committed by a flow, and not by a tool or an earlier release.
+fn describes_flow(metadata: &str) -> bool {
+    changelogs_in(metadata).next().is_some() || sinks::listed_in(metadata).is_some()
 }
 
 /// The hashes of the names of the changelogs with which an offset was committed.

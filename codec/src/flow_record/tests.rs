@@ -40,20 +40,43 @@ fn after(flows: &[&FlowRecord]) -> History {
     history
 }
 
+/// The first conflict, if each offset in the first source has this metadata.
 fn conflict(flow: &FlowRecord, history: &History, offsets: &[&str]) -> Option<Conflict> {
-    let history = History { offsets: offsets.iter().map(ToString::to_string).collect(), ..history.clone() };
+    let offset = |metadata: &&str| (flow.sources.first().cloned().unwrap_or_default(), (*metadata).to_owned());
+    let history = History { offsets: offsets.iter().map(offset).collect(), ..history.clone() };
     let mut own = history.clone();
     own.records.retain(|name, _| !flow.is_other_changelog(name));
-    let found = flow.continue_from(&history).conflict;
-    assert!(flow.needs_other_changelogs(&own) || found == flow.continue_from(&own).conflict);
-    found
+    let [found, without_others] = [&history, &own].map(|history| flow.continue_from(history).conflicts);
+    let certain = |conflicts: &[Conflict]| conflicts.iter().filter(|conflict| conflict.is_certain()).count();
+    assert!(flow.needs_other_changelogs(&own) || certain(&found) == certain(&without_others));
+    found.into_iter().next()
+}
+
+/// Whether the first conflict is a certain repeat or a possible one; `None` without a conflict.
+fn repeats(flow: &FlowRecord, history: &History, offsets: &[&str]) -> Option<bool> {
+    let found = conflict(flow, history, offsets)?;
+    assert!(matches!(found, Conflict::Repeated(_)), "{found}");
+    Some(found.is_certain())
+}
+
+/// A flow in `group` of a manifest with these links, each written as `input output group`. Group `p` is stateful.
+fn among(group: &str, links: &[&str]) -> FlowRecord {
+    let mut lines = Vec::new();
+    for link in links {
+        let [input, output, owner] = link.split(' ').collect::<Vec<_>>()[..] else { panic!("{link}") };
+        lines.push(format!("link {input} {output} earliest {owner}"));
+        lines.extend((owner == group).then(|| format!("source {input};sink {output}")));
+        lines.extend((owner == group && group == "p").then(|| format!("stage n {input};changelog p-n-changelog")));
+    }
+    flow(group, &lines.join(";"))
 }
 
 #[test]
 fn format_1_stays_readable() {
     let text = "flow 1\ntopology shop\nservice p\ngroup g\nstart latest\nprefix dev-\nstarted 5\nsource a\nsink x\n\
-                changelog g-s-changelog\nformer-source b\nreset q\nholder x stage `s`\nstage s a\nrenamed old a\n\
-                deletions -s-changelog {\"a b\":1}\nremoved-holder 3 y stage `t`\nlink a x latest g";
+                changelog g-s-changelog\nformer-source b\nreset q\nholder x stage `s`\nstage s a\nformer-stage s b\nrenamed old a\n\
+                deletions -s-changelog {\"a b\":1}\nremoved-holder 3 y stage `t`\nlink a x latest g\n\
+                former-link b x earliest g\nrepeating-link a x latest g";
     let record = FlowRecord::read(text.as_bytes()).expect("the format is known");
     assert_eq!(record.to_bytes(), text.as_bytes());
     assert_eq!(FlowRecord::read(format!("{text}\nlater line\nlink a\n\nstarted é").as_bytes()), Some(record));
@@ -105,9 +128,78 @@ fn starting_at_the_end_does_not_protect_a_source_in_which_the_group_has_offsets(
         flow("p", &format!("start latest;source {topic};stage n {topic};changelog p-n-changelog;link a y earliest q"))
     };
     let switch = reading("y").continue_from(&after(&[&reading("a")]));
-    assert_eq!((switch.conflict, switch.new_sources), (None, ["y".to_owned()].into()));
+    assert!(matches!(&switch.conflicts[..], [only] if !only.is_certain()));
+    assert_eq!(switch.new_sources, ["y".to_owned()].into());
     let history = after(&[&reading("a"), &reading("y")]);
-    assert!(matches!(conflict(&reading("a"), &history, &[&metadata(&reading("a"))]), Some(Conflict::Repeated(_))));
+    assert_eq!(repeats(&reading("a"), &history, &[&metadata(&reading("a"))]), Some(true));
+}
+
+#[test]
+fn a_store_includes_the_records_of_all_flows_since_it_was_rebuilt() {
+    let [first, other, copy] = ["a x p", "b x p", "y x p"].map(|link| among("p", &[link, "a y q"]));
+    assert_eq!(repeats(&other, &after(&[&first]), &[]), None);
+    let mut history = after(&[&first, &other, &other]);
+    assert_eq!(repeats(&copy, &history, &[]), Some(true));
+    assert_eq!(repeats(&first, &history, &[&metadata(&first)]), None);
+    assert_eq!(repeats(&copy, &after(&[&first, &other, &copy]), &[]), None);
+    history.records.values_mut().for_each(|record| record.former_stage_sources.clear());
+    assert_eq!(repeats(&copy, &history, &[]), None);
+}
+
+#[test]
+fn the_writer_of_repeats_is_refused_until_its_group_has_offsets() {
+    let old = ["a y copy", "a z q", "z x p"];
+    for (group, new) in [
+        ("q", &["a y copy", "y z q", "z x p"][..]),
+        ("new", &["a y copy", "a z new", "z x p"]),
+        // Only the last new step of a path is refused.
+        ("q", &["a w other", "w z q", "z x p"]),
+    ] {
+        let (before, reader) = (among("p", &old), among("p", new));
+        let writer = among(group, new);
+        assert_eq!(repeats(&reader, &after(&[&before]), &[&metadata(&before)]), None);
+        for mut history in [after(&[&before]), after(&[&before, &reader, &reader])] {
+            assert_eq!(repeats(&writer, &history, &[]), Some(true));
+            assert_eq!(repeats(&writer, &history, &[""]), None);
+            assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
+            assert_eq!(repeats(&among("copy", new), &history, &[]), None);
+            assert_eq!(repeats(&FlowRecord { starts_at_end: true, ..writer.clone() }, &history, &[]), Some(false));
+            history.declared.insert("p".to_owned(), flow("p", "source z;sink x"));
+            assert_eq!(repeats(&writer, &history, &[]), None);
+        }
+    }
+}
+
+#[test]
+fn a_writer_that_continues_from_other_offsets_may_repeat_records() {
+    let (old, moved) = (["a y r", "a z q", "z x p"], ["a y r", "a z r", "z x p"]);
+    let (history, writer) = (after(&[&among("p", &old)]), among("r", &moved));
+    assert_eq!(repeats(&writer, &history, &[&metadata(&among("r", &old))]), Some(false));
+    assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
+    let (history, returned) = (after(&[&among("p", &old), &among("p", &moved)]), among("q", &old));
+    assert_eq!(repeats(&returned, &history, &[&metadata(&returned)]), Some(false));
+}
+
+#[test]
+fn restarts_added_paths_and_exact_continuations_repeat_nothing() {
+    let old = ["a y q", "y z r", "z x p"];
+    let edits: [&[&str]; 6] = [
+        &old,
+        &["a z q", "z x p"],
+        &["a y q", "y w r", "w x p"],
+        &["a y q", "y z r", "a z new", "z x p"],
+        &["b y q", "y z r", "z x p"],
+        &["a y new", "y z r"],
+    ];
+    for new in edits {
+        let (before, reader) = (among("p", &old), among("p", new));
+        for history in [after(&[&before]), after(&[&before, &reader])] {
+            for group in ["p", "q", "r", "new"] {
+                let flow = among(group, new);
+                assert_eq!(conflict(&flow, &history, &[]), None, "{group} in {new:?}");
+            }
+        }
+    }
 }
 
 #[test]

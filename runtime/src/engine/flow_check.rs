@@ -53,12 +53,13 @@ impl FlowCheck {
         let mut backoff = Backoff::startup();
         while !service.shutdown().is_set() {
             let (check, config, shutdown) = (Arc::clone(self), config.clone(), service.shutdown().clone());
-            let run =
-                move || check.conflict(&config, &shutdown).map_err(|error| check.explain(&error, &config, &shutdown));
+            let run = move || {
+                check.check_start(&config, &shutdown).map_err(|error| check.explain(&error, &config, &shutdown))
+            };
             let result = tokio::task::spawn_blocking(run).await;
             match result.map_err(ServiceError::client)? {
-                Ok(None) => break,
-                Ok(Some(conflict)) => return Err(self.refusal(&conflict)),
+                Ok(conflicts) if conflicts.is_empty() => break,
+                Ok(conflicts) => return Err(self.refusal(&conflicts)),
                 Err(error) => service.set_waiting(Need::Topics, &format!("waiting to read the earlier flows: {error}")),
             }
             service.pause(backoff.pause()).await;
@@ -67,23 +68,40 @@ impl FlowCheck {
         Ok(())
     }
 
-    /// Why the flow must not start; `None` if it can. Blocks.
+    /// Why a replay must replace the state; `None` if the flow can continue from it. Blocks.
     pub(crate) fn conflict(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Option<Conflict>> {
+        // A replay writes the record together with state that includes only the current sources.
+        Ok(self.check(config, shutdown, |record| record.former_stage_sources.clear())?.into_iter().next())
+    }
+
+    /// Why the flow must not start. Blocks.
+    fn check_start(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Vec<Conflict>> {
+        Ok(self.check(config, shutdown, |_| {})?.into_iter().filter(Conflict::is_certain).collect())
+    }
+
+    /// Finds all conflicts, and retains the record to write, after `adjust` has changed it.
+    fn check(
+        &self,
+        config: &ClientConfig,
+        shutdown: &Shutdown,
+        adjust: fn(&mut FlowRecord),
+    ) -> KafkaResult<Vec<Conflict>> {
         let (reader, mut flow) = (HistoryReader::new(config, shutdown)?, self.declared.clone());
         (self.add_identities)(&mut flow);
         let mut history = self.history(&flow, &reader, End::Stable)?;
         let mut continuation = flow.continue_from(&history);
-        if continuation.conflict.is_some() {
+        if !continuation.conflicts.is_empty() {
             // An open transaction can hide the record of a replay that has just resolved the conflict.
             history = self.history(&flow, &reader, End::Written)?;
             continuation = flow.continue_from(&history);
         }
-        let Continuation { conflict, record, new_sources } = continuation;
+        let Continuation { conflicts, mut record, new_sources } = continuation;
+        adjust(&mut record);
         let recorded = flow.changelogs_on_cluster().filter_map(|changelog| history.records.get(&changelog));
         let last_changelogs =
             recorded.max_by_key(|last| last.started).map(|last| last.changelogs_on_cluster().collect());
         self.checked.set(Checked { record: record.to_bytes(), new_sources, last_changelogs }).ok();
-        Ok(conflict)
+        Ok(conflicts)
     }
 
     /// The value to record in the changelogs, once the flow has been checked.
@@ -115,7 +133,8 @@ impl FlowCheck {
 
     fn history(&self, flow: &FlowRecord, reader: &HistoryReader, end: End) -> KafkaResult<History> {
         let records = reader.records(&Vec::from_iter(flow.changelogs_on_cluster()), end)?;
-        let mut history = History { offsets: reader.offset_metadata(&self.inputs)?, records, now: now() };
+        let mut history =
+            History { offsets: reader.offset_metadata(&self.inputs)?, records, now: now(), ..History::default() };
         if flow.needs_other_changelogs(&history) {
             let mut others = reader.topics()?;
             others.retain(|topic| flow.is_other_changelog(topic));
@@ -124,10 +143,14 @@ impl FlowCheck {
         Ok(history)
     }
 
-    fn refusal(&self, conflict: &Conflict) -> ServiceError {
+    fn refusal(&self, conflicts: &[Conflict]) -> ServiceError {
+        let reason = |conflict: &Conflict| format!("{}: {conflict}", conflict.consequence());
+        let reasons: Vec<String> = conflicts.iter().map(reason).collect();
+        let mut remedies: Vec<String> = conflicts.iter().map(|conflict| self.declared.remedy(conflict)).collect();
+        remedies.dedup();
         ServiceError::Record {
-            record: format!("processor `{}` {}: {conflict}", self.declared.service, conflict.consequence()),
-            help: format!("roll back to the previous flow, or {}", self.declared.remedy(conflict)),
+            record: format!("processor `{}` {}", self.declared.service, reasons.join("; it also ")),
+            help: format!("roll back to the previous flow, or {}", remedies.join(". Also ")),
         }
     }
 }

@@ -55,6 +55,7 @@ pub(super) async fn observe_and_plan(
     let mut plan = provision::plan_with_claims(&aligned, &observed, &claims);
     drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
+    plan.notices.retain(|notice| !offers_declared_group(topology, notice));
     if !plan.destroys {
         plan.notices.extend(state::outdated(request, &observed, connection).await);
         plan.problems.extend(mismatches);
@@ -93,4 +94,16 @@ pub fn blocked(plan: &Plan) -> Failure {
     let problems = if count == 1 { "problem" } else { "problems" };
     Failure::findings(format!("nothing can be applied, because the plan has {count} {problems}"))
         .help("resolve the problems that the plan lists, then plan again")
+}
+
+/// Whether a notice offers one service the offsets of another that is still declared. `provision` does not know the
+/// services with an explicit `group`, so it takes that group, and their default group, for those of a renamed service.
+fn offers_declared_group(topology: &Topology, notice: &Notice) -> bool {
+    let Notice::ProgressLeftBehind { left, .. } = notice else { return false };
+    topology.services.iter().any(|service| {
+        let named = service.reading().filter(|reading| reading.group_named.is_some());
+        named.is_some_and(|reading| {
+            reading.group.as_str() == left || *left == format!("{}-{}", topology.prefixed_name(), service.name)
+        })
+    })
 }

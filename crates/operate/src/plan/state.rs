@@ -77,12 +77,18 @@ pub fn refuse_conflicts(topology: &Topology, plan: &Plan) -> Result<(), Failure>
     let is_allowed = |processor: &str| {
         topology.services.iter().any(|own| own.name.as_str() == processor && allows_stranded_results(topology, own))
     };
-    let refused = plan.notices.iter().filter_map(conflict).find(|conflict| !is_allowed(conflict.processor));
-    let Some(FlowConflict { processor, consequence, reason, remedy }) = refused else { return Ok(()) };
-    Err(Failure::findings(format!("processor `{processor}` {consequence}: {reason}")).help(format!(
-        "revert the edit. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`. \
-         Then {remedy}"
-    )))
+    let refused = plan.notices.iter().filter_map(conflict).filter(|conflict| !is_allowed(conflict.processor));
+    let (reasons, remedies): (Vec<String>, Vec<String>) = refused
+        .map(|FlowConflict { processor, consequence, reason, remedy }| {
+            let allow = format!("add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`");
+            (format!("processor `{processor}` {consequence}: {reason}"), format!("{allow}. Then {remedy}"))
+        })
+        .unzip();
+    if reasons.is_empty() {
+        return Ok(());
+    }
+    let help = format!("revert the edit. To keep the edit, {}", remedies.join(". Also "));
+    Err(Failure::findings(reasons.join("; ")).help(help))
 }
 
 /// Fails if a service would refuse its state, unless the manifest allows that. `apply` checks only [conflicts](refuse_conflicts),

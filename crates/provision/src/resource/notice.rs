@@ -526,8 +526,11 @@ impl Display for Notice {
             "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \
              when you deploy this change (add `--restart` under `topology up`)"
         ),
-        Notice::ResultsStranded { processor, reason, remedy } | Notice::RecordsRepeated { processor, reason, remedy } => {
+        Notice::ResultsStranded { processor, reason, remedy } => {
             format!("Processor {processor} will not start, because {reason}. Revert the edit, or {remedy}")
+        }
+        Notice::RecordsRepeated { processor, reason, remedy } => {
+            format!("Processor {processor} would process records twice, because {reason}. Revert the edit, or {remedy}")
         }
         Notice::StateIdentityNotChecked { processor } => format!(
             "Not checked whether processor {processor} can continue with its state: no identity was found, as in state from an earlier \

@@ -95,7 +95,10 @@ pub fn compare(
     found.extend(intact(super::partitioning::changes(new, old)));
     let hidden = super::inherited::hidden_errors(new, old, &found);
     let allowed = allowance::suppressed(new, &found);
-    let reported = allowance::remove_allowed(new, found, |code| new.damage.is_empty() && CODES.contains(&code));
+    // A new entry for `STATE_CHANGED` may be meant for an edit that only `plan` can see.
+    let is_visible = |code: &str| code != crate::rule::STATE_CHANGED || super::inherited::has_entry(new, old);
+    let was_checked = |code: &str| new.damage.is_empty() && CODES.contains(&code) && is_visible(code);
+    let reported = allowance::remove_allowed(new, found, was_checked);
     Comparison { findings: [reported, hidden].concat(), allowed }
 }
 

@@ -1,52 +1,69 @@
 //! Reports the [conflicts](Conflict) between the flows of two revisions, which `plan` and the services would refuse.
 
-use codec::flow_record::{Conflict, FlowRecord, SourceSwitch};
+use codec::flow_record::{Conflict, FlowRecord, Repeat};
 
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, Processor, Service, Topology};
 use crate::rule::STATE_CHANGED;
 use crate::source::Location;
 
-/// At most one finding for each processor.
+/// A finding for each conflict of each processor.
 pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    let mut flows = new.flow_records();
+    let flows = new.flow_records();
     let mut earlier: Vec<FlowRecord> = old.flow_records().into_values().collect();
     // Identities are compared only if a new group replaces a removed one, and are expensive to derive.
     for flow in earlier.iter_mut().filter(|flow| flows.values().all(|own| own.group != flow.group)) {
         old.add_identities(flow, None);
     }
     let others: Vec<&FlowRecord> = earlier.iter().filter(|flow| !flow.holders.is_empty()).collect();
-    let finding = |(service, processor): (&Service, &Processor)| {
-        let mut flow = flows.remove(&service.name)?;
+    let declared = |reader: &FlowRecord| flows.values().find(|flow| flow.group == reader.group);
+    let readers = earlier.iter().filter(|reader| !reader.stage_sources.is_empty());
+    let readers = readers.filter_map(|reader| Some((reader, declared(reader)?)));
+    let readers: Vec<_> = readers.filter(|(reader, declared)| reader.links != declared.links).collect();
+    let mut found = Vec::new();
+    for (service, processor) in new.processors() {
+        let Some(mut flow) = flows.get(&service.name).cloned() else { continue };
         let before = earlier.iter().find(|before| before.group == flow.group);
         if before.is_none() {
             new.add_identities(&mut flow, None);
         }
-        let Some(conflict) = flow.conflict(before, &others) else {
-            let switch = flow.racing_source(before?)?;
-            return Some(race(service, stage_location(service, &switch), &switch));
-        };
-        let help = format!(
-            "revert the edit{}. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply`. Then {}",
-            if matches!(conflict, Conflict::Stranded(_)) { ", or write `was` if the stage was renamed" } else { "" },
-            flow.remedy(&conflict)
-        );
-        let reason = with_stage_names(conflict.to_string(), new, (service, processor));
-        let message = format!("processor `{}` {}: {reason}", service.name, conflict.consequence());
-        let (place, label, note) = explanation(service, &conflict);
-        Some(Diagnostic::error(STATE_CHANGED, message).label(place, label).note(note).help(help))
-    };
-    new.processors().filter_map(finding).collect()
+        let written = readers.iter().flat_map(|(reader, declared)| flow.repeats_for(reader, Some(declared))).collect();
+        for mut conflict in flow.conflicts(before, &others, written) {
+            if let Conflict::Repeated(Repeat { link: Some(_), topic, is_certain, .. }) = &mut conflict {
+                *is_certain &= before.is_none_or(|before| !before.sources.contains(topic));
+            }
+            let help = format!(
+                "revert the edit{}. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply`. Then {}",
+                if matches!(conflict, Conflict::Stranded(_)) {
+                    ", or write `was` if the stage was renamed"
+                } else {
+                    ""
+                },
+                flow.remedy(&conflict)
+            );
+            let reason = with_stage_names(conflict.to_string(), new, (service, processor));
+            let message = format!("processor `{}` {}: {reason}", service.name, conflict.consequence());
+            let (place, label, note) = explanation(service, &conflict);
+            found.push(Diagnostic::error(STATE_CHANGED, message).label(place, label).note(note).help(help));
+        }
+    }
+    found
 }
 
 /// The location, the label and the note of a conflict.
 fn explanation(service: &Service, conflict: &Conflict) -> (Location, &'static str, &'static str) {
     match conflict {
-        Conflict::Repeated(switch) => (
-            stage_location(service, switch),
-            "this stage keeps its state",
-            "The new source is read from its earliest offset, so the service refuses to start.",
-        ),
+        Conflict::Repeated(repeat) => {
+            let note = if repeat.is_certain {
+                "The topic is read from its earliest offset, so the service refuses to start."
+            } else {
+                "The new path and the old one have separate offsets. The service cannot check that they match."
+            };
+            match repeat.link {
+                Some(_) => (service.declared, "this processor would write the records again", note),
+                None => (stage_location(service, repeat), "this stage keeps its state", note),
+            }
+        }
         Conflict::TakenOver { .. } => (
             service.declared,
             "this processor writes that topic now",
@@ -65,24 +82,9 @@ fn explanation(service: &Service, conflict: &Conflict) -> (Location, &'static st
     }
 }
 
-/// The finding for a processor that skips the existing records of a topic that has yet to be filled.
-fn race(Service { name, .. }: &Service, place: Location, switch: &SourceSwitch) -> Diagnostic {
-    let SourceSwitch { stage, from, to, origin } = switch;
-    let message = format!(
-        "stage `{stage}` of `{name}` may process records twice: its source changes from topic `{from}` to `{to}`"
-    );
-    Diagnostic::warning(STATE_CHANGED, message)
-        .label(place, "this stage keeps its state")
-        .note(format!(
-            "This edit fills `{to}` from the earliest offsets of `{origin}`, and `start: latest` skips only the records that \
-             are written before `{name}` starts."
-        ))
-        .help(format!("deploy the processors that write `{to}` first, and this flow when they have no lag"))
-}
-
-fn stage_location(service: &Service, switch: &SourceSwitch) -> Location {
+fn stage_location(service: &Service, repeat: &Repeat) -> Location {
     let mut stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
-    stages.find(|stage| stage.origin().as_str() == switch.stage).map_or(service.declared, |stage| stage.declared)
+    stages.find(|stage| stage.origin().as_str() == repeat.stage).map_or(service.declared, |stage| stage.declared)
 }
 
 /// Replaces a changelog in a reason by its stage, which the flow record does not have.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use codec::flow_record::{FlowRecord, Link, TopicGraph};
 
-use crate::ir::{Environment, FlowRole, Gives, Join, Operation, Processor, Service, Start, TopicId, Topology};
+use crate::ir::{Environment, FlowRole, Gives, Join, Operation, Processor, Service, StageId, Start, TopicId, Topology};
 use crate::name::ServiceName;
 
 impl Topology {
@@ -57,10 +57,12 @@ fn without_links(topology: &Topology, service: &Service, processor: &Processor) 
     let mut holders = topology.pending_results(service, processor).holders;
     holders.retain(|(topic, _)| sinks.contains(topic) || changelogs.contains(topic));
     let mut stage_sources = BTreeSet::new();
-    for (stage, sources) in processor.flow.iter().zip(record_sources(processor)) {
-        // The identity of a table covers its topics, and an aggregate detects repeated commands itself.
-        if stage.operation.has_state() && !matches!(stage.operation, Operation::Table { .. }) && !service.is_aggregate()
-        {
+    let gives = processor.gives();
+    for (index, (stage, sources)) in processor.flow.iter().zip(record_sources(processor)).enumerate() {
+        // A repeated row of a table replaces itself, and an aggregate detects repeated commands itself.
+        let has_rows =
+            matches!(stage.operation, Operation::Table { .. }) || processor.follows_rows(StageId(index), &gives);
+        if stage.operation.has_state() && !has_rows && !service.is_aggregate() {
             stage_sources.extend(sources.into_iter().map(|topic| (stage.origin().to_string(), name(topic))));
         }
     }

@@ -11,15 +11,11 @@ use crate::rule::STATE_CHANGED;
 
 /// Returns, as warnings, the errors in `findings` that only an inherited `allow` entry suppresses.
 pub(super) fn hidden_errors(new: &Topology, old: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
-    let is_inherited = |own: &Allowance| {
-        own.code.value == STATE_CHANGED
-            && old.allowances.iter().any(|earlier| earlier.code.value == STATE_CHANGED && earlier.reason == own.reason)
-    };
-    if !new.allowances.iter().any(is_inherited) {
+    if !has_entry(new, old) {
         return Vec::new();
     }
     let mut without = new.clone();
-    without.allowances.retain(|allowance| !is_inherited(allowance));
+    without.allowances.retain(|allowance| !is_inherited(allowance, old));
     let errors = findings.iter().filter(|finding| finding.code == STATE_CHANGED && finding.severity == Severity::Error);
     let mut hidden = remove_allowed(&without, errors.cloned().collect(), |_| false);
     hidden.retain(|error| remove_allowed(new, vec![error.clone()], |_| false).is_empty());
@@ -28,4 +24,14 @@ pub(super) fn hidden_errors(new: &Topology, old: &Topology, findings: &[Diagnost
          or give it a new reason"
     );
     hidden.into_iter().map(|error| Diagnostic { severity: Severity::Warning, ..error }.help(help.clone())).collect()
+}
+
+/// Whether `new` has inherited an `allow` entry for `flow::state-changed` from `old`.
+pub(super) fn has_entry(new: &Topology, old: &Topology) -> bool {
+    new.allowances.iter().any(|own| is_inherited(own, old))
+}
+
+fn is_inherited(own: &Allowance, old: &Topology) -> bool {
+    own.code.value == STATE_CHANGED
+        && old.allowances.iter().any(|earlier| earlier.code.value == STATE_CHANGED && earlier.reason == own.reason)
 }

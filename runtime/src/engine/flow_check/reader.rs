@@ -70,8 +70,8 @@ impl HistoryReader {
         Ok(names)
     }
 
-    /// The metadata of each offset that the group has committed in these topics.
-    pub(super) fn offset_metadata(&self, topics: &[&str]) -> KafkaResult<Vec<String>> {
+    /// The topic and the metadata of each offset that the group has committed in these topics.
+    pub(super) fn offset_metadata(&self, topics: &[&str]) -> KafkaResult<Vec<(String, String)>> {
         let mut partitions = TopicPartitionList::new();
         for topic in topics {
             for found in self.probe.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?.topics() {
@@ -84,7 +84,10 @@ impl HistoryReader {
         let (committed, mut all) = (self.probe.committed_offsets(partitions, REQUEST_TIMEOUT)?, Vec::new());
         for element in committed.elements() {
             element.error()?;
-            all.extend(matches!(element.offset(), Offset::Offset(_)).then(|| element.metadata().to_owned()));
+            all.extend(
+                matches!(element.offset(), Offset::Offset(_))
+                    .then(|| (element.topic().to_owned(), element.metadata().to_owned())),
+            );
         }
         Ok(all)
     }

@@ -9,6 +9,7 @@ use codec::offset_metadata::{PendingResults, RetiredChangelogs, changelog_id};
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use topology::Topology;
+use topology::compatibility::allows_stranded_results;
 use topology::ir::Service;
 
 use crate::flow_records;
@@ -41,7 +42,8 @@ pub(super) async fn conflicts(
     }
     let committed = provision::status::offset_metadata(connection, &groups).await.unwrap_or_default();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_millis().try_into().unwrap_or(0));
-    let mut history = History { offsets: Vec::new(), records: sampled(latest), now };
+    let declared = flows.values().map(|flow| (flow.group.clone(), flow.clone())).collect();
+    let mut history = History { offsets: Vec::new(), declared, records: sampled(latest), now };
     used.retain(|topic| !history.records.contains_key(topic));
     history.records.extend(flow_records::last(&cluster, used).await);
     let mut notices = Vec::new();
@@ -49,18 +51,27 @@ pub(super) async fn conflicts(
         let Some(offsets) = committed.get(processor.reading.group.as_str()) else { continue };
         let own = topology.pending_results(service, processor);
         let offsets = current(offsets, &own, (topology, service));
-        if let Some(reason) = offsets.iter().find_map(|(topic, metadata)| refusal(&own, (topic, metadata), observed)) {
-            notices.push(Notice::ResultsStranded { remedy: own.remedy(), processor: own.service, reason });
-            continue;
-        }
+        let stranded = offsets.iter().find_map(|(topic, metadata)| refusal(&own, (topic, metadata), observed));
+        let is_stranded = stranded.is_some();
+        notices.extend(stranded.map(|reason| Notice::ResultsStranded {
+            remedy: own.remedy(),
+            processor: own.service,
+            reason,
+        }));
         let Some(flow) = flows.remove(&service.name).filter(|_| !service.is_aggregate()) else { continue };
         let mut flow = FlowRecord { prefix: topology.prefix().to_owned(), ..flow };
-        history.offsets = offsets.into_iter().map(|(_, metadata)| metadata).collect();
+        history.offsets = offsets.into_iter().collect();
         if flow.needs_other_changelogs(&history) {
             history.records.extend(flow_records::last(&cluster, std::mem::take(&mut others)).await);
             topology.add_identities(&mut flow, Some(request.environment));
         }
-        notices.extend(flow.continue_from(&history).conflict.map(|conflict| notice(&flow, &conflict)));
+        // The service accepts an uncertain repeat, so the `allow` entry is all that `up` needs for it.
+        let is_reported = |conflict: &&Conflict| match conflict {
+            Conflict::Repeated(repeat) => repeat.is_certain || !allows_stranded_results(topology, service),
+            _ => !is_stranded,
+        };
+        let conflicts = flow.continue_from(&history).conflicts;
+        notices.extend(conflicts.iter().filter(is_reported).map(|conflict| notice(&flow, conflict)));
     }
     notices
 }

@@ -40,19 +40,40 @@ fn a_stateful_stage_cannot_switch_to_a_topic_that_repeats_its_records() {
     expect_one(&[&direct, &copy], &[&chained, &copy], &refusal);
     expect_one(&[&chained, &copy], &[&direct], &refusal);
     expect_one(&[&chained, &copy], &[&sibling, &other], &refusal);
-    expect_one(&[&direct], &[&chained, "    start: latest\n", &copy], &["Warning", "may process records twice"]);
+    let (latest, lag) = ("    start: latest\n", ["Error", "any lag repeats", "pause the producers of `a`"]);
+    expect_one(&[&direct], &[&chained, latest, &copy], &lag);
+    expect_one(&[&direct], &[&chained, &copy, latest], &lag);
+    expect_one(&[&direct, &copy], &[&chained, latest, &copy], &lag);
+    expect_one(&[&direct, &processor("q", "a", COPY, "z")], &[&chained, &copy], &lag);
+}
+
+#[test]
+fn an_upstream_processor_cannot_write_records_again_that_a_store_includes() {
+    let (count, copier) = (processor("p", "z", COUNT, "x"), processor("r", "a", COPY, "y"));
+    let [direct, chained, unrelated] = ["a", "y", "b"].map(|source| processor("q", source, COPY, "z"));
+    let (old, group) = ([count.as_str(), &copier, &direct], "    group: other\n");
+    let refusal = ["Error: processor `q` would process records twice", "stage `middle` of `p`", "offsets reset q"];
+    expect_one(&old, &[&count, &copier, &chained], &refusal);
+    expect_one(&old, &[&count, &copier, &direct, group], &refusal);
+    let moved = format!("{copier}      again: {{ from: all, sink: z }}\n");
+    expect_one(&old, &[&count, &moved], &["processor `r`", "any lag repeats"]);
+    assert_eq!(reported(&old, &[&count, &copier, &unrelated]), [""; 0]);
+    assert_eq!(reported(&old, &[&count, &copier, group, &direct]), [""; 0]);
+    let stateless = processor("p", "z", COPY, "x");
+    assert_eq!(reported(&[&stateless, &direct], &[&stateless, &direct, group]), [""; 0]);
+    assert_eq!(
+        reported(&[&count, &direct], &[&processor("p", "y", COUNT, "x"), &processor("q", "a", COPY, "y")]),
+        [""; 0]
+    );
 }
 
 #[test]
 fn a_new_source_is_accepted_if_it_repeats_no_record() {
     let [direct, chained] = ["a", "y"].map(|source| processor("p", source, COUNT, "x"));
-    let (copy, latest) = (processor("q", "a", COPY, "y"), "    start: latest\n");
+    let copy = processor("q", "a", COPY, "y");
     let merged =
         direct.replace("all: { source: a }", "a: { source: a }\n      y: { source: y }\n      all: { merge: [a, y] }");
     for found in [
-        reported(&[&direct], &[&chained, &copy, latest]),
-        reported(&[&direct, &copy], &[&chained, latest, &copy]),
-        reported(&[&direct, &processor("q", "a", COPY, "z")], &[&chained, &copy]),
         reported(&[&direct], &[&chained, &processor("q", "b", COPY, "y")]),
         reported(&[&direct], &[&merged, &copy]),
         reported(&[&processor("p", "a", COPY, "x")], &[&processor("p", "y", COPY, "x"), &copy]),
@@ -89,4 +110,25 @@ fn a_renamed_topic_is_neither_a_new_source_nor_a_new_sink() {
         .replace("sink: y", "sink: w");
     let [old, new] = [manifest, renamed].map(|manifest| load(&manifest, &str::to_owned));
     assert_eq!(findings(&new, &old, &[Severity::Error]), [""; 0]);
+}
+
+#[test]
+fn repeated_rows_of_a_table_are_accepted() {
+    let topics = TOPICS.replace("z: *t", "z: { <<: *t, cleanup: compact }");
+    let rows = processor("p", "z", COUNT, "x");
+    let rows =
+        rows.replace("all: { source: z }", "rows: { table: z }\n      all: { from: rows, key_by: key.to_uppercase() }");
+    let manifest = [topics, rows, processor("q", "a", COUNT, "z")].concat();
+    let [old, new] = ["", "    group: other\n"].map(|group| load(&format!("{manifest}{group}"), &str::to_owned));
+    assert_eq!(findings(&new, &old, &[Severity::Error]), [""; 0]);
+}
+
+#[test]
+fn an_allow_entry_without_a_finding_is_unused_only_in_the_next_revision() {
+    let manifest = [TOPICS, &processor("p", "a", COUNT, "x")].concat();
+    let allow = "    allow: { flow::state-changed: only plan sees the edit }\n";
+    let [old, new] = ["", allow].map(|allow| load(&format!("{manifest}{allow}"), &str::to_owned));
+    let is_unused =
+        |old| against(&new, old, Promise::default(), &mut |file| file).iter().any(|it| it.code == "allow::unused");
+    assert_eq!([&old, &new].map(is_unused), [false, true]);
 }

@@ -1,0 +1,185 @@
+//! Finds the edits that would make records reach a store that already includes them.
+//!
+//! Records reach a stage over a path of links, which ends at one of its sources. An edit repeats records if it adds a step
+//! to a path whose records have also come over a path that this edit or an earlier one has removed. A path that is only
+//! added is accepted, because a fresh computation would also read both. The last new step of a path is responsible: the
+//! stage itself if its source is new, and otherwise the processor that would write the repeats.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use super::{FlowRecord, Link, TopicGraph};
+
+/// A new step on a path to a stateful stage, over which records would reach that stage again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Repeat {
+    /// The processor of the stage.
+    pub service: String,
+    /// The stage.
+    pub stage: String,
+    /// The topic that the step reads.
+    pub topic: String,
+    /// The step; `None` if the stage itself reads the topic.
+    pub link: Option<Link>,
+    /// A topic that the repeated records come from.
+    pub origin: String,
+    /// Whether the step reads old records in any case. Otherwise it starts at the end or at the offsets of another
+    /// stage, and repeats records only if some processor has lag, which no check can rule out.
+    pub is_certain: bool,
+}
+
+impl FlowRecord {
+    /// The repeats in this flow's own stores.
+    pub(super) fn repeats_since(&self, earlier: &Self) -> Vec<Repeat> {
+        let mut found = earlier.repeats(&self.stage_sources, &self.links);
+        for Repeat { topic, is_certain, .. } in found.iter_mut().filter(|repeat| repeat.link.is_none()) {
+            // `start: latest` does not apply to a topic in which the group has offsets.
+            *is_certain &=
+                earlier.former_sources.contains(topic) || !(self.starts_at_end || earlier.sources.contains(topic));
+        }
+        found
+    }
+
+    /// The repeats that this flow would write for the stores of `reader`, which is the last flow of any group.
+    /// `declared` is the present flow of that group, if it is known.
+    pub fn repeats_for(&self, reader: &Self, declared: Option<&Self>) -> Vec<Repeat> {
+        let mut reader = self.with_current_names(reader);
+        // The reader may have been deployed before this flow, so its record does not prove that these links have run.
+        let unconfirmed: Vec<Link> =
+            self.own_links().filter(|own| own.is_in(&reader.repeating_links)).cloned().collect();
+        reader.links.retain(|link| !link.is_in(&unconfirmed));
+        if self.own_links().all(|own| own.is_in(&reader.links)) {
+            return Vec::new();
+        }
+        let is_read = |topic: &String| self.links.iter().any(|link| link.group == reader.group && link.input == *topic);
+        let known = reader.stage_sources.iter().filter(|(_, topic)| is_read(topic)).cloned().collect();
+        let mut found = reader.repeats(declared.map_or(&known, |flow| &flow.stage_sources), &self.links);
+        found.retain(|repeat| repeat.link.as_ref().is_some_and(|link| link.group == self.group));
+        for repeat in &mut found {
+            repeat.is_certain &= !self.starts_at_end;
+        }
+        found
+    }
+
+    pub(super) fn own_links(&self) -> impl Iterator<Item = &Link> {
+        self.links.iter().filter(|link| link.group == self.group)
+    }
+
+    /// The repeats in the stores of this earlier flow, if it is followed by one with these sources and links. A repeat
+    /// is certain here if its topic has old records; the caller knows where the step starts to read.
+    fn repeats(&self, stage_sources: &BTreeSet<(String, String)>, links: &BTreeSet<Link>) -> Vec<Repeat> {
+        let stages: BTreeSet<&String> = stage_sources.iter().map(|(stage, _)| stage).collect();
+        stages.into_iter().flat_map(|stage| self.repeats_in(stage, &sources_of(stage, stage_sources), links)).collect()
+    }
+
+    fn repeats_in(&self, stage: &str, sources: &BTreeSet<&str>, links: &BTreeSet<Link>) -> Vec<Repeat> {
+        let last_sources = sources_of(stage, &self.stage_sources);
+        let all_sources = &last_sources | &sources_of(stage, &self.former_stage_sources);
+        let all_links = || self.links.iter().chain(&self.former_links);
+        let (past, present) = (TopicGraph::upstream(all_links()), TopicGraph::upstream(links));
+        let (fed, feeding) = (past.reachable(all_sources.iter().copied()), present.reachable(sources.iter().copied()));
+        let is_removed = |link: &&Link| {
+            fed.contains(link.output.as_str()) && !(feeding.contains(link.output.as_str()) && link.is_in(links))
+        };
+        let removed_inputs = all_links().filter(is_removed).map(|link| link.input.as_str());
+        let included = past.reachable(removed_inputs.chain(all_sources.difference(sources).copied()));
+        if included.is_empty() {
+            return Vec::new();
+        }
+
+        // A step that replaces one with the same group and input continues exactly where that one has stopped.
+        let continues = |group: &str, topic: &str| {
+            (group == self.group && last_sources.contains(topic) && !sources.contains(topic))
+                || self.links.iter().filter(is_removed).any(|link| link.group == group && link.input == topic)
+        };
+        let (kept, added): (Vec<&Link>, Vec<&Link>) =
+            links.iter().partition(|link| link.is_in(&self.links) || continues(&link.group, &link.input));
+        let (kept_sources, added_sources): (Vec<&str>, Vec<&str>) =
+            sources.iter().partition(|topic| last_sources.contains(*topic) || continues(&self.group, topic));
+        let unchanged = TopicGraph::upstream(kept);
+        let unchanged = unchanged.reachable(kept_sources);
+        let last_links = added.iter().filter(|link| unchanged.contains(link.output.as_str()));
+        let last_steps = last_links.map(|link| (link.input.as_str(), Some(*link)));
+
+        // A new link passes on the old records of its input only if it reads that topic from the beginning.
+        let backfills = added.iter().filter(|link| !link.starts_at_end && !link.shares_offsets_with(&self.links));
+        let certain = TopicGraph::upstream(all_links().chain(backfills.copied()));
+        let possible = TopicGraph::upstream(all_links().chain(added.iter().copied()));
+        let repeat = |(topic, link): (&str, Option<&Link>)| {
+            let origin_in = |graph: &TopicGraph<'_>| {
+                graph.reachable([topic]).intersection(&included).next().map(ToString::to_string)
+            };
+            let origin = origin_in(&certain);
+            Some(Repeat {
+                service: self.service.clone(),
+                stage: stage.to_owned(),
+                topic: topic.to_owned(),
+                link: link.cloned(),
+                is_certain: origin.is_some(),
+                origin: origin.or_else(|| origin_in(&possible))?,
+            })
+        };
+        added_sources.into_iter().map(|topic| (topic, None)).chain(last_steps).filter_map(repeat).collect()
+    }
+}
+
+impl Repeat {
+    /// Tells the user how to start `flow`, which has the new step, with right results.
+    pub(super) fn remedy(&self, flow: &FlowRecord) -> String {
+        let (Self { topic, origin, .. }, service) = (self, &flow.service);
+        let pause = format!(
+            "pause the producers of `{origin}` until the old flows and all processors that write `{topic}` have no lag"
+        );
+        if self.link.is_some() {
+            let replay = format!(" and `topology replay {service}`");
+            return format!(
+                "{pause}, stop the old flows, and run `topology offsets reset {service} --topic {topic} --to latest`{} before the new \
+                 flow starts. `--to earliest` repeats the records on purpose",
+                if flow.changelogs.is_empty() { "" } else { &replay }
+            );
+        }
+        let replay = format!(
+            "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds the state \
+             from `{topic}`"
+        );
+        if self.is_certain {
+            format!("{replay}. `topology processors reset {service}` does so too, but repeats earlier results")
+        } else {
+            format!("{pause}, and start the new flow before they resume. Alternatively, {replay}")
+        }
+    }
+}
+
+impl fmt::Display for Repeat {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { service, stage, topic, link, origin, is_certain } = self;
+        let effect = if *is_certain { "which repeats" } else { "where any lag repeats" };
+        match link {
+            None => write!(
+                f,
+                "stage `{stage}` has the new source `{topic}`, {effect} records of `{origin}` that its state already includes"
+            ),
+            Some(Link { group, output, .. }) => write!(
+                f,
+                "group `{group}` starts to write topic `{output}` from `{topic}`, {effect} records of `{origin}` that the state of \
+                 stage `{stage}` of `{service}` already includes"
+            ),
+        }
+    }
+}
+
+impl Link {
+    /// Whether `links` has this link, with any `start`.
+    pub(super) fn is_in<'l>(&self, links: impl IntoIterator<Item = &'l Self>) -> bool {
+        self.shares_offsets_with(links.into_iter().filter(|link| link.output == self.output))
+    }
+
+    /// Whether one of `links` reads the same topic in the same group.
+    pub(super) fn shares_offsets_with<'l>(&self, links: impl IntoIterator<Item = &'l Self>) -> bool {
+        links.into_iter().any(|link| link.input == self.input && link.group == self.group)
+    }
+}
+
+fn sources_of<'s>(stage: &str, stage_sources: &'s BTreeSet<(String, String)>) -> BTreeSet<&'s str> {
+    stage_sources.iter().filter(|(own, _)| own == stage).map(|(_, topic)| topic.as_str()).collect()
+}
