@@ -41,8 +41,6 @@ const FLOW_RECORD: &[&str] = &[
     "changelog warehouse-catalogue-offers-references-changelog",
     "changelog warehouse-catalogue-suppliers-changelog",
     "holder offers the rows of stage `offers`",
-    "stage offers articles",
-    "stage offers suppliers",
     "link articles offers earliest warehouse-catalogue",
     "link suppliers offers earliest warehouse-catalogue",
 ];

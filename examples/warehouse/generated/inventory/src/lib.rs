@@ -51,7 +51,6 @@ const FLOW_RECORD: &[&str] = &[
     "holder stock the rows of stage `stock`",
     "stage overdue shelves",
     "stage settled shelves",
-    "stage stock shelves",
     "link shelves orders earliest warehouse-inventory",
     "link shelves places earliest warehouse-inventory",
     "link shelves reminders earliest warehouse-inventory",
