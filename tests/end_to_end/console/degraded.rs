@@ -30,12 +30,12 @@ pub(crate) fn the_console_diagnoses_a_degraded_system(scenario: &mut Scenario) {
     let billing = Suspended(scenario.pid("billing"));
     send(billing.0, Signal::STOP);
     scenario.run(&["cluster", "fault", "stop", "3"]).expect_code(0);
-    browser.wait_until("document.querySelector('.reasons')?.innerText.includes('broker 3 at 127.0.0.1:')");
+    browser.wait_until("document.querySelector('.problems')?.innerText.includes('Broker 3 is down. 127.0.0.1:')");
     assert_pages_pass(browser, &console.address, &[&COMMON_PAGES[..], &SHOP_PAGES].concat(), |_| Vec::new());
 
     // The cause of the lag of `billing` is one click from the overview.
     browser.open(&console.address);
-    click(browser, ".reasons a[href='/services/billing']");
+    click(browser, ".problems a[href='/services/billing']");
     wait_for_text(browser, "is unreachable");
     wait_for_text(browser, "payments receives");
     click(browser, ".diagnosis a[href^='/dead-letters']");
@@ -45,5 +45,5 @@ pub(crate) fn the_console_diagnoses_a_degraded_system(scenario: &mut Scenario) {
     scenario.run(&["cluster", "fault", "start", "3"]).expect_code(0);
     scenario.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
     browser.open(&console.address);
-    browser.wait_until("!document.querySelector('.reasons')?.innerText.includes('broker 3')");
+    browser.wait_until("!document.querySelector('.problems')?.innerText.includes('Broker 3')");
 }
