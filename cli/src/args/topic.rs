@@ -88,7 +88,7 @@ pub(crate) struct TailArgs {
     /// Only this partition. Can be repeated.
     #[arg(long, value_name = "NUMBER")]
     pub(crate) partition: Vec<i32>,
-    /// Only records that match a condition, such as `value.amount > 10 && key == "a"`, or that contain a text.
+    /// Only records that match a condition, such as `value.amount > 10 && key == "a"`, or that contain a string.
     #[arg(long, value_name = "CONDITION")]
     pub(crate) filter: Option<Filter>,
     /// How to deserialize keys: `auto`, `registry`, `json`, `text`, `integer`, `uuid` or `binary`. `auto` uses the

@@ -146,7 +146,7 @@ impl<'a> Content<'a> {
         Some(format!("unknown field{plural} {}{rest}", named.join(", ")))
     }
 
-    /// The text with which a search selects this key and no other; `None` for null.
+    /// The string with which a search selects this key and no other; `None` for null.
     pub fn search_term(self) -> Option<String> {
         let has_schema = self.object.get(format!("{}_schema", self.field)).is_some();
         self.format()?;

@@ -46,7 +46,7 @@ pub(crate) fn integer(bytes: &[u8]) -> Option<i64> {
     Some(rest.iter().fold(first.cast_signed().into(), |number: i64, byte| number << 8 | i64::from(*byte)))
 }
 
-/// The text of a UUID of 16 bytes.
+/// Formats 16 bytes as a UUID.
 pub(crate) fn uuid(bytes: &[u8]) -> Option<String> {
     Some(Uuid::from_bytes(bytes.try_into().ok()?).to_string())
 }
@@ -60,7 +60,7 @@ pub(crate) fn is_uuid(bytes: &[u8]) -> bool {
     bytes.len() == 16 && (1..=8).contains(&(bytes[6] >> 4)) && bytes[8] >> 6 == 0b10
 }
 
-/// The text, if it is UTF-8 and starts with few control characters. Log lines and FIX messages do contain some.
+/// The bytes as a string, if they are UTF-8 and start with few control characters. Log lines and FIX messages do contain some.
 fn printable(bytes: &[u8]) -> Option<&str> {
     let start = &bytes[..bytes.len().min(32)];
     let controls = start.iter().filter(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace()).count();

@@ -207,7 +207,7 @@ impl fmt::Display for Literal {
             Self::Null => f.write_str("null"),
             Self::Boolean(value) => write!(f, "`{value}`"),
             Self::Number(text) => write!(f, "the number {text}"),
-            Self::Text(text) => write!(f, "the text {text:?}"),
+            Self::Text(text) => write!(f, "the string {text:?}"),
             Self::Bytes(_) => f.write_str("bytes"),
         }
     }

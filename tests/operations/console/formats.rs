@@ -174,7 +174,7 @@ fn the_console_and_the_command_line_filter_mixed_formats_alike() {
     assert!(page.len() < 200_000 && page.contains("<span class=\"numeric\">9007199254740993<"), "{page}");
 
     let filter = r#"value.amount > "much""#;
-    let error = r#"`value.amount` is a number, which cannot be compared with the text "much""#;
+    let error = r#"`value.amount` is a number, which cannot be compared with the string "much""#;
     let refused = project.run(&["topic", "tail", "mixed", "--until-end", "--filter", filter]).expect_code(2);
     assert_contains(&refused.stderr, &[error]);
     assert_contains(

@@ -97,7 +97,7 @@ pub(super) fn has_digit(text: &str) -> bool {
     text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
-/// Whether a list has an equal item, or a list or an object that contains the text.
+/// Whether a list has an equal item, or a list or an object that contains the string.
 fn has_item(items: Container<'_>, wanted: &Datum<'_>, zone: Zone<'_>) -> Option<bool> {
     let (mut is_empty, mut has_fitting_item) = (true, false);
     let is_found = items.any(&mut |_, item| {

@@ -214,7 +214,11 @@ fn a_comparison_that_fits_no_record_is_an_error() {
     let cases: [(&str, &[u8], &str); 9] = [
         ("value.amount > 1", b"text", "`value` is text, which has no fields"),
         ("value.a > 1", br#"{"a": "x"}"#, "`value.a` is text, which cannot be compared with the number 1"),
-        ("offset == 0 && value.id contains 'x'", &order, "`value.id` is a number, which cannot contain the text \"x\""),
+        (
+            "offset == 0 && value.id contains 'x'",
+            &order,
+            "`value.id` is a number, which cannot contain the string \"x\"",
+        ),
         ("value.noet == 'x'", &order, "the schema has no field `value.noet`; did you mean `note`?"),
         ("value.address.zap == 'x'", &order, "the schema has no field `value.address.zap`"),
         ("value.at > 'yesterday'", &order, "write a time such as \"2026-03-01T09:30:00.000001Z\""),
@@ -269,7 +273,7 @@ fn syntax_errors_show_their_position() {
         ("key == a", "`a` is not a part of a record"),
         ("key == 1 value", "`&&` or `||` is missing"),
         ("key == 0xabc", "`0xabc` is not two hexadecimal digits"),
-        ("timestamp > 'yesterday'", "`timestamp` is a time, which cannot be compared with the text"),
+        ("timestamp > 'yesterday'", "`timestamp` is a time, which cannot be compared with the string"),
         ("offset.a == 1", "`offset` has no fields"),
         ("value.a > null", "null, `true` and `false` have no order"),
     ] {
