@@ -134,7 +134,7 @@ fn environment(tier: Tier) -> Result<Environment, String> {
     let mut environment = programs::environment(tier)?;
     environment.extend(with_overrides(&SOAK).into_iter().filter(|_| tier == Tier::Soak));
     // The run id lets tests that share a project build that project only once per run.
-    environment.push(("TOPOLOGY_TEST_RUN", super::run_id().into()));
+    environment.extend(with_overrides(&[("TOPOLOGY_TEST_RUN", super::run_id())]));
     Ok(environment)
 }
 
