@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use codec::flow_record::CHANGELOG_SUFFIX;
 use provision::observed::ObservedTopic;
 use provision::plan::{KEPT_CONFIG, is_internal};
 use provision::registry::{Archive, ArchivedSubject, Config};
@@ -10,7 +11,7 @@ use serde_json::Value;
 use topology::import::{FoundSubject, FoundTopic, Place};
 
 /// The suffixes of the internal topics of stream processors.
-const INTERNAL_SUFFIXES: [&str; 2] = ["-changelog", "-repartition"];
+const INTERNAL_SUFFIXES: [&str; 2] = [CHANGELOG_SUFFIX, "-repartition"];
 
 /// The topics whose configs cannot be described.
 pub fn withheld(observed: &Observed) -> impl Iterator<Item = String> {

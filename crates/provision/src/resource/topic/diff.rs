@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use codec::flow_record::CHANGELOG_SUFFIX;
 use topology::name::TopicName;
 
 use super::model::{
@@ -97,7 +98,7 @@ fn empty_state_risk(changelog: &TopicName, desired: &Desired, observed: &Observe
 /// The name of a stage that the processor no longer has, and whose changelog still exists.
 fn removed_stage<'o>(reader: &DesiredReader, desired: &Desired, observed: &'o Observed) -> Option<&'o str> {
     let mut undeclared = observed.topics.keys().filter(|name| desired.topic(name).is_none());
-    undeclared.find_map(|name| name.strip_prefix(&reader.group)?.strip_prefix('-')?.strip_suffix("-changelog"))
+    undeclared.find_map(|name| name.strip_prefix(&reader.group)?.strip_prefix('-')?.strip_suffix(CHANGELOG_SUFFIX))
 }
 
 fn too_many_replicas(name: &TopicName, replicas: u32, brokers: u32) -> Problem {
