@@ -134,6 +134,7 @@ fn up_wait_fails_with_the_cause() {
     let crashing = manifest("command: [sh, -c, 'echo no database for $TOPOLOGY_GROUP_ID; exit 1']");
     assert_has(&crashing.run(&UP).expect_code(3).stderr, &["no database for desk-reader", "keeps running"]);
     assert_eq!(crashing.json(&["status"])["running"], true);
+    assert_has(&crashing.run(&["status", "--env", "prod"]).stderr, &["runs `local`, not `prod`", "`topology console`"]);
 
     let file = crashing.0.path().join("topology.yaml");
     project::edit(&file, "exit 1']", "exec sleep 600'], ready: /ready");

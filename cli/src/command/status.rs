@@ -18,6 +18,9 @@ use crate::interrupt;
 use crate::project::Project;
 use crate::table::Table;
 
+const SCOPE: &str = "`status` describes only an environment that it runs\nfor any other, `topology console` shows the \
+                     status of consumer groups, and `topology offsets show` their lag";
+
 pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;
     let Some(state) = running::state(&project)? else {
@@ -30,13 +33,15 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         if args.format == Format::Json {
             scope.terminal.result("{\n  \"format_version\": 1,\n  \"running\": false\n}\n");
         } else {
-            scope.terminal.result(
-                "`topology up` is not running, and `status` describes only an environment that it runs\n\
-                 for any other, `topology console` shows the status of consumer groups, and `topology offsets show` their lag\n",
-            );
+            scope.terminal.result(&format!("`topology up` is not running, and {SCOPE}\n"));
         }
         return Ok(ExitStatus::Clean);
     };
+    if let Some(other) = scope.global.env.as_ref().filter(|name| **name != state.environment) {
+        scope
+            .terminal
+            .report(&format!("warning: `topology up` runs `{}`, not `{other}`, and {SCOPE}", state.environment));
+    }
     let (status, mut groups, brokers) =
         interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
     group_status::add_history(&status, groups.as_deref_mut().unwrap_or_default());
