@@ -61,7 +61,7 @@ pub(crate) use self::schema::{
 pub(crate) use self::sources::ImportProjectArgs;
 pub(crate) use self::test::TestArgs;
 pub(crate) use self::topic::{
-    ElectArgs, ProduceArgs, ReassignArgs, ReassignmentsArgs, TailArgs, TopicArgs, TopicCommand,
+    ElectArgs, IsolationLevel, ProduceArgs, ReassignArgs, ReassignmentsArgs, TailArgs, TopicArgs, TopicCommand,
 };
 pub(crate) use self::transfer::{ExportArgs, ImportArgs, RegistryAddress};
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use records::Point;
 use records::filter::Filter;
 use records::internal::Deserializer;
@@ -107,11 +107,23 @@ pub(crate) struct TailArgs {
     /// Exit at the current end offsets instead of waiting for new records.
     #[arg(long)]
     pub(crate) until_end: bool,
+    /// Which records of transactions to read.
+    #[arg(long, value_enum, value_name = "LEVEL", default_value_t = IsolationLevel::ReadCommitted)]
+    pub(crate) isolation_level: IsolationLevel,
     /// Output format. `json` prints one object per line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[value(rename_all = "snake_case")]
+pub(crate) enum IsolationLevel {
+    /// Skip aborted records, and stop at the first open transaction.
+    ReadCommitted,
+    /// Read all records, and label those that are aborted or not committed yet.
+    ReadUncommitted,
 }
 
 #[derive(Debug, Args)]

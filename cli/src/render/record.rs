@@ -33,7 +33,12 @@ pub(crate) fn line(place: &Place, record: &Value, formats: Formats, color: bool)
     let (key, value) = (part(Content::key(record), "-"), part(Content::value(record), "(tombstone)"));
     let value_type = record[VALUE_TYPE].as_str().map(|name| harmless(name) + " ").unwrap_or_default();
     let time = record["timestamp"].as_str().unwrap_or("-");
-    let mut line = format!("{dim}{place}  {time}{plain}  {key}  {value_type}{value}");
+    let transaction = match record["transaction"].as_str() {
+        Some("behind_open") => " (behind an open transaction)".to_owned(),
+        Some(state) => format!(" ({state})"),
+        None => String::new(),
+    };
+    let mut line = format!("{dim}{place}{transaction}  {time}{plain}  {key}  {value_type}{value}");
     for (name, content) in Content::headers(record) {
         line += &format!("  {dim}{name}={}{plain}", header(content));
     }

@@ -15,13 +15,16 @@ use crate::failure::Failure;
 
 /// Runs a future on a new runtime until it completes or SIGINT, SIGTERM or SIGHUP arrives.
 pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    runtime()?.block_on(async {
-        let mut signals = Signals::listen()?;
-        tokio::select! {
-            done = future => done,
-            name = signals.next() => Err(Failure::interrupt(name)),
-        }
-    })
+    runtime()?.block_on(until_signal(future))
+}
+
+/// Like [`block_on`], for a caller that has a runtime.
+pub(crate) async fn until_signal<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let mut signals = Signals::listen()?;
+    tokio::select! {
+        done = future => done,
+        name = signals.next() => Err(Failure::interrupt(name)),
+    }
 }
 
 /// Runs work that must not be aborted midway, and returns its result with any signal that arrived. The first signal

@@ -22,6 +22,7 @@ mod scrape;
 mod entity;
 
 pub use monitoring::omission::{Omission, OmissionReason};
+pub use monitoring::search::Isolation;
 
 pub use self::dead_letters::dead_letters;
 pub use self::entity::entity_history;
@@ -30,10 +31,11 @@ pub use self::history::LagHistory;
 pub use self::instances::{Directory, ServiceAddress};
 pub use self::lag::observe_lag;
 pub(crate) use self::lag::{delayed, observe_backlogs};
+pub(crate) use self::log_scan::{Extent, TopicReader};
 pub use self::process::{process_details, process_log};
 pub use self::produce::{preview_record, produce_record, sample_record};
 pub use self::scan::{scan, search_topics};
 pub use self::search::search;
 pub use self::subjects::{schema_fields, subject_names, subjects, versions};
 pub use self::tail::{tail, tail_topic};
-pub use self::unread::{unreadable_dead_letters, unreadable_offsets, watch_open_transactions};
+pub use self::unread::unreadable_dead_letters;

@@ -5,6 +5,8 @@
 mod ranges;
 mod follow;
 
+use std::fs::{self, File};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -17,6 +19,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use topology_tests::admin::block_on;
 use topology_tests::cluster::Cluster;
+use topology_tests::process::ChildGuard;
 use topology_tests::{binary, poll};
 
 use super::Console;
@@ -65,6 +68,16 @@ impl Fixture {
         response.headers()["content-disposition"].to_str().unwrap_or_default().replace("attachment; filename=", "")
     }
 
+    /// Starts `topic tail orders`, with its stdout and stderr in the file `name`.
+    fn tail(&self, name: &str, options: &[&str]) -> Tail {
+        let path = self.folder.path().join(name);
+        let file = File::create(&path).expect("the directory is writable");
+        let mut command = binary::command();
+        command.args(["topic", "tail", "orders", "--bootstrap-servers", &self.cluster.servers]).args(options);
+        command.current_dir(self.folder.path()).stdout(file.try_clone().expect("the file is open")).stderr(file);
+        Tail { process: ChildGuard::spawn(&mut command), path }
+    }
+
     /// The offsets that a plain consumer receives from partition 0.
     fn consume(&self, topic: &str, isolation: &str) -> Vec<i64> {
         let mut config = self.cluster.client_config();
@@ -76,6 +89,27 @@ impl Fixture {
             message => Some(message.expect("the record is readable").offset()),
         };
         std::iter::from_fn(next).collect()
+    }
+}
+
+/// A running `topic tail`.
+struct Tail {
+    process: ChildGuard,
+    path: PathBuf,
+}
+
+impl Tail {
+    /// The output so far, once it contains `text`.
+    fn wait_for(&self, text: &str) -> String {
+        poll::until(&format!("the tail prints {text:?}"), 30, || {
+            let output = fs::read_to_string(&self.path).expect("the file exists");
+            if output.contains(text) { Ok(output) } else { Err(output) }
+        })
+    }
+
+    fn exit_code(&mut self) -> Option<i32> {
+        let output = || fs::read_to_string(&self.path).expect("the file exists");
+        poll::until("the tail exits", 30, || self.process.try_wait().ok_or_else(output)).code()
     }
 }
 
@@ -161,7 +195,14 @@ fn records_behind_an_open_transaction_are_reported_or_read_with_a_label() {
     assert_eq!(fixture.download_name("/topics/orders/download?format=csv"), "\"orders-partial.csv\"");
     let tail = ["topic", "tail", "orders", "--until-end", "--bootstrap-servers", &fixture.cluster.servers];
     let tail = binary::run_with(fixture.folder.path(), &tail, &[]).expect_code(0);
-    assert!(tail.stderr.contains("pen transaction hides 2 offsets"), "{}", tail.transcript());
+    let mut uncommitted = fixture.tail("all", &["--until-end", "--isolation-level", "read_uncommitted"]);
+    assert_eq!(uncommitted.exit_code(), Some(0));
+    binary::assert_contains(
+        &uncommitted.wait_for("Skipped 2 transaction markers"),
+        &[":1 (aborted)  ", ":3  ", ":5 (undecided)  ", ":6 (behind an open transaction)  "],
+    );
+    binary::assert_contains(&tail.stderr, &["pen transaction hides 2 offsets", "--isolation-level read_uncommitted"]);
+    assert_eq!(tail.stdout.lines().count(), 1, "{}", tail.transcript());
 
     producer.commit_transaction(TIMEOUT).expect("the transaction commits");
     fixture.console.wait_for_text("/topics/orders?live=yes", "3 so far");
@@ -203,7 +244,10 @@ fn deleted_and_compacted_offsets_are_told_apart() {
 fn the_other_partitions_are_read_while_one_is_offline() {
     let fixture = Fixture::start(&[NewTopic::new("orders", 2, TopicReplication::Variable(&[&[1], &[2]]))]);
     send(&fixture.producer, [record("orders", "k"), record("orders", "k").partition(1)]);
+    let running = fixture.tail("running", &[]);
+    running.wait_for("Following");
     fixture.cluster.fault(&["stop", "2"]);
+    let started = fixture.tail("started", &[]);
     let scan = fixture.search("/api/topics/orders/scan?key=k");
     assert_eq!(
         (offsets(&scan), omitted(&scan), &scan["is_complete"]),
@@ -216,10 +260,24 @@ fn the_other_partitions_are_read_while_one_is_offline() {
     assert!(tail.stdout.starts_with("orders:0:0"), "{}", tail.transcript());
 
     fixture.console.wait_for_text("/topics/orders?live=yes", "no leader is available: partition 1");
+    let mut bounded = fixture.tail("bounded", &["--until-end"]);
+    for tail in [&running, &started, &bounded] {
+        tail.wait_for("no leader is available: partition 1");
+    }
+    send(&fixture.producer, [record("orders", "k")]);
+    started.wait_for("orders:0:1");
     fixture.cluster.fault(&["start", "2"]);
+    // This record usually arrives before a tail has noticed that its partition is back.
+    send(&fixture.producer, [record("orders", "k").partition(1)]);
+    for tail in [started, running] {
+        tail.wait_for("reading partition 1 again, from offset 1");
+        assert!(!tail.wait_for("orders:1:1").contains("orders:1:0"));
+    }
+    bounded.wait_for("orders:1:0");
+    assert_eq!(bounded.exit_code(), Some(0));
     poll::until("the tail reads the partition again", 60, || {
         let page = fixture.console.get("/topics/orders?live=yes", None).1;
-        if page.contains("2 so far") && !page.contains("no leader is available") { Ok(()) } else { Err(page) }
+        if page.contains("4 so far") && !page.contains("no leader is available") { Ok(()) } else { Err(page) }
     });
 }
 
@@ -228,6 +286,8 @@ fn a_live_tail_stops_if_its_topic_is_recreated() {
     let fixture = Fixture::start(&[topic("orders", 1)]);
     // The position stays 0, which is inside every log, so only the topic id can reveal the change.
     fixture.console.wait_for_text("/topics/orders?live=yes", "0 so far");
+    let mut tail = fixture.tail("tail", &[]);
+    tail.wait_for("Following");
     let options = AdminOptions::new();
     block_on(fixture.admin.delete_topics(&["orders"], &options)).expect("the cluster responds");
     poll::until("the topic is recreated", 30, || {
@@ -236,6 +296,14 @@ fn a_live_tail_stops_if_its_topic_is_recreated() {
         if created.iter().all(Result::is_ok) { Ok(()) } else { Err(format!("{created:?}")) }
     });
     fixture.console.wait_for_text("/topics/orders?live=yes", "the topic was deleted and recreated");
+    tail.wait_for("the topic was deleted and recreated");
+    assert_eq!(tail.exit_code(), Some(3));
+
+    let mut tail = fixture.tail("deleted", &[]);
+    tail.wait_for("Following");
+    block_on(fixture.admin.delete_topics(&["orders"], &options)).expect("the cluster responds");
+    tail.wait_for("the topic was deleted");
+    assert_eq!(tail.exit_code(), Some(3));
 }
 
 #[test]

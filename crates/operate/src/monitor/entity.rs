@@ -13,7 +13,8 @@ use launch::proc::identity::RunId;
 use launch::state::State;
 use monitoring::{EntityEvent, EntityHistory};
 use records::partitioner::partition_of;
-use records::{Point, Record};
+use records::read::Range;
+use records::{Reader, Record};
 use serde_json::Value;
 use tokio::time::timeout;
 use topology::Topology;
@@ -24,7 +25,6 @@ use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::program::ServiceProgram;
-use crate::topic::TopicScan;
 
 /// The maximum number of events in a history.
 const MAX_EVENTS: usize = 100;
@@ -100,10 +100,11 @@ impl Entity<'_> {
         let Self { context, topic, .. } = *self;
         let count = i32::try_from(context.partitions(topic)?.len()).unwrap_or(i32::MAX);
         let partition = partition_of(&self.key, count).unwrap_or_default();
-        let scan = TopicScan::new(context, topic, &[partition], Point::Earliest)?;
+        let bounds = context.client.bounds(&[(topic.to_owned(), partition)])?.into_iter();
+        let ranges = bounds.map(|(id, bounds)| (id, Range { from: bounds.first, to: Some(bounds.end) })).collect();
         let (mut records, mut history, mut offset) = (VecDeque::new(), EntityHistory::default(), 0);
         let is_complete = interrupt::runtime()?.block_on(async {
-            let mut reader = scan.open()?;
+            let mut reader = Reader::open(&context.cluster, ranges)?;
             let reading = async {
                 while let Some(record) = reader.next().await? {
                     offset = record.place.offset;

@@ -4,11 +4,12 @@
 //! omissions. Each leader has one request in flight, and a slow or failed one delays only its own partitions.
 //!
 //! * `partition`: the position and the omissions of one partition; `lookup`: the offsets that a request selects.
-//! * `epochs`: detects truncation under a live tail.
+//! * `epochs`: detects truncation under a live tail; `reader`: the scan of a tail.
 
 mod partition;
 mod lookup;
 mod epochs;
+mod reader;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
@@ -25,6 +26,7 @@ use tokio::time::{sleep, timeout};
 
 pub(super) use self::lookup::{Selection, look_up};
 pub(super) use self::partition::{PartitionScan, omitted};
+pub(crate) use self::reader::{Extent, TopicReader};
 
 /// The size limit of all responses in flight together, and the lowest limit of one.
 const TOTAL_FETCH_BYTES: i32 = 8 << 20;

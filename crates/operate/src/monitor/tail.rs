@@ -7,13 +7,11 @@ use monitoring::messages::ScanRequest;
 use monitoring::omission::OmissionReason;
 use monitoring::search::{SearchRequest, TailStatus, TailUpdate};
 use monitoring::{RecordQuery, TailEvent};
-use provision::log::LogClient;
 use records::Point;
 use records::internal::Tally;
-use tokio::task::JoinHandle;
 
 use super::decoding::size;
-use super::log_scan::{self, LogScan, PartitionScan, Selection};
+use super::log_scan::{Extent, PartitionScan, TopicReader};
 use super::scan::criteria::Criteria;
 use super::scan::matcher::Match;
 use super::scan::range::ScanRange;
@@ -28,9 +26,6 @@ const MAX_RECORDS_PER_SECOND: usize = 2_000;
 
 /// The window of the rate limit, and the interval of the status that lets the viewer stop the tail.
 const INTERVAL: Duration = Duration::from_secs(1);
-
-/// The interval at which added partitions are detected, and failed lookups are repeated.
-const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long schemas and registry errors are cached.
 const SCHEMA_CACHE_TTL: Duration = Duration::from_secs(30);
@@ -69,20 +64,16 @@ pub fn tail_topic(
     let new_criteria = || Criteria::new(context, request, range.times);
     let criteria = new_criteria()?;
     let run = async {
-        let select = |id| Selection { id, start: range.from.unwrap_or(DEFAULT_START), end: i64::MAX };
-        let selections: Vec<_> =
-            context.select_partitions(topic, &request.scan.partitions)?.into_iter().map(select).collect();
-        let client = LogClient::new(&context.connection);
-        let topic_id = client.topic_id(topic).await;
-        let mut partitions = log_scan::look_up(client.clone(), request.isolation, selections.clone()).await;
-        partitions.iter_mut().for_each(PartitionScan::follow);
-        let log = LogScan::new(client.clone(), request.isolation, partitions);
-        let mut tail =
-            Tail { request, client, topic_id, selections, log, tally: criteria.tally(), criteria, discovery: None };
+        let (partitions, from) = (request.scan.partitions.as_slice(), range.from.unwrap_or(DEFAULT_START));
+        let mut reader = TopicReader::open(context, (topic.as_str(), partitions), from, request.isolation).await?;
+        reader.start(Extent::Follow);
+        let mut tail = Tail { reader, tally: criteria.tally(), criteria };
         let mut created = Instant::now();
-        while tail.read_for_interval(each).await?.is_continue() && each(tail.status()?).is_continue() {
-            tail.discover().await?;
-            tail.log.check_epochs().await;
+        while tail.read_for_interval(each).await?.is_continue() {
+            tail.reader.refresh().await?;
+            if each(tail.status()?).is_break() {
+                break;
+            }
             if created.elapsed() >= SCHEMA_CACHE_TTL {
                 (tail.criteria, created) = (new_criteria().map_err(Failure::environment)?, Instant::now());
             }
@@ -93,21 +84,9 @@ pub fn tail_topic(
 }
 
 struct Tail<'a> {
-    request: &'a SearchRequest,
-    client: LogClient,
-    topic_id: Option<[u8; 16]>,
-    /// The start of each partition that existed when the tail began.
-    selections: Vec<Selection>,
-    log: LogScan,
+    reader: TopicReader,
     criteria: Criteria<'a>,
     tally: Tally,
-    discovery: Option<JoinHandle<Discovery>>,
-}
-
-struct Discovery {
-    topic_id: Option<[u8; 16]>,
-    /// The partitions that the tail does not read yet.
-    partitions: Vec<PartitionScan>,
 }
 
 impl Tail<'_> {
@@ -116,7 +95,8 @@ impl Tail<'_> {
         each: &mut dyn FnMut(TailUpdate) -> ControlFlow<()>,
     ) -> Result<ControlFlow<()>, Failure> {
         let (deadline, mut count) = (Instant::now() + INTERVAL, 0);
-        let Self { log, criteria, tally, .. } = self;
+        let Self { reader, criteria, tally } = self;
+        let log = &mut reader.log;
         while let Some(limit) = deadline.checked_duration_since(Instant::now()) {
             let (mut result, mut undecodable) = (Ok(ControlFlow::Continue(())), Vec::new());
             log.poll(limit, &mut |partition, record, transaction| {
@@ -156,57 +136,9 @@ impl Tail<'_> {
 
     fn status(&self) -> Result<TailUpdate, Failure> {
         self.criteria.check_times()?;
-        if let Some(why) = self.log.partitions.iter().find_map(PartitionScan::permanent_error) {
-            return Err(Failure::environment(why));
-        }
         let mut status = TailStatus::default();
-        status.omissions = log_scan::omissions(&self.log.partitions);
+        status.omissions = self.reader.omissions();
         (status.filter_error, status.filter_warning) = (self.tally.error(), self.tally.warning());
         Ok(TailUpdate::Status(status))
-    }
-
-    /// Takes over the partitions that the previous discovery has looked up, and starts the next one.
-    async fn discover(&mut self) -> Result<(), Failure> {
-        if let Some(finished) = self.discovery.take_if(|task| task.is_finished()) {
-            let Discovery { topic_id, partitions } = finished.await.expect("a lookup does not panic");
-            if topic_id.is_some_and(|id| *self.topic_id.get_or_insert(id) != id) {
-                return Err(Failure::environment(
-                    "the topic was deleted and recreated, so the offsets of the tail no longer apply; start the tail again",
-                ));
-            }
-            for mut found in partitions {
-                found.follow();
-                match self.log.partitions.iter_mut().find(|known| known.id == found.id) {
-                    Some(known) => *known = found,
-                    None => self.log.partitions.push(found),
-                }
-            }
-        }
-        if self.discovery.is_none() {
-            self.discovery = Some(tokio::spawn(self.next_discovery()));
-        }
-        Ok(())
-    }
-
-    fn next_discovery(&self) -> impl Future<Output = Discovery> + use<> {
-        let (client, request) = (self.client.clone(), self.request.clone());
-        let known: Vec<_> =
-            self.log.partitions.iter().map(|known| (known.id.clone(), known.readable.is_some())).collect();
-        let original = self.selections.clone();
-        async move {
-            tokio::time::sleep(DISCOVERY_INTERVAL).await;
-            let existing = client.leaders(&request.scan.topics).await.unwrap_or_default().into_keys();
-            let unread = existing.filter(|id| match known.iter().find(|(known, _)| known == id) {
-                Some((_, is_looked_up)) => !is_looked_up,
-                None => request.scan.partitions.is_empty(),
-            });
-            let select = |id| {
-                let original = original.iter().find(|selection| selection.id == id).cloned();
-                original.unwrap_or(Selection { id, start: Point::Earliest, end: i64::MAX })
-            };
-            let selections = unread.map(select).collect();
-            let topic_id = client.topic_id(&request.scan.topics[0]).await;
-            Discovery { topic_id, partitions: log_scan::look_up(client, request.isolation, selections).await }
-        }
     }
 }

@@ -42,6 +42,8 @@ pub(in crate::monitor) struct PartitionScan {
     /// Since when the log has had offsets past the current `stable`, if this is a live tail that cannot read them.
     blocked_since: Option<Instant>,
     is_following: bool,
+    /// Whether failed fetches are retried indefinitely.
+    retries: bool,
     pub(super) epochs: Epochs,
     min_fetch_bytes: i32,
     backoff_until: Instant,
@@ -63,6 +65,7 @@ impl PartitionScan {
             end: 0,
             blocked_since: None,
             is_following: false,
+            retries: false,
             epochs: Epochs::default(),
             min_fetch_bytes: FETCH_BYTES.start,
             backoff_until: Instant::now(),
@@ -80,10 +83,15 @@ impl PartitionScan {
         self.end
     }
 
-    /// Reads from the start of the requested offsets, without an end, and retries failed fetches indefinitely.
-    pub(in crate::monitor) fn follow(&mut self) {
+    /// Reads the requested offsets, and retries failed fetches indefinitely.
+    pub(super) fn read_to_end(&mut self) {
+        (self.window, self.retries) = (self.readable.clone().unwrap_or_default(), true);
+    }
+
+    /// Like [`Self::read_to_end`], without an end.
+    pub(super) fn follow(&mut self) {
         if let Some(readable) = &self.readable {
-            (self.window, self.is_following) = (readable.start..i64::MAX, true);
+            (self.window, self.is_following, self.retries) = (readable.start..i64::MAX, true, true);
             let was_blocked = self.omitted.remove(&OmissionReason::OpenTransaction).is_some();
             self.blocked_since = Instant::now().checked_sub(OPEN_TRANSACTION_AGE).filter(|_| was_blocked);
             self.omitted.remove(&OmissionReason::Retention);
@@ -115,8 +123,7 @@ impl PartitionScan {
 
     /// Each reason for which offsets were omitted, with those offsets and the error behind it.
     pub(super) fn omissions(&self) -> impl Iterator<Item = (OmissionReason, OmittedOffsets, Option<String>)> {
-        let stall = self.stall.as_ref().filter(|(error, since)| self.is_abandoned || has_persisted(error, *since));
-        let failure = stall.map(|(error, _)| {
+        let failure = self.failure().map(|error| {
             let (reason, cause) = match error {
                 LogError::Unavailable(why) => (OmissionReason::Offline, Some(why.clone())),
                 LogError::Timeout => (OmissionReason::Timeout, None),
@@ -130,6 +137,16 @@ impl PartitionScan {
         let blocked =
             blocked.map(|_| (OmissionReason::OpenTransaction, omitted(self.id.1, &(self.stable..self.end)), None));
         self.omitted.iter().map(|(reason, offsets)| (*reason, *offsets, None)).chain(failure).chain(blocked)
+    }
+
+    /// The error that keeps the partition from being read, unless it is too recent to report.
+    pub(super) fn failure(&self) -> Option<&LogError> {
+        let stall = self.stall.as_ref().filter(|(error, since)| self.is_abandoned || has_persisted(error, *since));
+        stall.map(|(error, _)| error)
+    }
+
+    pub(super) fn is_finished(&self) -> bool {
+        self.window.is_empty() && !self.is_abandoned
     }
 
     pub(super) fn is_reading(&self) -> bool {
@@ -217,7 +234,7 @@ impl PartitionScan {
         // The time spent throttled says nothing about how long another error will last.
         let earlier = self.stall.as_ref().filter(|(known, _)| *known != LogError::Throttled || *known == error);
         let since = earlier.map_or_else(Instant::now, |(_, since)| *since);
-        self.is_abandoned = error.is_permanent() || (!self.is_following && has_persisted(&error, since));
+        self.is_abandoned = error.is_permanent() || (!self.retries && has_persisted(&error, since));
         (self.stall, self.backoff_until) = (Some((error, since)), Instant::now() + BACKOFF);
     }
 
