@@ -11,6 +11,7 @@
 //! * `graph`: follows records from topic to topic.
 //! * `conflict`: compares a flow with earlier ones.
 //! * `repeat`: finds records that would reach a store twice.
+//! * `replaced`: marks the offsets from which a rollback would repeat records.
 //! * `history`: finds the earlier flows among the offsets and records of a cluster.
 //! * `search`: finds the last record in a changelog.
 
@@ -18,6 +19,7 @@ mod format;
 mod graph;
 mod conflict;
 mod repeat;
+mod replaced;
 mod history;
 mod search;
 
@@ -27,6 +29,7 @@ pub use conflict::Conflict;
 pub use graph::TopicGraph;
 pub use history::{Continuation, History};
 pub use repeat::Repeat;
+pub use replaced::{GroupInput, Replaced};
 pub use search::TailSearch;
 
 use crate::offset_metadata::PendingResults;
@@ -91,7 +94,7 @@ pub struct FlowRecord {
 pub struct Link {
     /// The topic that the processor reads.
     pub input: String,
-    /// The topic that it writes.
+    /// The topic that it writes; one of its changelogs if the input reaches a store but no sink.
     pub output: String,
     /// Its consumer group.
     pub group: String,
@@ -116,8 +119,17 @@ impl FlowRecord {
     pub fn remedy(&self, conflict: &Conflict) -> String {
         match conflict {
             Conflict::Repeated(repeat) => repeat.remedy(self),
+            Conflict::Replaced(replaced) => replaced.remedy(self),
             _ => self.pending().remedy(),
         }
+    }
+
+    /// Tells the user how to make this flow start after the records that a source has now.
+    fn skip_command(&self, topic: &str) -> String {
+        let service = &self.service;
+        let replay =
+            if self.changelogs.is_empty() { String::new() } else { format!(" and `topology replay {service}`") };
+        format!("run `topology offsets reset {service} --topic {topic} --to latest`{replay} before the new flow starts")
     }
 
     /// Whether `other` was recorded for the same manifest and environment.

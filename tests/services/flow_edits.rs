@@ -21,7 +21,7 @@ use crate::admin::{self, Servers as _};
 use crate::checkpoints;
 use crate::process::{ROLE, Service};
 pub(crate) use leftovers::{
-    a_replay_after_a_recreated_source_requires_confirmation,
+    a_refusal_names_the_deletion_of_a_leftover_changelog, a_replay_after_a_recreated_source_requires_confirmation,
     a_stage_whose_changelog_was_deleted_returns_with_empty_state, an_accepted_removal_outlives_the_offsets,
 };
 
@@ -175,9 +175,7 @@ impl Shop {
         }
         self.declare(processors, ALLOW);
         self.run(&["apply", "--yes"]).expect_code(0);
-        let mut refused = self.start(name, &[]);
-        assert_eq!(refused.wait_exit(), 1);
-        binary::assert_contains(&refused.final_output(), &[reason, &command]);
+        self.expect_exit(name, &[reason, &command]);
         match remedy {
             Remedy::Replay => {
                 let mut replay = self.start(name, &["admin", "replay"]);
@@ -191,6 +189,14 @@ impl Shop {
         self.declare(processors, "");
         self.run(&["plan"]).expect_code(0);
         self.process_record(name);
+    }
+
+    /// Checks that a processor refuses to start, with these parts in its output.
+    #[track_caller]
+    fn expect_exit(&self, name: &str, parts: &[&str]) {
+        let mut refused = self.start(name, &[]);
+        assert_eq!(refused.wait_exit(), 1);
+        binary::assert_contains(&refused.final_output(), parts);
     }
 
     fn last_count(&self) -> i64 {
@@ -279,8 +285,8 @@ pub(crate) fn a_count_cannot_reach_a_copy_in_two_edits() {
 
 pub(crate) fn an_upstream_processor_cannot_write_counted_records_again() {
     let (copier, count) = (processor("q", "a", COPY, "y"), processor("p", "y", COUNT, "x"));
-    let shop = Shop::after(&[copier.clone(), count.clone()]);
-    let new = [with(copier, "    group: fresh\n"), count];
+    let old = [copier.clone(), count.clone()];
+    let (shop, new) = (Shop::after(&old), [with(copier, "    group: fresh\n"), count]);
     // The processor with the state is not refused, and its new record does not hide the edit.
     shop.declare(&new, "");
     shop.process_record("p");
@@ -289,4 +295,39 @@ pub(crate) fn an_upstream_processor_cannot_write_counted_records_again() {
     shop.run(&["plan"]).expect_code(0);
     // Two records were written to `a`, and three to `y`.
     assert_eq!(shop.last_count(), 5);
+    // A rollback would continue before the record that the new group has copied.
+    shop.declare(&old, "");
+    shop.expect_refusal_on_cluster(&old, ("q", "group `fresh` has continued"), &Remedy::Skip("a"));
+    shop.process_record("p");
+    assert_eq!(shop.last_count(), 7);
+}
+
+pub(crate) fn a_count_that_starts_at_the_end_of_a_copy_needs_offsets() {
+    let [old, new] = ["a", "y"].map(|source| {
+        [with(processor("p", source, COUNT, "x"), "    start: latest\n"), processor("q", "a", COPY, "y")]
+    });
+    let shop = Shop::after(&old);
+    shop.expect_refusal(&new, ("p", "where any lag repeats"), &Remedy::Skip("y"));
+    assert_eq!(shop.last_count(), 2);
+}
+
+/// The count has no sink, and is never redeployed.
+pub(crate) fn an_upstream_processor_cannot_switch_back_and_forth_between_copies() {
+    let count = (
+        "p",
+        "    flow:\n      all: { source: y }\n      middle: { from: all, aggregate: count(), into: long }\n      \
+         seen: { from: middle, peek: event }\n      other: { source: z }\n      out: { from: other, sink: x }\n",
+    );
+    let [old, new] = ["a", "b"].map(|source| {
+        let writer = with(processor("q", source, COPY, "y"), "    start: latest\n");
+        [processor("r", "a", COPY, "b"), writer, (count.0, count.1.to_owned())]
+    });
+    let shop = Shop::after(&old);
+    shop.expect_refusal(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("b"));
+    shop.declare(&old, "");
+    shop.expect_refusal_on_cluster(&old, ("q", "has continued its path from topic `b`"), &Remedy::Skip("a"));
+    shop.declare(&new, "");
+    shop.expect_exit("q", &["has continued its path from topic `a`"]);
+    shop.run(&["offsets", "reset", "q", "--topic", "b", "--to", "+0"]).expect_code(0);
+    shop.process_record("q");
 }

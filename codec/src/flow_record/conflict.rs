@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{FlowRecord, Repeat, TopicGraph};
+use super::{FlowRecord, Repeat, Replaced, TopicGraph};
 use crate::offset_metadata::{PendingResults, RetiredChangelogs, rows_of};
 #[cfg(feature = "admin")]
 use crate::state_identity::StateIdentity;
@@ -27,6 +27,8 @@ pub enum Conflict {
     },
     /// A stage would process records twice.
     Repeated(Repeat),
+    /// It would continue from offsets after which another path has delivered the records.
+    Replaced(Replaced),
     /// This changelog belongs to a stage that was removed and has returned.
     Outdated(String),
     /// A store was removed, and the offsets have expired. Its changelog may have the only copy of some of them.
@@ -120,14 +122,18 @@ impl FlowRecord {
 }
 
 impl Conflict {
-    /// Whether the results would be wrong in any case. Only then does the service refuse, because it ignores `allow`.
-    pub fn is_certain(&self) -> bool {
-        !matches!(self, Self::Repeated(Repeat { is_certain: false, .. }))
+    /// Whether the service refuses. It ignores `allow`, so it accepts a possible repeat that no command would clear.
+    pub fn stops_service(&self) -> bool {
+        !matches!(self, Self::Repeated(Repeat { is_certain: false, lacks_offsets: false, .. }))
     }
 
     /// What the processor would do if it started, as a predicate.
     pub fn consequence(&self) -> &'static str {
-        if matches!(self, Self::Repeated(_)) { "would process records twice" } else { "would lose results" }
+        if matches!(self, Self::Repeated(_) | Self::Replaced(_)) {
+            "would process records twice"
+        } else {
+            "would lose results"
+        }
     }
 }
 
@@ -137,6 +143,7 @@ impl fmt::Display for Conflict {
             Self::Stranded(reason) | Self::Rerouted(reason) => f.write_str(reason),
             Self::TakenOver { group, reason } => write!(f, "it takes over a sink of group `{group}`, and {reason}"),
             Self::Repeated(repeat) => repeat.fmt(f),
+            Self::Replaced(replaced) => replaced.fmt(f),
             Self::Outdated(changelog) => f.write_str(&RetiredChangelogs::reason(changelog)),
             Self::LostCheckpoint => f.write_str(
                 "the flow no longer has a state store of its last checkpoint, and the group's offsets have expired or were reset",

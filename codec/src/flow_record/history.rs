@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord, Link, Repeat};
+use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord, GroupInput, Link, Repeat, Replaced, TopicGraph};
 use crate::offset_metadata::{CHANGELOGS_LABEL, MAX_CHANGELOG_IDS, hash, ids_after, sinks};
 
 /// How long a record lists a holder that was removed together with its sink: 7 days, in milliseconds. A processor that
@@ -79,6 +79,17 @@ impl FlowRecord {
         }
         let written = others.values().flat_map(|reader| self.written_repeats(reader, history)).collect();
         let mut conflicts = self.conflicts(earlier.as_ref(), &Vec::from_iter(others.values()), written);
+        conflicts.retain_mut(|conflict| {
+            let Conflict::Repeated(repeat) = conflict else { return true };
+            let offsets = self.metadata_in(&repeat.topic, history);
+            repeat.lacks_offsets = offsets.is_empty();
+            // Offsets that a tool has chosen do not depend on lag.
+            repeat.is_certain || repeat.lacks_offsets || offsets.into_iter().any(describes_flow)
+        });
+        conflicts.extend(self.sources.iter().filter_map(|topic| {
+            let successor = self.metadata_in(topic, history).into_iter().find_map(GroupInput::successor_in)?;
+            Some(Conflict::Replaced(Replaced { topic: topic.clone(), successor }))
+        }));
         conflicts.extend(self.store_conflict(history));
         let earlier = earlier.unwrap_or_default();
         let with_paths = self.with_paths_of(&earlier);
@@ -95,6 +106,19 @@ impl FlowRecord {
         };
         let new_sources = if self.own_record(history).is_some() { &self.sources - &read } else { BTreeSet::new() };
         Continuation { conflicts, record, new_sources }
+    }
+
+    /// The inputs that this flow has no offsets in, and from which it would feed a store of `reader`. Each comes with the
+    /// source of that store.
+    pub fn unread_paths_to<'f>(&'f self, reader: &'f Self, history: &History) -> Vec<(&'f str, &'f str)> {
+        let downstream = TopicGraph::downstream(&self.links);
+        let mut paths = Vec::new();
+        for link in self.own_links().filter(|link| self.metadata_in(&link.input, history).is_empty()) {
+            let fed = downstream.reachable([link.output.as_str()]);
+            let sources = reader.stage_sources.iter().map(|(_, topic)| topic.as_str());
+            paths.extend(sources.filter(|topic| fed.contains(topic)).map(|topic| (link.input.as_str(), topic)));
+        }
+        paths
     }
 
     /// This flow, with the paths over which records have reached its stores in `earlier` and before.

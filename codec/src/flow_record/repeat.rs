@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{FlowRecord, Link, TopicGraph};
+use super::{FlowRecord, GroupInput, Link, TopicGraph};
 
 /// A new step on a path to a stateful stage, over which records would reach that stage again.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +26,10 @@ pub struct Repeat {
     /// Whether the step reads old records in any case. Otherwise it starts at the end or at the offsets of another
     /// stage, and repeats records only if some processor has lag, which no check can rule out.
     pub is_certain: bool,
+    /// Whether the group of the step is known to have no offsets in the topic.
+    pub lacks_offsets: bool,
+    /// The inputs over which the same records have come before, and which their groups no longer read.
+    pub replaces: BTreeSet<GroupInput>,
 }
 
 impl FlowRecord {
@@ -109,13 +113,21 @@ impl FlowRecord {
             let origin_in = |graph: &TopicGraph<'_>| {
                 graph.reachable([topic]).intersection(&included).next().map(ToString::to_string)
             };
-            let origin = origin_in(&certain);
+            let (origin, origins) = (origin_in(&certain), possible.reachable([topic]));
+            let replaced = all_links().filter(is_removed).filter(|old| {
+                !old.shares_offsets_with(links)
+                    && past.reachable([old.input.as_str()]).iter().any(|it| origins.contains(it))
+            });
             Some(Repeat {
                 service: self.service.clone(),
                 stage: stage.to_owned(),
                 topic: topic.to_owned(),
                 link: link.cloned(),
                 is_certain: origin.is_some(),
+                lacks_offsets: false,
+                replaces: replaced
+                    .map(|old| GroupInput { group: old.group.clone(), topic: old.input.clone() })
+                    .collect(),
                 origin: origin.or_else(|| origin_in(&possible))?,
             })
         };
@@ -131,12 +143,8 @@ impl Repeat {
             "pause the producers of `{origin}` until the old flows and all processors that write `{topic}` have no lag"
         );
         if self.link.is_some() {
-            let replay = format!(" and `topology replay {service}`");
-            return format!(
-                "{pause}, stop the old flows, and run `topology offsets reset {service} --topic {topic} --to latest`{} before the new \
-                 flow starts. `--to earliest` repeats the records on purpose",
-                if flow.changelogs.is_empty() { "" } else { &replay }
-            );
+            let skip = flow.skip_command(topic);
+            return format!("{pause}, stop the old flows, and {skip}. `--to earliest` repeats the records on purpose");
         }
         let replay = format!(
             "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds the state \
@@ -145,14 +153,17 @@ impl Repeat {
         if self.is_certain {
             format!("{replay}. `topology processors reset {service}` does so too, but repeats earlier results")
         } else {
-            format!("{pause}, and start the new flow before they resume. Alternatively, {replay}")
+            format!(
+                "{pause}, stop the old flow, and run `topology offsets reset {service} --topic {topic} --to latest` before the new flow \
+                 starts. Alternatively, {replay}"
+            )
         }
     }
 }
 
 impl fmt::Display for Repeat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { service, stage, topic, link, origin, is_certain } = self;
+        let Self { service, stage, topic, link, origin, is_certain, .. } = self;
         let effect = if *is_certain { "which repeats" } else { "where any lag repeats" };
         match link {
             None => write!(

@@ -47,7 +47,7 @@ fn conflict(flow: &FlowRecord, history: &History, offsets: &[&str]) -> Option<Co
     let mut own = history.clone();
     own.records.retain(|name, _| !flow.is_other_changelog(name));
     let [found, without_others] = [&history, &own].map(|history| flow.continue_from(history).conflicts);
-    let certain = |conflicts: &[Conflict]| conflicts.iter().filter(|conflict| conflict.is_certain()).count();
+    let certain = |conflicts: &[Conflict]| conflicts.iter().filter(|conflict| conflict.stops_service()).count();
     assert!(flow.needs_other_changelogs(&own) || certain(&found) == certain(&without_others));
     found.into_iter().next()
 }
@@ -55,8 +55,8 @@ fn conflict(flow: &FlowRecord, history: &History, offsets: &[&str]) -> Option<Co
 /// Whether the first conflict is a certain repeat or a possible one; `None` without a conflict.
 fn repeats(flow: &FlowRecord, history: &History, offsets: &[&str]) -> Option<bool> {
     let found = conflict(flow, history, offsets)?;
-    assert!(matches!(found, Conflict::Repeated(_)), "{found}");
-    Some(found.is_certain())
+    let Conflict::Repeated(repeat) = &found else { panic!("{found}") };
+    Some(repeat.is_certain)
 }
 
 /// A flow in `group` of a manifest with these links, each written as `input output group`. Group `p` is stateful.
@@ -85,6 +85,10 @@ fn format_1_stays_readable() {
     sinks::append(&mut metadata, &["a".to_owned()].into());
     assert_eq!(metadata, " changelogs1= sinks1=e40c292c");
     assert!(RetiredChangelogs::is_only_part(&metadata));
+    let (successor, marked) =
+        (GroupInput { group: "g".to_owned(), topic: "b".to_owned() }, format!("{metadata} replaced1=b g"));
+    assert_eq!((successor.mark(&marked), GroupInput::unmark(&marked)), (marked.clone(), metadata));
+    assert_eq!(GroupInput::successor_in(&marked), Some(successor));
 }
 
 #[test]
@@ -128,7 +132,7 @@ fn starting_at_the_end_does_not_protect_a_source_in_which_the_group_has_offsets(
         flow("p", &format!("start latest;source {topic};stage n {topic};changelog p-n-changelog;link a y earliest q"))
     };
     let switch = reading("y").continue_from(&after(&[&reading("a")]));
-    assert!(matches!(&switch.conflicts[..], [only] if !only.is_certain()));
+    assert!(matches!(&switch.conflicts[..], [Conflict::Repeated(only)] if !only.is_certain && only.lacks_offsets));
     assert_eq!(switch.new_sources, ["y".to_owned()].into());
     let history = after(&[&reading("a"), &reading("y")]);
     assert_eq!(repeats(&reading("a"), &history, &[&metadata(&reading("a"))]), Some(true));

@@ -1,6 +1,6 @@
 //! Reads the [flow records](codec::flow_record) in changelogs, and marks those that a reset has made obsolete.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use codec::flow_record::{FlowRecord, KEY, TailSearch};
@@ -18,23 +18,35 @@ use crate::interrupt;
 /// The time limit of one search.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The last flow record of each of these changelogs that has one. Changelogs that this principal may not read are
-/// omitted, and so is everything that was not found in time: the service repeats the check.
-pub(crate) async fn last(cluster: &Cluster, changelogs: Vec<String>) -> BTreeMap<String, FlowRecord> {
-    let mut searches = BTreeMap::new();
+/// The result of a search in changelogs.
+pub(crate) struct LastFlows {
+    /// The last flow record of each changelog that has one.
+    pub(crate) records: BTreeMap<String, FlowRecord>,
+    /// The changelogs that this principal may not read, or that were not read in time.
+    pub(crate) unread: BTreeSet<String>,
+}
+
+/// Searches these changelogs for their last flow records.
+pub(crate) async fn last(cluster: &Cluster, changelogs: Vec<String>) -> LastFlows {
+    let (mut searches, mut unread) = (BTreeMap::new(), changelogs.iter().cloned().collect::<BTreeSet<_>>());
     let search_all = async {
         let mut open = vec![changelogs.as_slice()];
         while let Some(changelogs) = open.pop().filter(|changelogs| !changelogs.is_empty()) {
-            // One denied topic fails the whole read, so bisect to read the others.
-            let is_denied =
-                search(cluster, changelogs, &mut searches).await.is_err_and(|error| error.is_unauthorized());
-            if is_denied && changelogs.len() > 1 {
-                open.extend(<[_; 2]>::from(changelogs.split_at(changelogs.len() / 2)));
+            match search(cluster, changelogs, &mut searches).await {
+                Ok(()) => unread.retain(|topic| !changelogs.contains(topic)),
+                // One denied topic fails the whole read, so bisect to read the others.
+                Err(error) if error.is_unauthorized() && changelogs.len() > 1 => {
+                    open.extend(<[_; 2]>::from(changelogs.split_at(changelogs.len() / 2)));
+                }
+                Err(_) => {}
             }
         }
     };
     tokio::time::timeout(READ_TIMEOUT, search_all).await.ok();
-    searches.into_iter().filter_map(|(topic, search)| Some((topic, search.record()?))).collect()
+    let records: BTreeMap<String, FlowRecord> =
+        searches.into_iter().filter_map(|(topic, search)| Some((topic, search.record()?))).collect();
+    unread.retain(|topic| !records.contains_key(topic));
+    LastFlows { records, unread }
 }
 
 /// Notes in the abandoned changelogs that a stateless processor has been reset. Only its offsets would show that
@@ -62,7 +74,8 @@ pub(crate) fn note_reset(context: &ClusterContext, topology: &Topology, service:
         })
     };
     interrupt::block_on(async {
-        let records: Vec<NewRecord> = last(&context.cluster, abandoned).await.into_iter().filter_map(noted).collect();
+        let records: Vec<NewRecord> =
+            last(&context.cluster, abandoned).await.records.into_iter().filter_map(noted).collect();
         if records.is_empty() {
             return Ok(());
         }

@@ -3,11 +3,13 @@
 //! * `listing`: the current offsets and lag.
 //! * `selection`: selecting partitions, and resolving a point such as `earliest` to their offsets.
 //! * `change`: validating and committing new offsets.
+//! * `replaced`: marking the offsets of the paths that a processor replaces.
 //! * `backup`: exporting and importing offsets.
 
 mod listing;
 mod selection;
 mod change;
+mod replaced;
 mod backup;
 
 use std::collections::BTreeMap;
@@ -24,6 +26,7 @@ pub use self::backup::OffsetBackup;
 pub use self::change::{OffsetChange, PartitionChange};
 pub(crate) use self::change::{change, commit};
 pub use self::listing::{GroupOffsets, OffsetListing, PartitionOffsets, list};
+pub(crate) use self::replaced::ReplacedPaths;
 pub use self::selection::Selection;
 
 /// An offset for each of several partitions.

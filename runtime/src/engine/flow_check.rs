@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 
 use auth::kafka::ClientConfig;
 use rdkafka::error::{KafkaError, KafkaResult};
-use topology_codec::flow_record::{Conflict, Continuation, FlowRecord, History};
+use topology_codec::flow_record::{Conflict, Continuation, FlowRecord, History, Repeat};
 
 use crate::client::config;
 use crate::client::standalone::for_bulk_reads;
@@ -76,7 +76,7 @@ impl FlowCheck {
 
     /// Why the flow must not start. Blocks.
     fn check_start(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Vec<Conflict>> {
-        Ok(self.check(config, shutdown, |_| {})?.into_iter().filter(Conflict::is_certain).collect())
+        Ok(self.check(config, shutdown, |_| {})?.into_iter().filter(Conflict::stops_service).collect())
     }
 
     /// Finds all conflicts, and retains the record to write, after `adjust` has changed it.
@@ -138,7 +138,13 @@ impl FlowCheck {
         if flow.needs_other_changelogs(&history) {
             let mut others = reader.topics()?;
             others.retain(|topic| flow.is_other_changelog(topic));
-            history.records.extend(reader.records(&others, End::Stable)?);
+            let records = reader.records(&others, End::Stable)?;
+            tracing::info!(
+                changelogs = records.len(),
+                "comparing the flow with those in other changelogs; only `plan` and `apply` check changelogs that ACLs hide from \
+                 this service"
+            );
+            history.records.extend(records);
         }
         Ok(history)
     }
@@ -148,9 +154,20 @@ impl FlowCheck {
         let reasons: Vec<String> = conflicts.iter().map(reason).collect();
         let mut remedies: Vec<String> = conflicts.iter().map(|conflict| self.declared.remedy(conflict)).collect();
         remedies.dedup();
+        // Unlike `plan`, the service does not know the present stages of other processors.
+        let leftover = conflicts.iter().find_map(|conflict| match conflict {
+            Conflict::Repeated(Repeat { link: Some(_), service, stage, .. }) => Some(format!(
+                ". If `{service}` no longer has stage `{stage}`, delete its changelog with `topology apply --delete` instead"
+            )),
+            _ => None,
+        });
         ServiceError::Record {
             record: format!("processor `{}` {}", self.declared.service, reasons.join("; it also ")),
-            help: format!("roll back to the previous flow, or {}", remedies.join(". Also ")),
+            help: format!(
+                "roll back to the previous flow, or {}{}",
+                remedies.join(". Also "),
+                leftover.unwrap_or_default()
+            ),
         }
     }
 }

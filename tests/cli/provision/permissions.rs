@@ -95,15 +95,25 @@ fn an_acl_is_not_created_if_it_has_become_the_first_since_the_review() {
 fn a_read_only_plan_reports_that_it_could_not_check_state() {
     on_cluster(&[], |listeners| {
         let flow = "{ words: { source: words }, once: { from: words, dedupe: 1h }, out: { from: once, sink: fresh } }";
+        let feed = "{ raw: { source: raw }, out: { from: raw, sink: words } }";
         let sections = format!(
-            "topics: {{ words: {{ key: string, value: string }}, fresh: {{ key: string, value: string }} }}\n\
-             processors: {{ sift: {{ flow: {flow} }} }}\n{}",
-            acls(&["principal: \"User:alice\", allow: [describe, describe_configs], topic: \"*\""])
+            "topics: {{ words: &text {{ key: string, value: string }}, fresh: *text, raw: *text }}\n\
+             processors: {{ sift: {{ flow: {flow} }}, feed: {{ flow: {feed} }} }}\n{}",
+            acls(&[
+                "principal: \"User:alice\", allow: [describe, describe_configs], topic: \"*\"",
+                "principal: \"User:alice\", allow: describe, group: \"*\"",
+            ])
         );
         let shop = Manifest::new("shop", listeners, &sections);
         shop.expect("admin", "apply --yes", 0, &[]);
         shop.expect("admin", "topic produce shop-sift-once-changelog --key a b", 0, &[]);
-        shop.expect("alice", "plan", 0, &["needs Read on these topics: shop-sift-once-changelog"]);
+        let skipped = ["needs Read on these topics: shop-sift-once-changelog"];
+        shop.expect("alice", "plan", 0, &skipped);
+        // Once the store is in use, neither this principal nor the service could check a new path to it.
+        shop.expect("admin", "offsets reset sift --to earliest", 0, &[]);
+        shop.expect("alice", "plan", 1, &["topology offsets reset feed --topic raw"]);
+        shop.expect("admin", "offsets reset feed --topic raw --to earliest", 0, &[]);
+        shop.expect("alice", "plan", 0, &skipped);
     });
 }
 

@@ -7,7 +7,7 @@ use rdkafka::message::{Message as _, OwnedMessage};
 use rdkafka::topic_partition_list::TopicPartitionList;
 use topology_tests::{binary, poll};
 
-use super::{COUNT, Declaration, Shop, processor, with};
+use super::{COPY, COUNT, Declaration, Shop, processor, with};
 use crate::admin;
 
 const RETAINED: &str = "shop-p-middle-changelog";
@@ -73,10 +73,18 @@ pub(crate) fn a_stage_whose_changelog_was_deleted_returns_with_empty_state() {
         // The stage has state again, whose loss is refused.
         admin::delete(&shop.cluster, REMOVED);
         admin::create(&shop.cluster, REMOVED, 1, &[("cleanup.policy", "compact")]);
-        let mut refused = shop.start("p", &[]);
-        assert_eq!(refused.wait_exit(), 1);
-        binary::assert_contains(&refused.final_output(), &["was deleted and recreated"]);
+        shop.expect_exit("p", &["was deleted and recreated"]);
     }
+}
+
+pub(crate) fn a_refusal_names_the_deletion_of_a_leftover_changelog() {
+    let copier = processor("q", "a", COPY, "y");
+    let shop = Shop::after(&[copier.clone(), processor("p", "y", COUNT, "x")]);
+    shop.declare(&[with(copier, "    group: fresh\n"), processor("p", "y", COPY, "x")], "");
+    shop.run(&["plan"]).expect_code(0);
+    shop.expect_exit("q", &["If `p` no longer has stage `middle`", "topology apply --delete"]);
+    shop.run(&["apply", "--delete", "--accept-loss", RETAINED, "--yes"]).expect_code(0);
+    shop.process_record("q");
 }
 
 pub(crate) fn a_replay_after_a_recreated_source_requires_confirmation() {

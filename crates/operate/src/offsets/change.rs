@@ -1,12 +1,13 @@
 //! Validates new offsets, commits them while the group is inactive, and reports the change.
 
+use codec::flow_record::GroupInput;
 use codec::offset_metadata::RetiredChangelogs;
 use records::Partitions;
 use records::offsets::Commit;
 use records::partitions::PartitionId;
 use serde::Serialize;
 
-use super::Offsets;
+use super::{Offsets, ReplacedPaths};
 use crate::FORMAT_VERSION;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
@@ -76,18 +77,26 @@ pub(crate) fn change(
     let group = context.group(name)?;
     let planned = plan(&group)?;
     refuse_stateful_rewind(context, &group, &planned)?;
-    if options.dry_run || changed(&group, &planned).is_empty() {
+    if options.dry_run {
+        return Ok(OffsetChange::new(&group, &planned, options));
+    }
+    let replaced = ReplacedPaths::find(context, &group, &planned)?;
+    if changed(&group, &planned).is_empty() && !replaced.is_rollback {
+        replaced.mark(context, options.observer);
         return Ok(OffsetChange::new(&group, &planned, options));
     }
     while_inactive(context, &group, options, || {
         let group = context.group(name)?;
         let offsets = plan(&group)?;
         let metadata = match context.service_of(&group.owner) {
-            Some(_) if context.is_stateful(&group) => str::to_owned,
+            Some(_) if context.is_stateful(&group) => GroupInput::unmark,
             Some(_) => retire_all,
             None => retired_changelogs,
         };
-        commit_with(metadata, context, &group, &changed(&group, &offsets))?;
+        // Only a commit removes a mark, even from an offset that stays the same.
+        let committed = if replaced.is_rollback { offsets.clone() } else { changed(&group, &offsets) };
+        commit_with(metadata, context, &group, &committed)?;
+        replaced.mark(context, options.observer);
         Ok(OffsetChange::new(&group, &offsets, options))
     })
 }

@@ -66,7 +66,8 @@ pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, con
                 .then_some(Notice::RetractionsMissing { processor, stage })
         }));
     }
-    notices.extend(Box::pin(pending::conflicts(request, (observed, &latest), connection)).await);
+    notices
+        .extend(Box::pin(pending::conflicts(request, observed, denied.is_none().then_some(&latest), connection)).await);
     notices.extend(denied);
     notices
 }

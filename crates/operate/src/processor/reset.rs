@@ -74,7 +74,9 @@ impl<'a> ProcessorReset<'a> {
             interrupt::block_on(recreate)?.map_err(|error| incomplete(error.into()))?;
             let group = context.group(self.service.name.as_str()).map_err(incomplete)?;
             let offsets = self.start_offsets(&group).map_err(incomplete)?;
+            let replaced = offsets::ReplacedPaths::find(context, &group, &offsets).map_err(incomplete)?;
             offsets::commit(context, &group, &offsets).map_err(incomplete)?;
+            replaced.mark(context, options.observer);
             flow_records::note_reset(context, self.topology, self.service)?;
             Ok(self.report(&group, &offsets, options))
         })

@@ -22,7 +22,7 @@ impl Partitions {
     pub fn commit_replacing_metadata(
         &self,
         offsets: &BTreeMap<PartitionId, i64>,
-        replace: fn(&str) -> String,
+        replace: impl Fn(&str) -> String,
     ) -> Result<Commit, Error> {
         let failed = |error| self.errors.error("commit the offsets", error);
         let mut request = TopicPartitionList::with_capacity(offsets.len());

@@ -74,7 +74,7 @@ fn explanation(service: &Service, conflict: &Conflict) -> (Location, &'static st
             "this processor holds back the results",
             "It still feeds that topic through other processors, so the service refuses to start.",
         ),
-        Conflict::Stranded(_) | Conflict::Outdated(_) | Conflict::LostCheckpoint => (
+        Conflict::Stranded(_) | Conflict::Replaced(_) | Conflict::Outdated(_) | Conflict::LostCheckpoint => (
             service.declared,
             "this flow has changed",
             "Their source offsets are already committed, so the service refuses to continue from them.",

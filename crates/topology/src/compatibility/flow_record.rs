@@ -13,12 +13,22 @@ impl Topology {
     /// The flow record of each processor, as generated code declares it: without a prefix and without identities.
     pub fn flow_records(&self) -> BTreeMap<ServiceName, FlowRecord> {
         let topology = self.as_declared();
-        let links = links(topology);
+        let flows = topology.processors().map(|(service, own)| (service, without_links(topology, service, own)));
+        let (flows, mut links) = (flows.collect::<Vec<_>>(), links(topology));
+        // An upstream processor learns only from links that a store reads its output.
+        for (_, flow) in &flows {
+            let Some(changelog) = flow.changelogs.first() else { continue };
+            for (_, input) in &flow.stage_sources {
+                if !links.iter().any(|link| link.group == flow.group && link.input == *input) {
+                    let (input, output, group) = (input.clone(), changelog.clone(), flow.group.clone());
+                    links.push(Link { input, output, group, starts_at_end: flow.starts_at_end });
+                }
+            }
+        }
         let (upstream, downstream) = (TopicGraph::upstream(&links), TopicGraph::downstream(&links));
         let renamed = topology.topics.iter().filter_map(|topic| Some((topic.was.as_ref()?, topic.name.as_str())));
         let renamed: Vec<(&str, &str)> = renamed.map(|(was, name)| (was.value.as_str(), name)).collect();
-        let records = topology.processors().map(|(service, processor)| {
-            let own = without_links(topology, service, processor);
+        let records = flows.into_iter().map(|(service, own)| {
             let inputs = links.iter().filter(|link| link.group == own.group).map(|link| link.input.as_str());
             let origins = upstream.reachable(inputs.chain(own.stage_sources.iter().map(|(_, topic)| topic.as_str())));
             let related = downstream.reachable(origins.into_iter().chain(own.sinks.iter().map(String::as_str)));

@@ -1,0 +1,111 @@
+//! Marks the offsets of the paths that a processor [replaces](codec::flow_record::Replaced), when its own are set.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use codec::flow_record::{FlowRecord, GroupInput};
+use records::Partitions;
+use records::offsets::Commit;
+use topology::name::GroupId;
+
+use super::Offsets;
+use crate::context::{ClusterContext, Group};
+use crate::event::{Event, Observer};
+use crate::failure::Failure;
+use crate::{flow_records, interrupt};
+
+/// The paths that would deliver the same records as the sources of a processor in which offsets are set.
+#[derive(Debug, Default)]
+pub(crate) struct ReplacedPaths {
+    prefix: String,
+    /// The source that replaces each input.
+    successors: BTreeMap<GroupInput, GroupInput>,
+    /// The changelogs that may record further paths.
+    unread: BTreeSet<String>,
+    /// Whether those offsets are marked themselves.
+    pub(super) is_rollback: bool,
+}
+
+impl ReplacedPaths {
+    /// Finds the paths in the flow records of other processors, and in the marks that a rollback has left behind.
+    pub(crate) fn find(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<Self, Failure> {
+        let service = context.service_of(&group.owner).filter(|service| service.processor().is_some());
+        let Some((topology, service)) = context.topology().zip(service) else { return Ok(Self::default()) };
+        let (flows, prefix) = (topology.flow_records(), topology.prefix());
+        let Some(flow) = flows.get(&service.name) else { return Ok(Self::default()) };
+        let flow = FlowRecord { prefix: prefix.to_owned(), ..flow.clone() };
+        let is_related = |other: &&FlowRecord| {
+            other.group != flow.group
+                && !other.stage_sources.is_empty()
+                && flow.links.iter().any(|link| link.group == other.group)
+        };
+        let of_readers = flows.values().filter(is_related).flat_map(|reader| &reader.changelogs);
+        let mut changelogs: Vec<String> = of_readers.map(|name| format!("{prefix}{name}")).collect();
+        if !changelogs.is_empty() {
+            let existing = context.client.topics()?;
+            changelogs.retain(|name| existing.contains(name));
+        }
+        let (committed, last) = interrupt::block_on(async {
+            let committed = provision::status::offset_metadata(&context.connection, &[group.id()]).await?;
+            Ok((committed, flow_records::last(&context.cluster, changelogs).await))
+        })?;
+        let mut repeats = Vec::new();
+        for reader in last.records.values().filter(|reader| flow.shares_manifest_with(reader)) {
+            repeats.extend(flow.repeats_for(reader, flows.values().find(|other| other.group == reader.group)));
+        }
+        let mut paths = Self { prefix: prefix.to_owned(), unread: last.unread, ..Self::default() };
+        for topic in flow.sources.iter().filter(|topic| offsets.keys().any(|(name, _)| is_named(name, prefix, topic))) {
+            let own = committed.values().flatten().filter(|(name, _)| is_named(name, prefix, topic));
+            let marks: Vec<GroupInput> = own.filter_map(|(_, metadata)| GroupInput::successor_in(metadata)).collect();
+            paths.is_rollback |= !marks.is_empty();
+            let recorded = repeats.iter().filter(|repeat| repeat.topic == *topic).flat_map(|repeat| &repeat.replaces);
+            let is_retired = |old: &&GroupInput| {
+                !flows.values().any(|other| other.group == old.group && other.sources.contains(&old.topic))
+            };
+            let successor = GroupInput { group: flow.group.clone(), topic: topic.clone() };
+            let replaced = recorded.chain(&marks).filter(is_retired);
+            paths.successors.extend(replaced.map(|old| (old.clone(), successor.clone())));
+        }
+        Ok(paths)
+    }
+
+    /// Marks the offsets of the paths. A failure is only a warning, because the new flow needs its offsets in any case.
+    pub(crate) fn mark(&self, context: &ClusterContext, observer: &dyn Observer) {
+        let warn = |reason: &str| {
+            let text = format!("{reason}, so the service may not refuse a rollback that repeats records");
+            observer.notify(Event::Warning(&text));
+        };
+        if let Some(changelog) = self.unread.first() {
+            warn(&format!("cannot read changelog `{changelog}`"));
+        }
+        for (old, successor) in &self.successors {
+            if !matches!(self.mark_input(context, old, successor), Ok(Commit::Done)) {
+                let group = format!("{}{}", self.prefix, old.group);
+                warn(&format!("cannot mark the offsets of group `{group}`, which needs Read on it and no members"));
+            }
+        }
+    }
+
+    fn mark_input(
+        &self,
+        context: &ClusterContext,
+        old: &GroupInput,
+        successor: &GroupInput,
+    ) -> Result<Commit, Failure> {
+        let Some(group) = GroupId::existing(&format!("{}{}", self.prefix, old.group)) else { return Ok(Commit::Done) };
+        let partitions = context.group_status(&group)?.partitions.into_iter();
+        let offsets: Offsets = partitions
+            .filter(|one| is_named(&one.topic, &self.prefix, &old.topic))
+            .filter_map(|one| Some(((one.topic, one.partition), one.committed?)))
+            .collect();
+        if offsets.is_empty() {
+            return Ok(Commit::Done);
+        }
+        let client = Partitions::connect(&context.cluster, Some(group.as_str()))?;
+        Ok(client.commit_replacing_metadata(&offsets, |metadata| successor.mark(metadata))?)
+    }
+}
+
+/// Whether `name` on the cluster is a declared topic, which has no prefix if it is external.
+fn is_named(name: &str, prefix: &str, topic: &str) -> bool {
+    name == topic || name.strip_prefix(prefix) == Some(topic)
+}
