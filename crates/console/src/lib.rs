@@ -4,7 +4,7 @@
 //! |---|---|
 //! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy |
 //! | polling | `poller`, in the background; `freshness` dates and schedules its polls; `subject_names` caches the subjects; `tail` and `scans` read records, for the request from `search_query` and `zone` |
-//! | history | `group_lag` and `record_counts` look up the latest figures; `offset_history` and `history` retain a group's lag; `series`, `events` and `throughput` feed the charts; `varint` packs their points; `history_line` is the saved form |
+//! | history | `group_lag` and `record_counts` look up the latest figures; `offset_history` and `history` retain a group's lag; `series`, `events` and `throughput` feed the charts; `history_line` is the saved form |
 //! | analysis | `attention` lists problems, except those of `muted` groups; `live` and `diagram_cache` draw the data flow; `scrape` and `metric_totals` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` and `consumption` follow a key |
 //! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
 //! | HTTP | `routes` and `server`; `mount` adds the path prefix and the time range to links; `confirmations` runs a confirmed write once |
@@ -23,7 +23,6 @@ mod tail;
 mod scans;
 mod zone;
 mod search_query;
-mod varint;
 mod offset_history;
 mod history;
 mod group_lag;

@@ -1,9 +1,8 @@
 //! A group's offsets over time, delta-encoded in a few bytes per point.
 
-use std::collections::VecDeque;
 use std::iter;
 
-use crate::varint;
+use codec::Cursor;
 
 /// The maximum size of an encoded delta: four varints of up to ten bytes each.
 const MAX_DELTA_BYTES: usize = 40;
@@ -56,7 +55,7 @@ pub(crate) struct OffsetHistory {
     /// The first and the last point.
     ends: Option<(Trend, Trend)>,
     /// The encoded difference between each point and the next.
-    deltas: VecDeque<u8>,
+    deltas: Vec<u8>,
 }
 
 impl OffsetHistory {
@@ -70,7 +69,7 @@ impl OffsetHistory {
                 }
                 let delta = last.delta_to(point);
                 for number in delta {
-                    varint::write(&mut self.deltas, number);
+                    codec::encode::long(number, &mut self.deltas);
                 }
                 *last = last.apply(delta);
             }
@@ -78,10 +77,11 @@ impl OffsetHistory {
     }
 
     pub(crate) fn remove_before(&mut self, time: u64) {
+        let mut deltas = Cursor::new(&self.deltas);
         while let Some((first, last)) = self.ends.filter(|(first, _)| first.point.at < time) {
-            let delta = read_delta(&mut iter::from_fn(|| self.deltas.pop_front()));
-            self.ends = delta.map(|delta| (first.apply(delta), last));
+            self.ends = read_delta(&mut deltas).map(|delta| (first.apply(delta), last));
         }
+        self.deltas.drain(..deltas.offset());
     }
 
     pub(crate) fn first(&self) -> Option<Point> {
@@ -93,7 +93,7 @@ impl OffsetHistory {
     }
 
     pub(crate) fn points(&self) -> impl Iterator<Item = Point> + Clone {
-        let mut deltas = self.deltas.iter().copied();
+        let mut deltas = Cursor::new(&self.deltas);
         let first = self.ends.map(|(first, _)| first);
         iter::successors(first, move |trend| Some(trend.apply(read_delta(&mut deltas)?))).map(|trend| trend.point)
     }
@@ -104,8 +104,8 @@ impl OffsetHistory {
     }
 }
 
-fn read_delta(deltas: &mut impl Iterator<Item = u8>) -> Option<[i64; 4]> {
-    Some([varint::read(deltas)?, varint::read(deltas)?, varint::read(deltas)?, varint::read(deltas)?])
+fn read_delta(deltas: &mut Cursor<'_>) -> Option<[i64; 4]> {
+    Some([deltas.long().ok()?, deltas.long().ok()?, deltas.long().ok()?, deltas.long().ok()?])
 }
 
 #[cfg(test)]

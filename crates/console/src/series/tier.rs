@@ -3,11 +3,11 @@
 //! The last three points can still change, so they are stored plainly. Older ones are packed: a whole number stays exact,
 //! and any other value keeps more digits than a chart shows.
 
-use std::collections::VecDeque;
 use std::iter;
 
+use codec::Cursor;
+
 use super::{Metric, Point};
-use crate::varint;
 
 /// The number of low mantissa bits that a packed fraction loses. The relative error is at most 0.05 %.
 const DROPPED_BITS: u32 = 13;
@@ -20,7 +20,7 @@ pub(super) struct Tier {
     /// The resolution, in seconds.
     step: u32,
     /// For each older point, the time since its predecessor less `step`, and its value.
-    packed: VecDeque<u8>,
+    packed: Vec<u8>,
     /// The time of the predecessor of the first packed point, and the time of the last one.
     packed_times: (u32, u32),
     newest: [Point; 3],
@@ -32,7 +32,7 @@ pub(super) struct Tier {
 impl Tier {
     pub(super) fn new(step: u32) -> Self {
         let newest = Default::default();
-        Self { step, packed: VecDeque::new(), packed_times: (0, 0), newest, newest_count: 0, samples: 0 }
+        Self { step, packed: Vec::new(), packed_times: (0, 0), newest, newest_count: 0, samples: 0 }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -41,7 +41,7 @@ impl Tier {
 
     /// The points, oldest first.
     pub(super) fn points(&self) -> impl Iterator<Item = Point> {
-        let (mut bytes, mut at) = (self.packed.iter().copied(), self.packed_times.0);
+        let (mut bytes, mut at) = (Cursor::new(&self.packed), self.packed_times.0);
         let packed = iter::from_fn(move || unpack(&mut bytes, &mut at, self.step));
         packed.chain(self.newest.into_iter().take(self.newest_count.into()))
     }
@@ -79,7 +79,9 @@ impl Tier {
                 self.newest.rotate_left(1);
                 self.newest_count -= 1;
             } else {
-                unpack(&mut iter::from_fn(|| self.packed.pop_front()), &mut self.packed_times.0, self.step);
+                let mut bytes = Cursor::new(&self.packed);
+                unpack(&mut bytes, &mut self.packed_times.0, self.step);
+                self.packed.drain(..bytes.offset());
             }
         }
     }
@@ -97,16 +99,16 @@ impl Tier {
             // A tier stops growing once it covers its span, so doubling could waste half of it.
             self.packed.reserve_exact(2 * MAX_POINT_BYTES + self.packed.len() / 8);
         }
-        varint::write(&mut self.packed, i64::from(at) - i64::from(self.packed_times.1) - i64::from(self.step));
-        varint::write(&mut self.packed, encode(value));
+        codec::encode::long(i64::from(at) - i64::from(self.packed_times.1) - i64::from(self.step), &mut self.packed);
+        codec::encode::long(encode(value), &mut self.packed);
         self.packed_times.1 = at;
     }
 }
 
 /// Reads the point after the one at time `at`, and advances `at`.
-fn unpack(bytes: &mut impl Iterator<Item = u8>, at: &mut u32, step: u32) -> Option<Point> {
-    *at = u32::try_from(i64::from(*at) + i64::from(step) + varint::read(bytes)?).ok()?;
-    Some((*at, decode(varint::read(bytes)?)))
+fn unpack(bytes: &mut Cursor<'_>, at: &mut u32, step: u32) -> Option<Point> {
+    *at = u32::try_from(i64::from(*at) + i64::from(step) + bytes.long().ok()?).ok()?;
+    Some((*at, decode(bytes.long().ok()?)))
 }
 
 /// A whole or large value is its own code. A negative code holds the high bits of any other value.
