@@ -45,6 +45,7 @@ impl<'a> Readers<'a> {
         topics: impl Iterator<Item = &'a str>,
         topology: Option<&Topology>,
         groups: &'a Result<Vec<GroupStatus>, String>,
+        listing_problem: Option<&String>,
     ) -> Self {
         let polled = groups.as_deref().unwrap_or_default();
         let mut topics: BTreeMap<&str, BTreeMap<_, _>> = topics.map(|topic| (topic, BTreeMap::new())).collect();
@@ -66,7 +67,7 @@ impl<'a> Readers<'a> {
         }
         let unreadable = polled.iter().find(|status| status.partitions.is_empty() && status.problem.is_some());
         let unreadable = unreadable.map(|status| format!("the offsets of group {} cannot be read", status.group));
-        Self { topics, problem: groups.as_ref().err().cloned().or(unreadable) }
+        Self { topics, problem: groups.as_ref().err().or(listing_problem).cloned().or(unreadable) }
     }
 
     /// The state of each group that reads the topic of a record.

@@ -83,8 +83,10 @@ fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, Rate
         0 => alarm(replicas, Tone::Warning, under_replicated > Some(0)),
         offline => replicas.tone(Tone::Bad).detail(format!("{} offline", units::count(offline))),
     };
-    // A topic with an offline partition has no rate, although its other partitions receive records.
-    let omitted = replication.filter(|counts| counts.offline > 0).and_then(|_| Rate::of(Quantity::UNKNOWN, 1));
+    // A topic has no rate while one of its leaders is missing or silent, although its other partitions receive records.
+    let is_partial = replication.is_some_and(|counts| counts.offline > 0)
+        || polled.report.topics.values().any(|topic| topic.appended.is_none());
+    let omitted = Rate::of(Quantity::UNKNOWN, 1).filter(|_| is_partial);
     let rate = rates.iter().map(|(_, rate)| *rate).reduce(Rate::plus);
     let rate = rate.map(|rate| omitted.into_iter().fold(rate, Rate::plus).to_string());
     let mut tiles = vec![

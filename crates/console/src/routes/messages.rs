@@ -110,13 +110,15 @@ struct KeySearch {
     lineage: Vec<LineageTopic>,
     scan: Snapshot,
     sample: Arc<Sample>,
+    listing_problem: Option<String>,
     sampled_at: Option<u64>,
 }
 
 impl KeySearch {
     fn followed(&self, console: &Console) -> Followed<'_> {
         let topics = self.lineage.iter().map(|topic| topic.topic.as_str());
-        let readers = Readers::new(topics, console.poller.system.topology().as_deref(), &self.sample.groups);
+        let topology = console.poller.system.topology();
+        let readers = Readers::new(topics, topology.as_deref(), &self.sample.groups, self.listing_problem.as_ref());
         Followed { lineage: &self.lineage, scan: &self.scan, readers, polled_at: self.sampled_at }
     }
 }
@@ -223,7 +225,8 @@ impl Console {
         let scan = self.scan(view, request, wait).await?;
         let polled = self.poller.polled();
         let sampled_at = polled.freshness.of(Source::Groups).age_ms.map(|age| now().saturating_sub(age));
-        Ok(KeySearch { lineage, scan, sample: Arc::clone(&polled.sample), sampled_at })
+        let (sample, listing_problem) = (Arc::clone(&polled.sample), polled.report.listing_problem.clone());
+        Ok(KeySearch { lineage, scan, sample, listing_problem, sampled_at })
     }
 
     async fn tail(&self, view: &View, topic: &str) -> Result<TailSnapshot, String> {
