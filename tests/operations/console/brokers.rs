@@ -201,6 +201,10 @@ fn groups_that_a_broker_fails_to_list_are_unknown_and_not_gone() {
     let metrics = console.wait_for_text("/metrics", "topology_poll_stale{source=\"groups\"} 1\n");
     assert!(metrics.lines().any(|line| line.starts_with("kminion_exporter_up{") && line.ends_with(" 0")), "{metrics}");
     assert!(!metrics.contains("kminion_kafka_consumer_group_members{"), "{metrics}");
+    let (later, _folder) = without_manifest(&cluster, &[]);
+    later.wait_for_text("/", "Some consumer groups cannot be listed.");
+    let timeline = later.document("/api/follow?key=a&topic=orders");
+    assert!(timeline["consumers_problem"].is_string(), "{timeline:#}");
 }
 
 #[test]
@@ -238,4 +242,25 @@ fn a_cluster_that_is_slow_as_a_whole_is_not_down() {
         runtime.block_on(async { tokio::join!(Box::pin(brokers.look()), Box::pin(groups.look(&[]))) });
     assert_eq!(liveness.brokers.iter().filter(|broker| broker.problem.is_none()).count(), 3, "{liveness:?}");
     assert_eq!(groups.expect("the cluster responds")[0].lag, Some(0));
+}
+
+#[test]
+fn a_slow_broker_is_up_although_a_new_connection_takes_several_requests() {
+    let cluster = cluster();
+    cluster.fault(&["delay", "1300ms", "--broker", "2"]);
+    let connection = provision::Connection::local(cluster.servers.split(',').map(str::to_owned).collect(), None);
+    let mut poller = provision::LivenessPoller::new(&connection);
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime can be created");
+    let mut states = || -> Vec<bool> {
+        runtime.block_on(Box::pin(poller.look())).brokers.iter().map(|broker| broker.problem.is_none()).collect()
+    };
+    assert_eq!(states(), [true; 3]);
+    cluster.fault(&["clear"]);
+    cluster.fault(&["stop", "2"]);
+    assert_eq!(states(), [true, false, true]);
+
+    // Now the connection alone takes longer than a probe waits.
+    cluster.fault(&["delay", "2500ms", "--broker", "2", "--api", "ApiVersions"]);
+    cluster.fault(&["start", "2"]);
+    poll::until("broker 2 is up", 20, || Some(states()).filter(|up| *up == [true; 3]).ok_or_else(String::new));
 }

@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 
 use krafka::__private::network::BrokerConnection;
 use krafka::__private::protocol::MetadataResponse;
+use krafka::error::KrafkaError;
 use serde::Serialize;
-use tokio::task::JoinSet;
+use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
 
 use super::status::with_lag_timeouts;
@@ -20,7 +21,7 @@ use crate::client::cluster::{Cluster, broker};
 use crate::client::connection::{Connection, Timeouts};
 use crate::model::error::{Error, Reason};
 
-/// A broker that does not respond within this time, while another does, is down or too busy to be useful.
+/// A broker that does not answer a request within this time, while another does, is down or too busy to be useful.
 const RESPONSE_TIMEOUTS: Timeouts = Timeouts { request: Duration::from_secs(2), call: Duration::from_secs(2) };
 
 /// How long a broker is still reported after it has left the cluster metadata. After that it counts as decommissioned.
@@ -120,10 +121,17 @@ pub(super) struct LivenessProbe {
 
 struct BrokerState {
     address: String,
-    link: Option<BrokerConnection>,
+    link: Option<Link>,
     /// When the broker stopped responding or, while it responds, when it was last probed.
     since: Instant,
     problem: Option<Reason>,
+}
+
+/// The connection to a broker.
+enum Link {
+    /// Connecting takes several round trips, so it continues after a probe has stopped waiting for it.
+    Opening(JoinHandle<Result<BrokerConnection, KrafkaError>>),
+    Open(Box<BrokerConnection>),
 }
 
 impl LivenessProbe {
@@ -153,12 +161,15 @@ impl LivenessProbe {
         if self.brokers.is_empty() || (self.is_silent() && timeouts == RESPONSE_TIMEOUTS) {
             // No broker is known yet, or all of them may have new addresses.
             let tasks = self.connection.bootstrap_servers.iter().cloned().map(|server| {
-                let reply = fetch_metadata(self.connection.clone().with_timeouts(timeouts), server.clone(), None);
-                async move { (server, reply.await) }
+                let connection = self.connection.clone();
+                async move {
+                    let reply = fetch_metadata(connection, server.clone(), &mut None, timeouts).await;
+                    (server, reply)
+                }
             });
             for (server, reply) in tasks.collect::<JoinSet<_>>().join_all().await {
                 match reply {
-                    Ok((response, _)) => self.update(&response),
+                    Ok(response) => self.update(&response),
                     Err(reason) => self.unreached.push((server, reason)),
                 }
             }
@@ -168,23 +179,20 @@ impl LivenessProbe {
             if known.problem.is_none() {
                 known.since = now;
             }
-            let (id, request) = (
-                *id,
-                fetch_metadata(
-                    self.connection.clone().with_timeouts(timeouts),
-                    known.address.clone(),
-                    known.link.take(),
-                ),
-            );
-            tasks.spawn(async move { (id, request.await) });
+            let (id, connection) = (*id, self.connection.clone());
+            let (address, mut link) = (known.address.clone(), known.link.take());
+            tasks.spawn(async move {
+                let reply = fetch_metadata(connection, address, &mut link, timeouts).await;
+                (id, link, reply)
+            });
         }
         let mut counted = BTreeSet::new();
-        for (id, reply) in tasks.join_all().await {
+        for (id, link, reply) in tasks.join_all().await {
+            self.brokers.entry(id).and_modify(|known| known.link = link);
             let problem = match reply {
-                Ok((response, link)) => {
+                Ok(response) => {
                     counted.extend(response.brokers.iter().map(|broker| broker.node_id));
                     self.update(&response);
-                    self.brokers.entry(id).and_modify(|known| known.link = Some(link));
                     None
                 }
                 Err(reason) => Some(reason),
@@ -241,24 +249,43 @@ impl LivenessProbe {
     }
 }
 
-/// Requests metadata from an address, and returns the response with the connection for reuse.
+/// Requests metadata from an address, and leaves the connection in `link` for reuse. Connecting does not count towards
+/// the timeout of the request.
 async fn fetch_metadata(
     connection: Connection,
     address: String,
-    link: Option<BrokerConnection>,
-) -> Result<(MetadataResponse, BrokerConnection), Reason> {
-    let request = async {
-        if let Some(link) = link
-            && let Ok(response) = broker::metadata(&link, Vec::new()).await
-        {
-            return Ok((response, link));
-        }
-        // The broker may have restarted since the last poll.
-        let link = broker::connect(&address, &connection, connection.timeouts.request).await?;
-        Ok((broker::metadata(&link, Vec::new()).await?, link))
+    link: &mut Option<Link>,
+    timeouts: Timeouts,
+) -> Result<MetadataResponse, Reason> {
+    let connect = move || {
+        let limit = connection.timeouts.request.max(timeouts.request);
+        tokio::spawn(async move { Box::pin(broker::connect(&address, &connection, limit)).await })
     };
-    match timeout(connection.timeouts.call, Box::pin(request)).await {
-        Ok(reply) => reply.map_err(|error| reason(&error)),
-        Err(_) => Err(Reason::Timeout),
-    }
+    let mut opening = match link.take() {
+        Some(Link::Open(open)) => match request_metadata(open, link, timeouts.request).await {
+            // The broker may have restarted since the last poll.
+            Err(reason) if reason != Reason::Timeout => connect(),
+            reply => return reply,
+        },
+        Some(Link::Opening(opening)) => opening,
+        None => connect(),
+    };
+    let Ok(opened) = timeout(timeouts.call, &mut opening).await else {
+        *link = Some(Link::Opening(opening));
+        return Err(Reason::Timeout);
+    };
+    let open = opened.map_err(|error| Reason::Other(error.to_string()))?.map_err(|error| reason(&error))?;
+    request_metadata(Box::new(open), link, timeouts.request).await
+}
+
+/// Puts the connection into `link` if the broker responds within `limit`.
+async fn request_metadata(
+    open: Box<BrokerConnection>,
+    link: &mut Option<Link>,
+    limit: Duration,
+) -> Result<MetadataResponse, Reason> {
+    let reply = timeout(limit, broker::metadata(&open, Vec::new())).await.map_err(|_| Reason::Timeout)?;
+    let response = reply.map_err(|error| reason(&error))?;
+    *link = Some(Link::Open(open));
+    Ok(response)
 }
