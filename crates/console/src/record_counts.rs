@@ -1,8 +1,8 @@
 //! The number of records in topics and partitions, as a `read_committed` consumer would receive them.
 //!
 //! The group poll counts them between the offsets that it knew. Offsets that the layout has seen since then give an
-//! upper bound, until the next poll has counted them. The offsets of a topic that no group reads come from the layout
-//! alone, which is read rarely, so every count has an age.
+//! upper bound, until the next poll has counted them. Log start offsets and topic ids come from the layout, which is read
+//! rarely, so every count has an age.
 
 use provision::lag::Quantity;
 use provision::observed::Partition;
@@ -17,7 +17,7 @@ pub(crate) fn of_partition(polled: &PolledState, topic: &str, partition: &Partit
     let (start, end) = partition.first.zip(partition.end)?;
     let offsets = |from: i64| u64::try_from(end.saturating_sub(from)).unwrap_or_default();
     let counted = || *polled.report.topics.get(topic)?.partitions.get(usize::try_from(partition.number).ok()?)?;
-    let is_layout_newer = || polled.freshness.of(Source::Layout).measured_at_ms > measured_at(polled, topic);
+    let is_layout_newer = || polled.freshness.of(Source::Layout).measured_at_ms > counted_at(polled, topic);
     Some(match counted() {
         // The log was truncated or recreated since it was counted.
         Some(counted) if counted.end > end && is_layout_newer() => Quantity::at_most(offsets(start)),
@@ -33,10 +33,13 @@ pub(crate) fn of_topic(polled: &PolledState, topic: &str) -> Option<Quantity> {
     counts.map(|count| count.unwrap_or(Quantity::UNKNOWN)).sum::<Quantity>().known()
 }
 
-/// When the offsets behind the counts and the rate of a topic were read, in milliseconds since 1970.
+fn counted_at(polled: &PolledState, topic: &str) -> Option<u64> {
+    polled.report.topics.get(topic).map(|records| records.at_ms)
+}
+
+/// When the oldest offsets behind the counts and the rate of a topic were read, in milliseconds since 1970.
 fn measured_at(polled: &PolledState, topic: &str) -> Option<u64> {
-    let counted = polled.report.topics.get(topic).map(|records| records.at_ms);
-    counted.or_else(|| polled.freshness.of(Source::Layout).measured_at_ms)
+    counted_at(polled, topic).into_iter().chain(polled.freshness.of(Source::Layout).measured_at_ms).min()
 }
 
 /// The age of the counts of a topic, such as `as of 12 s ago`.

@@ -303,3 +303,21 @@ fn a_topic_without_groups_has_a_dated_count_and_a_cleanup_policy() {
     let labels = r#"{cleanup_policy="delete",partition_count="1",replication_factor="1",topic_name="empty"}"#;
     console.wait_for_text("/metrics", labels);
 }
+
+#[test]
+fn a_recreated_topic_is_read_again_even_if_it_has_the_same_offsets() {
+    let fixture = Fixture::start(&["other"]);
+    let connection = provision::Connection::local(vec![fixture.cluster.bootstrap_servers()], None);
+    let poller = provision::ClusterPoller::new(&connection);
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime can be created");
+    let client: AdminClient<DefaultClientContext> = fixture.client().create().expect("a valid client config");
+    for _ in 0..2 {
+        admin::create_topics(&fixture.client(), &[NewTopic::new("orders", 1, TopicReplication::Fixed(1))]);
+        send(&fixture.producer(None), "orders", 3);
+        fixture.commit("billing", "orders", 0);
+        let (_, report) = runtime.block_on(Box::pin(poller.poll_lag(&[], &[]))).expect("the cluster responds");
+        let timestamp = report.groups[0].partitions[0].next.and_then(|next| next.timestamp_ms);
+        assert_eq!(timestamp, Some(fixture.consume("orders")[0].1.unsigned_abs()));
+        admin::block_on(client.delete_topics(&["orders"], &AdminOptions::new())).expect("the cluster responds");
+    }
+}

@@ -92,7 +92,9 @@ impl ClusterPoller {
         if offsets.is_err() || is_fast_again {
             self.cluster.lock().await.take();
         }
-        Ok(cluster.count_lag(&mut index, offsets?, first).await)
+        let offsets = offsets?;
+        Box::pin(cluster.refresh_if_recreated(offsets.topics_with_lag())).await;
+        Ok(cluster.count_lag(&mut index, offsets, first).await)
     }
 
     /// The number of records ever written to each of these topics. A topic is omitted unless all its leaders respond.

@@ -27,6 +27,15 @@ pub(crate) struct GroupOffsets {
     pub(crate) listing_problem: Option<String>,
 }
 
+impl GroupOffsets {
+    /// The topics whose records decide the lag of a group.
+    pub(crate) fn topics_with_lag(&self) -> Vec<&str> {
+        let partitions = self.groups.iter().flat_map(|(status, _)| &status.partitions);
+        let behind = partitions.filter(|partition| Some(partition.committed.unwrap_or_default()) < partition.end);
+        Vec::from_iter(behind.map(|partition| partition.topic.as_str()).collect::<BTreeSet<_>>())
+    }
+}
+
 /// A partition of a group, with where the group reads it.
 struct Cursor<'a> {
     group: &'a str,

@@ -4,8 +4,10 @@
 //! compares the metadata with the cache, and lets the client fetch only the topics that differ.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use krafka::__private::network::BrokerConnection;
 use krafka::__private::protocol::{MetadataResponse, MetadataTopicResponse};
 use krafka::TopicInfo;
 use tokio::time::timeout;
@@ -29,12 +31,33 @@ impl Cluster {
         matches!(timeout(self.timeouts.call, metadata.force_refresh(names.as_deref())).await, Ok(Ok(())))
     }
 
-    async fn all_metadata(&self) -> Option<MetadataResponse> {
+    /// Refreshes the metadata if one of these topics has a new id. Offsets alone do not show that a topic was recreated.
+    pub(crate) async fn refresh_if_recreated(&self, topics: Vec<&str>) {
+        if topics.is_empty() {
+            return;
+        }
+        let request = async { broker::metadata(&*self.next_broker().await?, topics).await.ok() };
+        let Ok(Some(response)) = timeout(self.timeouts.request, request).await else { return };
+        let metadata = krafka::__private::kafka_metadata(&self.kafka);
+        let is_recreated = |topic: &MetadataTopicResponse| {
+            let cached = topic.name.as_ref().and_then(|name| metadata.topic_arc(name));
+            topic.error_code.is_ok()
+                && cached.is_some_and(|cached| cached.topic_id != topic.topic_id.unwrap_or_default())
+        };
+        if response.topics.iter().any(is_recreated) {
+            self.refresh().await;
+        }
+    }
+
+    async fn next_broker(&self) -> Option<Arc<BrokerConnection>> {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         let brokers = metadata.brokers();
         let chosen = &brokers[NEXT_BROKER.fetch_add(1, Ordering::Relaxed).checked_rem(brokers.len())?];
-        let connection = metadata.get_broker_connection(chosen.id()).await.ok()?;
-        let response = broker::all_metadata(&connection).await.ok()?;
+        metadata.get_broker_connection(chosen.id()).await.ok()
+    }
+
+    async fn all_metadata(&self) -> Option<MetadataResponse> {
+        let response = broker::all_metadata(&*self.next_broker().await?).await.ok()?;
         (response.error_code.is_ok() && !response.brokers.is_empty()).then_some(response)
     }
 
