@@ -1,7 +1,7 @@
 //! The abandoned consumer groups that the list of problems ignores.
 //!
 //! Muting changes no figure, no status and no metric. It ends as soon as the group is used again, or its committed
-//! offset leaves the log.
+//! offset leaves the log. Several consoles can share the saved list, so each writes only its own changes into it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,12 +21,14 @@ pub(crate) struct MutedGroups {
     groups: BTreeMap<String, i64>,
     /// The groups whose committed offset was already outside the log then.
     outside_log: BTreeSet<String>,
-    cluster_id: Option<String>,
+    /// The groups that this console has muted or unmuted since it last saved the list.
+    pub(crate) unsaved: BTreeSet<String>,
+    pub(crate) cluster_id: Option<String>,
     /// Why the list could not be saved.
     pub(crate) problem: Option<String>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 struct Saved {
     version: u32,
     groups: BTreeMap<String, i64>,
@@ -42,10 +44,11 @@ impl MutedGroups {
     pub(crate) fn mute(&mut self, status: &GroupStatus, verdict: Verdict) {
         self.groups.insert(status.group.clone(), committed(status));
         self.outside_log.extend(is_outside_log(verdict).then(|| status.group.clone()));
+        self.unsaved.insert(status.group.clone());
     }
 
     pub(crate) fn unmute(&mut self, group: &str) {
-        self.groups.remove(group);
+        self.unsaved.extend(self.groups.remove(group).map(|_| group.to_owned()));
         self.outside_log.remove(group);
     }
 
@@ -60,29 +63,32 @@ impl MutedGroups {
         self.groups.len() < before
     }
 
-    /// Whether the list belongs to this cluster.
-    pub(crate) fn is_of(&self, cluster_id: &str) -> bool {
-        self.cluster_id.as_deref() == Some(cluster_id)
+    /// Sets the cluster, and returns whether it is a new one. The list of another cluster is dropped.
+    pub(crate) fn select(&mut self, cluster_id: &str) -> bool {
+        let is_new = self.cluster_id.as_deref() != Some(cluster_id);
+        if is_new && self.cluster_id.is_some() {
+            *self = Self::default();
+        }
+        self.cluster_id = Some(cluster_id.to_owned());
+        is_new
     }
 
-    /// Adds the list that was saved for a cluster. A damaged list, or one of another version, mutes nothing.
-    pub(crate) fn restore(&mut self, cluster_id: &str, text: Option<&str>) {
-        if self.cluster_id.replace(cluster_id.to_owned()).is_some() {
-            self.groups.clear();
-            self.outside_log.clear();
-        }
+    /// Replaces the list with the saved one plus the unsaved changes, and returns the text to save if there are any. A
+    /// damaged list, or one of another version, mutes nothing.
+    pub(crate) fn merge(&mut self, text: Option<&str>) -> Option<String> {
         let saved = text.and_then(|text| serde_json::from_str::<Saved>(text).ok());
-        if let Some(saved) = saved.filter(|saved| saved.version == VERSION) {
-            self.groups.extend(saved.groups);
-            self.outside_log.extend(saved.outside_log);
+        let Saved { mut groups, mut outside_log, .. } =
+            saved.filter(|saved| saved.version == VERSION).unwrap_or_default();
+        for name in &self.unsaved {
+            groups.remove(name);
+            outside_log.remove(name);
+            groups.extend(self.groups.remove_entry(name));
+            outside_log.extend(self.outside_log.take(name));
         }
-    }
-
-    /// The cluster id and the text to save; `None` until the cluster is known.
-    pub(crate) fn saved_form(&self) -> Option<(String, String)> {
-        let (groups, outside_log) = (self.groups.clone(), self.outside_log.clone());
-        let text = serde_json::to_string(&Saved { version: VERSION, groups, outside_log });
-        Some((self.cluster_id.clone()?, text.expect("strings and numbers serialize to JSON")))
+        let merged = Saved { version: VERSION, groups, outside_log };
+        let text = (!self.unsaved.is_empty()).then(|| serde_json::to_string(&merged));
+        (self.groups, self.outside_log) = (merged.groups, merged.outside_log);
+        text.map(|text| text.expect("strings and numbers serialize to JSON"))
     }
 
     /// A consumer that assigns its own partitions is no member, so a new commit also counts as use.

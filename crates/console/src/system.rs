@@ -196,7 +196,7 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
-    /// Saves the list of a cluster's muted groups, for the next start of the console. Default: an error.
+    /// Saves the list of a cluster's muted groups, for other consoles and the next start. Default: an error.
     fn save_muted_groups(&self, _cluster_id: &str, _text: &str) -> Result<(), String> {
         Err("this console has no storage".to_owned())
     }

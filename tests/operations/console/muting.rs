@@ -26,7 +26,7 @@ fn a_muted_group_is_no_problem_until_it_has_a_member() {
     let home = tempfile::tempdir().expect("a temporary directory");
     let state = [("XDG_STATE_HOME", home.path().to_str().expect("the path is UTF-8"))];
     let start = || Console::start_in(home.path(), &["--bootstrap-servers", &project.servers], &state);
-    let console = start();
+    let (console, second) = (start(), start());
     let page = console.wait_for_text("/", ">1 warning<");
     assert_contains(&page, &["old &lt;b&gt;report&lt;/b&gt; has stopped on visits.", "The group has no members."]);
 
@@ -48,14 +48,22 @@ fn a_muted_group_is_no_problem_until_it_has_a_member() {
     assert_contains(&post("/actions/unmute", ("group", GROUP)).1, &[">1 warning<"]);
     assert_contains(&post("/actions/mute", ("all", "yes")).1, &[">No problems<"]);
 
-    drop(console);
+    // Another console neither overwrites the list nor misses its changes.
+    let other: BaseConsumer = config.set("group.id", "other").create().expect("a valid client config");
+    other.commit(&offsets, CommitMode::Sync).expect("the commit succeeds");
+    let page = second.wait_for_text("/", "other has stopped on visits.");
+    let form = [("group", "other"), ("token", super::messages::input(&page, "token"))];
+    assert_contains(&second.post("/actions/mute", &second.address, &form).1, &[">2 muted groups<"]);
+    console.wait_for_text("/", ">2 muted groups<");
+
+    drop((console, second));
     let console = start();
-    assert_contains(&console.wait_for_text("/", ">1 muted group<"), &[">No problems<"]);
+    assert_contains(&console.wait_for_text("/", ">2 muted groups<"), &[">No problems<"]);
     consumer.subscribe(&["visits"]).expect("a client can subscribe");
     poll::until("the group is unmuted", 30, || {
         drop(consumer.poll(Duration::from_millis(100)));
         let muted = &console.document("/api/system")["muted_groups"];
-        if *muted == json!([]) { Ok(()) } else { Err(muted.to_string()) }
+        if *muted == json!(["other"]) { Ok(()) } else { Err(muted.to_string()) }
     });
     drop(consumer);
     console.wait_for_text("/", "has stopped on visits.");

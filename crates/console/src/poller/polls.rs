@@ -1,8 +1,10 @@
 //! Reads each source from the system, and stores the result. A failure replaces the previous result.
 
+use std::mem;
 use std::sync::Arc;
 use std::time::Instant;
 
+use provision::claims::CLAIMS_TOPIC;
 use provision::lag::GroupBacklog;
 
 use super::{PolledState, Poller, lock, now};
@@ -25,15 +27,27 @@ impl Poller {
         if has_succeeded { Outcome::Read(started.elapsed()) } else { Outcome::Failed }
     }
 
-    /// Saves the muted groups. If that fails, they stay muted until the console stops.
-    pub(crate) fn save_muted_groups(&self) {
+    /// Reads the saved list of muted groups, which another console may have changed, and saves this console's changes.
+    /// If that fails, they apply until the console stops.
+    pub(crate) fn sync_muted_groups(&self) {
         let _saving = lock(&self.saving);
-        let Some((cluster_id, text)) = self.polled().muted.saved_form() else { return };
-        let saved = self.system.save_muted_groups(&cluster_id, &text);
-        self.polled().muted.problem = saved.err();
+        let Some(cluster_id) = self.polled().muted.cluster_id.clone() else { return };
+        let saved = self.system.load_muted_groups(&cluster_id);
+        let mut polled = self.polled();
+        let Some(text) = polled.muted.merge(saved.as_deref()) else { return };
+        let changes = mem::take(&mut polled.muted.unsaved);
+        drop(polled);
+        let problem = self.system.save_muted_groups(&cluster_id, &text).err();
+        let muted = &mut self.polled().muted;
+        if problem.is_some() {
+            muted.unsaved.extend(changes);
+        }
+        muted.problem = problem;
     }
 
     fn sample(&self) -> Outcome {
+        // A sample that is older than a mute could end it.
+        self.sync_muted_groups();
         let (sample, report) = self.system.sample();
         let (took, has_failed) = (sample.took, sample.groups.is_err() || report.listing_problem.is_some());
         let mut polled = self.polled();
@@ -46,7 +60,7 @@ impl Poller {
             self.system.remember(&line);
         }
         if has_unmuted {
-            self.save_muted_groups();
+            self.sync_muted_groups();
         }
         if has_failed { Outcome::Failed } else { Outcome::Read(took) }
     }
@@ -66,10 +80,8 @@ impl Poller {
 
     fn read_layout(&self) -> bool {
         let layout = self.system.layout();
-        let unseen = layout.as_ref().ok().filter(|layout| !self.polled().muted.is_of(&layout.cluster_id));
-        if let Some(layout) = unseen {
-            let saved = self.system.load_muted_groups(&layout.cluster_id);
-            self.polled().muted.restore(&layout.cluster_id, saved.as_deref());
+        if layout.as_ref().is_ok_and(|layout| self.polled().muted.select(&layout.cluster_id)) {
+            self.sync_muted_groups();
         }
         let has_succeeded = layout.is_ok();
         self.polled().record_layout(layout);
@@ -98,6 +110,10 @@ impl Poller {
     }
 
     fn mark_applies(&self) -> bool {
+        // Reading the runs opens a second connection, with its own copy of the metadata of every topic.
+        if !self.polled().layout().is_some_and(|layout| layout.topics.contains_key(CLAIMS_TOPIC)) {
+            return true;
+        }
         let Ok(applies) = self.system.applies() else { return false };
         let events = &mut self.polled().events;
         for apply in applies.into_iter().filter(|apply| apply.at_ms + DAY_MS > now()) {

@@ -86,7 +86,7 @@ async fn change(
     if let Err(why) = edit(&mut console.poller.polled()) {
         return (StatusCode::CONFLICT, why).into_response();
     }
-    run_detached(move || console.poller.save_muted_groups()).await;
+    run_detached(move || console.poller.sync_muted_groups()).await;
     let group = form.group.as_ref().filter(|_| form.stay.is_some());
     Redirect::to(&group.map_or_else(|| "/".to_owned(), |group| ui::path("/groups", group))).into_response()
 }
