@@ -11,21 +11,25 @@ use topology_bench::meter::cpu_seconds;
 use crate::console::Console;
 use crate::groups::{self, Committer, Producers};
 
-/// The refresh interval of a live page. Traffic has the same period.
-const INTERVAL: Duration = Duration::from_secs(3);
+/// The refresh interval of a live page, and the number of refreshes in one period of the traffic.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
+const REFRESHES_PER_PERIOD: u32 = 3;
 
 /// The time in which a new console reads the backlogs. It is reported separately.
 const STARTUP_TIME: Duration = Duration::from_secs(12);
-const QUIET_TIME: Duration = Duration::from_secs(30);
-pub(crate) const TRAFFIC_TIME: Duration = Duration::from_mins(1);
 
-/// The load without a console is steady, so it is measured for this fraction of the time.
-const BASELINE_DIVISOR: u32 = 3;
+/// The console reads all partitions every 45 s, so these are multiples of that interval.
+const QUIET_TIME: Duration = Duration::from_secs(45);
+pub(crate) const TRAFFIC_TIME: Duration = Duration::from_secs(90);
+
+/// The load without a console is steady after a warm-up, so it is measured for this fraction of the time.
+const BASELINE_DIVISOR: u32 = 2;
+const WARM_UP_TIME: Duration = Duration::from_secs(9);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Load {
     Quiet,
-    /// In each interval, every active topic receives a record, and every group with a backlog commits.
+    /// In each period, every active topic receives a record, and every group with a backlog commits.
     Traffic,
 }
 
@@ -40,7 +44,7 @@ pub(crate) struct Workload<'a> {
     cluster: &'a ClusterUnderTest,
     producers: Producers,
     committers: Vec<Committer>,
-    /// The number of intervals with traffic so far.
+    /// The number of periods with traffic so far.
     progress: i64,
 }
 
@@ -56,6 +60,8 @@ impl<'a> Workload<'a> {
     }
 
     pub(crate) fn baseline(&mut self) -> Baseline {
+        // Work that remains from filling the cluster would raise the baseline, and so lower the console's share.
+        self.run(Load::Traffic, WARM_UP_TIME, None);
         let traffic = self.run(Load::Traffic, TRAFFIC_TIME / BASELINE_DIVISOR, None);
         Baseline { traffic, quiet: self.run(Load::Quiet, QUIET_TIME / BASELINE_DIVISOR, None) }
     }
@@ -88,11 +94,13 @@ impl<'a> Workload<'a> {
                     committer.commit(self.progress);
                 }
             }
-            if let Some(console) = console {
-                console.get("/");
+            for _ in 0..REFRESHES_PER_PERIOD {
+                if let Some(console) = console {
+                    console.get("/");
+                }
+                next += REFRESH_INTERVAL;
+                sleep(next.saturating_duration_since(Instant::now()));
             }
-            next += INTERVAL;
-            sleep(next.saturating_duration_since(Instant::now()));
         }
         (self.cluster.cpu_seconds() - before) / started.elapsed().as_secs_f64()
     }
