@@ -80,7 +80,7 @@ pub(crate) struct ReassignmentsArgs {
 pub(crate) struct TailArgs {
     /// Name of the topic. It does not have to be in the manifest.
     pub(crate) topic: String,
-    /// Where to start: `earliest`, `latest`, an offset, `-N` for the last N records of each partition, a duration such
+    /// Where to start: `earliest`, `latest`, an offset, `-N` for the last N offsets of each partition, a duration such
     /// as `10m` (that long ago), or a timestamp such as `2026-03-01T09:30:00Z`. Default: `latest`, or `earliest` with
     /// --until-end.
     #[arg(long, value_name = "POINT", allow_hyphen_values = true)]
