@@ -14,6 +14,7 @@ pub mod sinks;
 
 use std::collections::BTreeSet;
 
+use crate::flow_record::CHANGELOG_SUFFIX;
 use retired::RETIRED_LABEL;
 pub use retired::{RetiredChangelogs, changelog_id};
 
@@ -62,7 +63,7 @@ impl PendingResults {
         let mut metadata = format!("{changelog_ids}{PENDING_LABEL}");
         // Sinks come first, because a store that truncation removes is still protected by its changelog id.
         let mut holders = Vec::from_iter(&self.holders);
-        holders.sort_by_key(|(topic, _)| topic.ends_with("-changelog"));
+        holders.sort_by_key(|(topic, _)| topic.ends_with(CHANGELOG_SUFFIX));
         for (topic, holder) in holders {
             let entry = format!("{topic}:{holder},");
             if metadata.len() + entry.len() + TRUNCATED.len() > MAX_LENGTH {
