@@ -5,9 +5,10 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use broker::{Fault, FaultEffect, RequestFault};
 use rdkafka::admin::{AdminOptions, AlterConfig, ResourceSpecifier};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
-use rdkafka::message::Message as _;
+use rdkafka::message::{Message as _, OwnedMessage};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use serde_json::{Value, json};
@@ -111,6 +112,15 @@ impl<'c> Counter<'c> {
         commit(self.cluster, offsets, "host 127.0.0.1:8080");
     }
 
+    /// Recreates an input, and commits its old offsets as an earlier release does: without a topic id.
+    fn recreate_before_an_unidentified_commit(&self, input: &str) {
+        let mut offsets = self.offsets();
+        offsets.retain(|(topic, ..)| *topic == input);
+        admin::delete(self.cluster, input);
+        admin::create(self.cluster, input, PARTITIONS, &[]);
+        commit(self.cluster, &offsets, "host -");
+    }
+
     fn offsets(&self) -> Vec<(&'static str, i32, i64)> {
         let partitions = ["orders", BY_CUSTOMER.name()].into_iter().flat_map(|topic| [(topic, 0), (topic, 1)]);
         let committed = |topic, partition| admin::committed_offset(self.cluster, GROUP, topic, partition);
@@ -198,14 +208,76 @@ pub(crate) fn an_offset_of_a_deleted_input_skips_no_record() {
     let log = counter.count_round("counter").stop();
     assert!(log.contains("belongs to a deleted topic"), "{log}");
     // The metadata of an aggregate or an earlier release has no topic id, so only the checkpoint shows the recreation.
-    let mut offsets = counter.offsets();
-    offsets.retain(|(topic, ..)| *topic == BY_CUSTOMER.name());
-    admin::delete(&cluster, BY_CUSTOMER.name());
-    admin::create(&cluster, BY_CUSTOMER.name(), PARTITIONS, &[]);
-    commit(&cluster, &offsets, "host -");
-    (0..4).for_each(|_| counter.write_round());
+    counter.recreate_before_an_unidentified_commit("orders");
+    (0..2).for_each(|_| counter.write_round());
     let log = counter.count_round("counter").stop();
     assert!(log.contains("belongs to a deleted topic"), "{log}");
+}
+
+/// A stateful task sees its checkpoint only after the restore, and the member commits the offset again before that.
+pub(crate) fn an_offset_of_a_deleted_input_is_still_ignored_after_an_interrupted_restore() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    counter.recreate_before_an_unidentified_commit(BY_CUSTOMER.name());
+    let failure = FaultEffect::Fail { error: "NOT_LEADER_OR_FOLLOWER".to_owned() };
+    cluster.inject(Fault::Requests(RequestFault::api("Fetch", failure))).expect("a fault can be injected");
+    counter.state = tempfile::tempdir().expect("a temporary directory can be created");
+    let restoring = counter.start("counter");
+    let consumer: BaseConsumer = admin::client(&cluster, &[("group.id", GROUP)]);
+    poll::until("the offsets are renewed", 30, || {
+        let mut request = TopicPartitionList::new();
+        request.add_partition_range(BY_CUSTOMER.name(), 0, PARTITIONS - 1);
+        let offsets = consumer.committed_offsets(request, Duration::from_secs(30)).expect("the cluster responds");
+        let is_renewed = offsets.elements().iter().all(|offset| offset.metadata() != "host -");
+        if is_renewed { Ok(()) } else { Err(restoring.output()) }
+    });
+    restoring.stop();
+    cluster.lift_all().expect("the fault can be lifted");
+    (0..2).for_each(|_| counter.write_round());
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("belongs to a deleted topic"), "{log}");
+}
+
+/// Stateless tasks write their checkpoints to the first changelog, which an edit can remove.
+pub(crate) fn an_offset_that_is_lost_with_a_removed_changelog_stops_the_service() {
+    const WITHOUT: &str = "counter without rates";
+    const CHECKPOINT: &[u8] = b"\xff\xfftopology-offsets/orders/1";
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    let mut before = admin::committed_messages(&cluster, CHANGELOG);
+    let position = |record: &OwnedMessage| (record.partition(), record.offset());
+    // Every task commits once without a record, after which its offset can be recovered.
+    let edited = counter.start(WITHOUT);
+    poll::until("both stateless and both stateful tasks have committed", 60, || {
+        let mut records = admin::committed_messages(&cluster, CHANGELOG);
+        records.retain(|record| !before.iter().any(|old| position(old) == position(record)));
+        let is_written = |key: &[u8], partition| {
+            records.iter().any(|record| record.key() == Some(key) && record.partition() == partition)
+        };
+        let is_done = is_written(CHECKPOINT, 1)
+            && is_written(b"\xff\xfftopology-offsets/orders/0", 0)
+            && (0..PARTITIONS).all(|partition| is_written(b"\xff\xfftopology-offsets", partition));
+        if is_done { Ok(()) } else { Err(edited.output()) }
+    });
+    edited.stop();
+    delete_group(&cluster, GROUP);
+    counter.count_round(WITHOUT).stop();
+
+    // The changelog is now as if the task of one partition had not committed since the edit.
+    before.retain(|record| record.key().is_some_and(|key| key.starts_with(CHECKPOINT)));
+    admin::copy(&cluster, &before, CHANGELOG);
+    let producer: BaseProducer = admin::client(&cluster, &[]);
+    producer.send(BaseRecord::<[u8], [u8]>::to(CHANGELOG).partition(1).key(CHECKPOINT)).expect("the queue has room");
+    producer.flush(Duration::from_secs(30)).expect("the record is written");
+    delete_group(&cluster, GROUP);
+    let mut refused = counter.start(WITHOUT);
+    poll::until("the service stops or reads the partition again", 60, || {
+        if refused.has_exited() || is_committed(&cluster, "orders") { Ok(()) } else { Err(refused.output()) }
+    });
+    assert!(refused.has_exited(), "{}", refused.output());
+    expect_stop(refused, "has offsets for `orders[1]`", "`topology offsets reset counter");
+    commit(&cluster, &[("orders", 1, admin::end_offset(&cluster, "orders", 1))], "");
+    counter.count_round(WITHOUT).stop();
 }
 
 /// A restored or mirrored topic has a new id, and a tool sets the offsets that the group had before.
@@ -280,7 +352,8 @@ pub(crate) fn state_without_a_checkpoint_is_adopted_only_with_its_offsets() {
     let adopting = counter.start("counter");
     poll::until("each task has written its checkpoint", 60, || {
         let records = admin::committed_pairs(&cluster, "counters-rates-changelog");
-        let count = records.iter().filter(|(key, _)| key.starts_with(b"\xff\xfftopology-offsets")).count();
+        let is_checkpoint = |key: &[u8]| key.starts_with(b"\xff\xfftopology-offsets") && !key.ends_with(b"/first");
+        let count = records.iter().filter(|(key, _)| is_checkpoint(key)).count();
         if count >= offsets.len() { Ok(()) } else { Err(adopting.output()) }
     });
     adopting.stop();

@@ -72,6 +72,23 @@ pub(crate) fn without_counts(info: ServiceInfo) -> Processor {
     stateless(info).part(SubTopology::<Rates>::new().input(RATES, |_, _, _, _| Ok(())))
 }
 
+/// The processor [`counter`], after an edit has removed the rates, whose changelog is the first.
+pub(crate) fn without_rates(info: ServiceInfo) -> Processor {
+    struct Orders(Counts);
+    impl State for Orders {
+        fn new() -> Self {
+            Self(Counts::new())
+        }
+
+        fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+            visit("counters-orders-changelog", &mut self.0.orders);
+        }
+    }
+    let counts = SubTopology::<Orders>::new()
+        .input(BY_CUSTOMER, |customer, order, orders, output| count(customer, order, &mut orders.0, output));
+    Processor::new(info, "counters").flow(ORDERS, by_customer).part(counts).repartition(BY_CUSTOMER).sink(COUNTS)
+}
+
 /// The processor [`counter`], after an edit has removed all state. The group and the sink stay the same.
 pub(crate) fn stateless(info: ServiceInfo) -> Processor {
     Processor::new(info, "counters").flow(ORDERS, |(), order, output| output.send(&COUNTS, order, &0)).sink(COUNTS)

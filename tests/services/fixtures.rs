@@ -80,6 +80,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "meter" => crate::added_partitions::meter(info("meter")).run(),
         "census" => crate::budget::census(info("census")).run(),
         "delaying counter" => counts::counter(info("counter")).holds_back(&[("counts", "stage `seldom`")]).run(),
+        "counter without rates" => counts::without_rates(info("counter")).holds_back(&[]).run(),
         "counter without counts" => counts::without_counts(info("counter")).holds_back(&[]).run(),
         crate::flow_edits::stand_in::ROLE => crate::flow_edits::stand_in::processor(info).run(),
         "stateless counter" => counts::stateless(info("counter")).run(),

@@ -115,6 +115,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         rewound_offsets_apply_no_record_twice,
         inputs_recreated_during_downtime_are_read_from_the_beginning,
         an_offset_of_a_deleted_input_skips_no_record,
+        an_offset_of_a_deleted_input_is_still_ignored_after_an_interrupted_restore,
+        an_offset_that_is_lost_with_a_removed_changelog_stops_the_service,
         an_offset_that_a_tool_has_set_in_a_restored_input_is_used,
         an_input_that_is_recreated_under_the_processor_is_counted_once,
         advanced_offsets_skip_records,
@@ -158,6 +160,9 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_count_can_switch_to_other_records_but_not_to_a_copy,
         a_count_cannot_reach_a_copy_in_two_edits,
         an_upstream_processor_cannot_write_counted_records_again,
+        a_count_that_starts_at_the_end_of_a_copy_needs_offsets,
+        an_upstream_processor_cannot_switch_back_and_forth_between_copies,
+        a_refusal_names_the_deletion_of_a_leftover_changelog,
     }
     evolution as "evolution::" {
         a_rolling_upgrade_converts_state_on_apache_kafka,
@@ -217,6 +222,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_topic_that_outgrows_the_old_one_is_copied_once_and_in_order(&admin::cluster()),
         at_least_once_ends_with_the_whole_new_topic_in_order,
         concurrent_handlers_start_over_in_an_empty_topic,
+        a_broker_with_stale_metadata_causes_no_record_to_be_read_again,
     }
     group_protocol as "group_protocol::" {
         counts_are_exact_through_rebalances_on_the_newest_kafka,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::topic_partition_list::TopicPartitionList;
 use topology_tests::poll;
@@ -9,7 +10,7 @@ use topology_tests::poll;
 use crate::admin::{self, Servers};
 use crate::process::Service;
 
-const ABORTED: &str = "a transaction was aborted because an input topic was recreated";
+const ABORTED: &str = "an input topic was recreated";
 const STARTED_OVER: &str = "the topic was deleted and recreated";
 
 /// Writes `count` orders with the values `PREFIX-NUMBER`.
@@ -112,4 +113,43 @@ pub(crate) fn concurrent_handlers_start_over_in_an_empty_topic() {
     write(&cluster, "new", 30);
     admin::wait_caught_up(&cluster, "readers", "orders");
     assert_eq!(consumer.stop().matches("handled new-").count(), 30);
+}
+
+/// The second member of a group gets its metadata only from an isolated broker at first, and so sees only the old id.
+pub(crate) fn a_broker_with_stale_metadata_causes_no_record_to_be_read_again() {
+    let builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
+    let builder = builder.config("default.replication.factor", "2").config("offsets.topic.replication.factor", "2");
+    let cluster = builder.config("min.insync.replicas", "1").start().expect("a cluster starts");
+    admin::create(&cluster, "orders", 2, &[]);
+    let (&isolated, stale) = cluster.addresses().first_key_value().expect("the cluster has brokers");
+    let (_, current) = cluster.addresses().last_key_value().expect("the cluster has brokers");
+    cluster.broker(isolated).isolate().expect("a broker can be isolated");
+    recreate(current, 2);
+    let write_both = |value: &str| (0..2).for_each(|partition| admin::write(current, "orders", partition, &[value]));
+    write_both("first");
+    let leader = Service::start("reader", current, &[]);
+    leader.wait_for("handled first", 2);
+
+    let no_metadata = |&broker: &i32| {
+        let fault = RequestFault::api("Metadata", FaultEffect::Disconnect);
+        Fault::Requests(RequestFault { broker: Some(broker), client_id: Some("reader-second".to_owned()), ..fault })
+    };
+    let faults: Vec<Fault> = cluster.addresses().keys().skip(1).map(no_metadata).collect();
+    for fault in &faults {
+        cluster.inject(fault.clone()).expect("a fault can be injected");
+    }
+    let second = Service::start("reader", stale, &[("TOPOLOGY_INSTANCE", "second")]);
+    let log = poll::until("the second member is assigned a partition", 30, || {
+        let log = second.output();
+        if log.contains("do not agree") || log.contains("owns orders") { Ok(log) } else { Err(log) }
+    });
+    assert!(!log.contains("belongs to a deleted topic"), "{log}");
+    for fault in &faults {
+        cluster.lift(fault).expect("the fault can be lifted");
+    }
+    write_both("last");
+    second.wait_for("handled last", 1);
+    let log = second.stop();
+    assert!(!log.contains("handled first"), "{log}");
+    leader.stop();
 }

@@ -150,7 +150,7 @@ impl RecordQueue {
         }
     }
 
-    /// Skips the records before a checkpoint's offset. Returns `false` if the topic was recreated since the checkpoint.
+    /// Skips the records before a checkpoint's offset. Returns whether the checkpoint must be retained.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<crate::librdkafka::TopicId>) -> bool {
         if let Self::Fetched(queue) = self { queue.resume(offset, id) } else { true }
     }

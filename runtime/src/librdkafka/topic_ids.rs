@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::ffi::{CStr, CString};
 use std::marker::PhantomData;
 use std::ptr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use rdkafka::bindings;
+use rdkafka::bindings::{self, rd_kafka_admin_op_t};
 use rdkafka::client::{Client, ClientContext};
 use rdkafka::types::RDKafkaRespErr;
 
@@ -33,15 +33,37 @@ impl<'a> TopicIds<'a> {
         Self { client: client.native_ptr(), borrowed_client: PhantomData, responses }
     }
 
+    /// Sends a request to one broker of the client's choice, whose metadata may be stale.
     pub(crate) fn request(&self, topics: &[&str]) {
+        // SAFETY: null selects the default options.
+        unsafe { self.request_with(topics, ptr::null()) };
+    }
+
+    fn request_from(&self, broker: i32, topics: &[&str], timeout: Duration) {
+        // SAFETY: the client is borrowed, the setters write no error text into a buffer of size 0, and the options are
+        // destroyed once, after their last use.
+        unsafe {
+            let operation = rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBETOPICS;
+            let options = bindings::rd_kafka_AdminOptions_new(self.client, operation);
+            bindings::rd_kafka_AdminOptions_set_broker(options, broker, ptr::null_mut(), 0);
+            bindings::rd_kafka_AdminOptions_set_request_timeout(options, milliseconds(timeout), ptr::null_mut(), 0);
+            self.request_with(topics, options);
+            bindings::rd_kafka_AdminOptions_destroy(options);
+        }
+    }
+
+    /// # Safety
+    ///
+    /// `options` must be null or alive.
+    unsafe fn request_with(&self, topics: &[&str], options: *const bindings::rd_kafka_AdminOptions_t) {
         // Kafka does not allow a zero byte in a topic name.
         let names: Vec<CString> = topics.iter().filter_map(|topic| CString::new(*topic).ok()).collect();
         let mut pointers: Vec<_> = names.iter().map(|name| name.as_ptr()).collect();
-        // SAFETY: the client is borrowed, the collection copies the names, the request copies the collection, and null
-        // selects the default options.
+        // SAFETY: the client is borrowed, the collection copies the names, and the request copies the collection and
+        // the options.
         unsafe {
             let collection = bindings::rd_kafka_TopicCollection_of_topic_names(pointers.as_mut_ptr(), pointers.len());
-            bindings::rd_kafka_DescribeTopics(self.client, collection, ptr::null(), self.responses);
+            bindings::rd_kafka_DescribeTopics(self.client, collection, options, self.responses);
             bindings::rd_kafka_TopicCollection_destroy(collection);
         }
     }
@@ -70,7 +92,7 @@ impl<'a> TopicIds<'a> {
         }
     }
 
-    /// The ids of `topics`, as far as the cluster reports them within `timeout`. Blocks.
+    /// The ids of `topics`, as far as one broker reports them within `timeout`. Blocks.
     pub(crate) fn fetch<C: ClientContext>(
         client: &'a Client<C>,
         topics: &[&str],
@@ -79,6 +101,31 @@ impl<'a> TopicIds<'a> {
         let ids = Self::new(client);
         ids.request(topics);
         ids.poll_response(timeout).unwrap_or_default()
+    }
+
+    /// The ids on which the brokers agree. Omits a topic unless most brokers describe it within `timeout`, and all of
+    /// them alike: ids have no order, so nothing shows which of two is stale. Blocks for up to twice `timeout`.
+    pub(crate) fn fetch_agreed<C: ClientContext>(
+        client: &'a Client<C>,
+        topics: &[&str],
+        timeout: Duration,
+    ) -> HashMap<String, Option<TopicId>> {
+        // A broker with current metadata does not list a fenced one, so an isolated broker cannot prevent agreement.
+        let Some(Ok(metadata)) = topics.first().map(|topic| client.fetch_metadata(Some(*topic), timeout)) else {
+            return HashMap::new();
+        };
+        let (ids, brokers, deadline) = (Self::new(client), metadata.brokers(), Instant::now() + timeout);
+        for broker in brokers {
+            ids.request_from(broker.id(), topics, timeout);
+        }
+        let next = |_| ids.poll_response(deadline.saturating_duration_since(Instant::now()));
+        let responses: Vec<_> = (0..brokers.len()).map_while(next).collect();
+        let agreed = |topic: &&str| {
+            let reported: Vec<_> = responses.iter().filter_map(|response| response.get(*topic).copied()).collect();
+            let is_agreed = 2 * reported.len() > brokers.len() && reported.iter().all(|id| *id == reported[0]);
+            is_agreed.then(|| ((*topic).to_owned(), reported[0]))
+        };
+        topics.iter().filter_map(agreed).collect()
     }
 }
 

@@ -202,10 +202,13 @@ impl Processor {
     pub(crate) fn layout(&self) -> Option<Layout> {
         let Self { application, streams, .. } = self;
         let is_aggregate = streams.commands.is_some() || streams.past.is_some();
+        let inputs = || application.inputs.iter().map(|schemas| schemas.topic);
+        let is_stateless = |input: &&'static str| !streams.topics.iter().any(|topics| topics.inputs.contains(input));
         (!streams.changelogs.is_empty()).then(|| Layout {
             changelogs: streams.changelogs.clone(),
-            inputs: application.inputs.iter().map(|schemas| schemas.topic).collect(),
+            inputs: inputs().collect(),
             internal: application.own_topics.clone(),
+            stateless: inputs().filter(is_stateless).collect(),
             repair: Repair { service: application.info.name, is_aggregate },
             pending: application.pending_results(),
             flow_check: application.flow_check(self.identities_for_record()),

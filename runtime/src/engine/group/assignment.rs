@@ -23,6 +23,8 @@ pub(crate) struct AssignedPartition {
     pub(crate) waker: Arc<Notify>,
     /// The topic id to commit with the task's offsets. It is always read before them, so it may be older, but not newer.
     pub(crate) topic_id: Option<TopicId>,
+    /// Whether only a checkpoint shows which topic the offset of the assignment belongs to.
+    pub(crate) is_unidentified: bool,
     /// The offset that was last stored in the client for committing.
     pub(crate) stored: Option<i64>,
     /// The committed offset and the log start offset, as the client knows them. The client does not see transactional
@@ -47,6 +49,7 @@ impl AssignedPartition {
             task,
             waker,
             topic_id: None,
+            is_unidentified: false,
             stored,
             committed,
             first: 0,
@@ -68,7 +71,9 @@ impl AssignedPartition {
     /// A request to commit an offset that no new record has moved.
     pub(crate) fn renewal(&self, topic: &'static str, end: i64) -> ProcessedOffset {
         let partition_state = Arc::clone(&self.partition_state);
-        ProcessedOffset { partition_state, topic, topic_id: self.topic_id, end, has_moved: false }
+        // The id would vouch for an offset that the task has not yet compared with its checkpoint.
+        let topic_id = self.topic_id.filter(|_| !self.is_unidentified || partition_state.next().is_some());
+        ProcessedOffset { partition_state, topic, topic_id, end, has_moved: false }
     }
 
     /// Whether the processed offset is below the committed one. A recreated or truncated topic restarts at a lower

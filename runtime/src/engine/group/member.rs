@@ -94,7 +94,8 @@ impl PartitionClient for OwnedPartition {
     }
 
     fn topic_id(&self) -> Option<TopicId> {
-        TopicIds::fetch(self.client.upgrade()?.client(), &[self.topic], REQUEST_TIMEOUT).remove(self.topic)?
+        let client = self.client.upgrade()?;
+        client.context().refresh_topic_ids(&client).remove(self.topic)?
     }
 }
 
@@ -196,11 +197,12 @@ impl Member {
             let identity = resolved.identities.get(topic).cloned().unwrap_or_else(|| self.histories[topic].current());
             let topic_id = identity.id();
             let (partition_state, waker) = (self.partition_state(identity, partition), queue.waker());
+            let is_unidentified = resolved.unidentified.iter().any(|own| own.0 == topic && own.1 == partition);
             let assigned = Assigned {
                 client: Box::new(OwnedPartition { client: Arc::downgrade(&client), topic, partition }),
                 partition_state: Arc::clone(&partition_state),
                 start,
-                is_unidentified: resolved.unidentified.iter().any(|own| own.0 == topic && own.1 == partition),
+                is_unidentified,
                 is_internal: self.own_topics.contains(&topic),
                 gaps: GapReporter { topic, partition, on_gap: self.on_gap, task_context: Arc::clone(task_context) },
             };
@@ -212,7 +214,7 @@ impl Member {
                 &self.handlers,
             );
             let mut owned = AssignedPartition::new(partition_state, task, waker);
-            (owned.committed, owned.topic_id) = (start, topic_id);
+            (owned.committed, owned.topic_id, owned.is_unidentified) = (start, topic_id, is_unidentified);
             owned.lacks_offset = element.offset() == Offset::Beginning;
             assignment.insert(topic, partition, owned);
         }
@@ -277,23 +279,45 @@ impl Member {
         }
     }
 
-    /// Records a topic's id, and wakes its tasks if the topic was recreated.
+    /// Records the id that one broker has reported for a topic.
     fn observe(&self, topic: &str, id: TopicId, requested_at: i64) {
-        let Some(history) = self.histories.get(topic) else { return };
-        history.observe_as_of(id, requested_at);
-        let assignment = self.assignment();
-        let outdated =
-            assignment.iter().filter(|(name, _, owned)| *name == topic && owned.partition_state.topic.is_outdated());
-        outdated.for_each(|(_, _, owned)| owned.waker.notify_one());
+        self.histories.get(topic).iter().for_each(|history| history.observe_as_of(id, requested_at));
     }
 
-    /// Fetches and records the ids of all topics. Returns them as [`TopicIds::fetch`] does. Blocks.
+    /// Fetches the ids of all topics from one broker, and from all if one is unknown. Returns the first response, as
+    /// [`TopicIds::fetch`] does. Blocks.
     pub(super) fn refresh_topic_ids(&self, client: &Client) -> HashMap<String, Option<TopicId>> {
         let (topics, requested_at) = (Vec::from_iter(self.routes.keys().copied()), crate::record::time::now());
         let ids = TopicIds::fetch(client.client(), &topics, REQUEST_TIMEOUT);
         for (topic, id) in &ids {
             id.iter().for_each(|id| self.observe(topic, *id, requested_at));
         }
+        self.resolve_doubts(client);
+        ids
+    }
+
+    /// Asks all brokers if one has reported an unknown topic id. Only then does it block.
+    fn resolve_doubts(&self, client: &Client) {
+        if self.histories.values().any(|history| history.is_in_doubt()) {
+            self.agree_on_topic_ids(client);
+        }
+    }
+
+    /// Records the ids on which the brokers agree, and wakes the tasks of recreated topics. Returns the ids as
+    /// [`TopicIds::fetch_agreed`] does. Blocks.
+    pub(super) fn agree_on_topic_ids(&self, client: &Client) -> HashMap<String, Option<TopicId>> {
+        let (topics, doubts): (Vec<&str>, Vec<usize>) =
+            self.histories.iter().map(|(topic, history)| (*topic, history.doubts())).unzip();
+        let requested_at = crate::record::time::now();
+        let ids = TopicIds::fetch_agreed(client.client(), &topics, REQUEST_TIMEOUT);
+        for (topic, doubts) in topics.into_iter().zip(doubts) {
+            let Some(&id) = ids.get(topic) else { continue };
+            self.histories[topic].agree(id, doubts);
+            id.into_iter().for_each(|id| self.observe(topic, id, requested_at));
+        }
+        let assignment = self.assignment();
+        let outdated = assignment.iter().filter(|(_, _, owned)| owned.partition_state.topic.is_outdated());
+        outdated.for_each(|(_, _, owned)| owned.waker.notify_one());
         ids
     }
 

@@ -54,7 +54,10 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, shutdow
             Some(RDKafkaErrorCode::UnstableOffsetCommit | RDKafkaErrorCode::OperationTimedOut) => {
                 "a transaction that commits them is still open, or the group coordinator is unavailable".to_owned()
             }
-            Some(RDKafkaErrorCode::UnknownTopicId) => "no broker reports the id of their topic".to_owned(),
+            Some(RDKafkaErrorCode::UnknownTopicId) => {
+                "the brokers do not agree on the id of their topic; restart a broker whose metadata stays stale"
+                    .to_owned()
+            }
             _ => error.to_string(),
         };
         let reason = format!("waiting for the committed offsets: {cause}");
@@ -70,7 +73,7 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, shutdow
 fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaResult<Resolved> {
     let Member { pending, shutdown, checkpointer, offset_metadata, transactions, .. } = &**client.context();
     // Fetch the ids first. If a topic is recreated after this, its tasks notice the new id and start over.
-    let ids = client.context().refresh_topic_ids(client);
+    let ids = client.context().agree_on_topic_ids(client);
     let mut resolved = Resolved { identities: client.context().current_identities(), ..Resolved::default() };
     offset_metadata.topic_ids.identify_cluster(client.client());
     let mut offsets = Vec::new();

@@ -4,6 +4,9 @@
 //! starts over; if it is longer, the records before that offset would be skipped. This module only tracks topic ids. A
 //! task whose topic has a new id is rolled back and starts over (`worker/rollback.rs`), and no transaction commits what
 //! it has read before that (`transactions/topic_check.rs`).
+//!
+//! An unknown id from one broker is either that of a new topic, or that of an old one in stale metadata. So it only
+//! puts the topic in doubt, which holds back transactions. An id counts once the brokers agree on it.
 
 use std::collections::{HashMap, VecDeque};
 use std::iter::{from_fn, repeat};
@@ -34,22 +37,25 @@ pub(super) struct RecreationWatch<'a> {
     missing: HashMap<String, Stall>,
 }
 
-/// The ids that the cluster has reported for one topic name. All partitions of the topic share them.
+/// The ids on which the brokers have agreed for one topic name. All partitions of the topic share them.
 #[derive(Debug, Default)]
 pub(crate) struct TopicHistory {
-    /// In the order in which they were first reported. A broker with stale metadata may report an old id again.
+    /// From oldest to newest. A broker with stale metadata may report an old id again.
     ids: Mutex<Vec<TopicId>>,
     /// The index of the last id, which is read without the lock.
     newest: AtomicUsize,
     /// When that id was last known to be current, by the wall clock, which also runs while the machine is suspended.
     checked: AtomicI64,
+    /// How often a broker has reported an unknown id, and how many of these reports preceded the last agreement.
+    doubts: AtomicUsize,
+    resolved_doubts: AtomicUsize,
 }
 
 /// Which of the topics with the same name a partition is read from.
 #[derive(Debug, Default)]
 pub(crate) struct TopicIdentity {
     history: Arc<TopicHistory>,
-    /// An index into the history. If that is still empty, the first id that is reported applies.
+    /// An index into the history. If that is still empty, the first id in it applies.
     read: AtomicUsize,
 }
 
@@ -92,7 +98,7 @@ impl<'a> RecreationWatch<'a> {
 }
 
 impl TopicHistory {
-    /// Records an id as current at `requested_at`, the time of its request, because the process may have paused since.
+    /// Records one broker's id as of `requested_at`, the time of its request, because the process may have paused since.
     pub(super) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
         self.observe(id);
         self.checked.fetch_max(requested_at, Ordering::Relaxed);
@@ -107,11 +113,29 @@ impl TopicHistory {
         self.ids().last().copied()
     }
 
-    fn observe(&self, id: TopicId) {
+    /// The count of doubts so far, for [`Self::agree`].
+    pub(super) fn doubts(&self) -> usize {
+        self.doubts.load(Ordering::Acquire)
+    }
+
+    /// Whether a broker has reported an unknown id since the brokers last agreed.
+    pub(super) fn is_in_doubt(&self) -> bool {
+        self.resolved_doubts.load(Ordering::Acquire) < self.doubts()
+    }
+
+    /// Records the id on which the brokers agree, or `None` for a deleted topic. `doubts` was read before the requests.
+    pub(super) fn agree(&self, id: Option<TopicId>, doubts: usize) {
         let mut ids = self.ids();
-        if id != NO_TOPIC_ID && !ids.contains(&id) {
+        if let Some(id) = id.filter(|id| *id != NO_TOPIC_ID && !ids.contains(id)) {
             self.newest.store(ids.len(), Ordering::Release);
             ids.push(id);
+        }
+        self.resolved_doubts.fetch_max(doubts, Ordering::AcqRel);
+    }
+
+    fn observe(&self, id: TopicId) {
+        if id != NO_TOPIC_ID && !self.ids().contains(&id) {
+            self.doubts.fetch_add(1, Ordering::AcqRel);
         }
     }
 
@@ -121,9 +145,14 @@ impl TopicHistory {
 }
 
 impl TopicIdentity {
-    /// Records an id that the cluster has reported.
+    /// Records an id that one broker has reported.
     pub(crate) fn observe(&self, id: TopicId) {
         self.history.observe(id);
+    }
+
+    /// Whether the topic may have been recreated, but the brokers have not agreed on its id yet.
+    pub(crate) fn is_in_doubt(&self) -> bool {
+        self.history.is_in_doubt()
     }
 
     /// Requests the topic id unless it was reported within `LEASE`. If there is no response, waits as long to retry.
@@ -171,21 +200,28 @@ mod tests {
     #[test]
     fn a_response_from_before_a_pause_is_ignored() {
         let (identity, old, new) = (TopicIdentity::default(), (1, 1), (2, 2));
+        identity.history.agree(Some(old), 0);
         identity.history.observe_as_of(old, time::now() - 2 * time::milliseconds(LEASE));
         identity.confirm(|| Some(new));
-        assert!(identity.is_outdated());
+        assert!(identity.is_in_doubt());
         identity.confirm(|| unreachable!("the id was just confirmed"));
     }
 
     #[test]
     fn neither_a_first_id_nor_stale_metadata_is_a_recreation() {
         let (identity, old, new) = (TopicIdentity::default(), (1, 1), (2, 2));
-        identity.observe(NO_TOPIC_ID);
-        identity.observe(old);
-        assert_eq!((identity.id(), identity.is_outdated()), (Some(old), false));
-        identity.observe(new);
+        let agree = |id| identity.history.agree(Some(id), identity.history.doubts());
+        let state = || (identity.id(), identity.is_outdated(), identity.is_in_doubt());
+        agree(NO_TOPIC_ID);
+        agree(old);
+        assert_eq!(state(), (Some(old), false, false));
+        agree(new);
         identity.adopt();
         identity.observe(old);
-        assert_eq!((identity.id(), identity.is_outdated()), (Some(new), false));
+        assert_eq!(state(), (Some(new), false, false));
+        identity.observe((3, 3));
+        assert_eq!(state(), (Some(new), false, true));
+        agree(new);
+        assert_eq!(state(), (Some(new), false, false));
     }
 }

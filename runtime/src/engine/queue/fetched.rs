@@ -102,8 +102,8 @@ impl FetchedQueue {
         self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
     }
 
-    /// Skips the records before a checkpoint's `offset`. Returns `false`, and skips nothing, if the topic was recreated
-    /// since the checkpoint. Call this before the first batch.
+    /// Skips the records before a checkpoint's `offset`, unless the topic was recreated since. Returns whether the
+    /// checkpoint must be retained. Call this before the first batch.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
         let ids = id.filter(|id| *id != NO_TOPIC_ID).zip(self.assigned.partition_state.topic.id());
         let Some((checkpointed, current)) = ids else { return true };
@@ -115,7 +115,8 @@ impl FetchedQueue {
                 self.assigned.partition_state.rewind();
                 self.rewind(Some(0));
             }
-            return false;
+            // Until this input commits, nothing else shows that the group's offset belongs to the old topic.
+            return self.assigned.is_unidentified;
         }
         if let Some(start) = self.handed_out.filter(|start| *start < offset) {
             let GapReporter { topic, partition, .. } = self.assigned.gaps;

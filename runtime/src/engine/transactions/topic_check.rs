@@ -55,6 +55,15 @@ impl<'a> TopicCheck<'a> {
                 None => return Err(Aborted::Retryable(format!("no broker reports the id of topic `{}`", end.topic))),
             }
         }
+        // Look for doubts first, because the polling thread records a new id before it ends them.
+        let mut ends = self.commits.iter().flat_map(|pending| &pending.ends);
+        if let Some(end) = ends.find(|end| end.partition_state.topic.is_in_doubt()) {
+            return Err(Aborted::Retryable(format!(
+                "an input topic was recreated, and the brokers have not agreed on the id of `{}` yet; restart a broker \
+                 whose metadata stays stale",
+                end.topic
+            )));
+        }
         if self.commits.iter().any(PendingCommit::has_recreated_input) { Err(Aborted::Recreated) } else { Ok(()) }
     }
 }

@@ -4,10 +4,8 @@
 //! overwrite their metadata, so the checkpoints in the changelogs are the fallback. All methods block.
 
 use std::collections::BTreeSet;
-use std::sync::PoisonError;
 
 use rdkafka::error::KafkaResult;
-use rdkafka::topic_partition_list::Offset;
 use topology_codec::offset_metadata::RetiredChangelogs;
 
 use super::changelog_ids::ChangelogIds;
@@ -106,12 +104,7 @@ impl Recovery {
         offsets: &[GroupOffset],
     ) -> bool {
         let is_missing = |input: &InputOffset, flow: &ChangelogIds| {
-            let is_same = |offset: &GroupOffset| offset.topic == input.topic && offset.partition == input.partition;
-            let Some(index) = offsets.iter().position(is_same) else { return false };
-            let is_found = |commit: &Recovered| {
-                commit.index == index && (commit.offset > input.offset || commit.changelogs.contains(flow))
-            };
-            input.offset > 0 && !offsets[index].has_checkpoint() && !commits.iter().any(is_found)
+            input.offset > 0 && unrecovered((input, flow), commits, offsets).is_some_and(|own| !own.has_checkpoint())
         };
         self.scan().announcements().any(|OffsetCheckpoint { inputs, flow, .. }| {
             !flow.changelogs.remain_in(ids) && inputs.iter().any(|input| is_missing(input, &flow.changelogs))
@@ -136,12 +129,8 @@ impl Recovery {
         if without.is_empty() {
             return Ok(false);
         }
-        let mut partitions = self.probe.partitions(&[changelog])?;
-        partitions.retain(|(_, number)| *number == 0 || without.iter().any(|(input, _)| input.partition == *number));
-        let ends = self.probe.offsets(&partitions, Offset::End)?;
-        let mut scan = self.added.lock().unwrap_or_else(PoisonError::into_inner);
-        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
-        let checkpoints = scan.inputs_in(changelog);
+        let is_chosen = |number: i32| without.iter().any(|(input, _)| input.partition == number);
+        let checkpoints = self.inputs_in(changelog, is_chosen)?;
         for (input, offset) in without {
             let is_same = |own: &&InputOffset| own.topic == input.topic && own.partition == input.partition;
             let own: Vec<&InputOffset> = checkpoints.iter().filter(is_same).collect();
@@ -151,6 +140,20 @@ impl Recovery {
         }
         Ok(false)
     }
+}
+
+/// The group's offset in a partition that a flow has announced, unless `commits` has a checkpoint of that flow or a later
+/// one.
+pub(super) fn unrecovered<'o>(
+    (input, flow): (&InputOffset, &ChangelogIds),
+    commits: &[Recovered],
+    offsets: &'o [GroupOffset],
+) -> Option<&'o GroupOffset> {
+    let index = offsets.iter().position(|own| own.topic == input.topic && own.partition == input.partition)?;
+    let is_found = |commit: &Recovered| {
+        commit.index == index && (commit.offset > input.offset || commit.changelogs.contains(flow))
+    };
+    (!commits.iter().any(is_found)).then(|| &offsets[index])
 }
 
 /// Whether all checkpoints of an input partition are before `offset` in the topic with this id. A checkpoint past

@@ -2,8 +2,8 @@
 //!
 //! A stateful task writes such a record to each of its changelogs, under [`STORE_KEY`]. A stateless task, which feeds
 //! the stateful tasks, has no changelog. It writes to the processor's first changelog, under a key that names its input
-//! partition. Every task also announces its first committed offset in partition 0 of all other changelogs, under that
-//! key with a suffix.
+//! partition. Every task also announces its first committed offset in partition 0 of all changelogs but those of its
+//! stores, under that key with a suffix.
 
 use topology_codec::offset_metadata::hash;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
@@ -136,7 +136,7 @@ impl FlowSummary {
 
     fn keyed_by_input(&self, input: InputOffset, suffix: &str, (changelog, target): (&'static str, i32)) -> Broadcast {
         let key = [STORE_KEY, format!("/{}/{}{suffix}", input.topic, input.partition).as_bytes()].concat();
-        let sender = (hash(input.topic.as_bytes()), input.partition);
+        let sender = (hash(&key), input.partition);
         let content = BroadcastContent::Keyed { key, value: self.checkpoint(None, &vec![input]) };
         Broadcast { topic: changelog, partitions: target..target + 1, sender, content }
     }

@@ -199,7 +199,8 @@ impl Checkpointer for CheckpointGuard {
             self.record_flow(first, acks);
         }
         acks.broadcast(checkpoint);
-        self.announce(end, &[first], acks);
+        // The first changelog may have the announcement of an earlier flow, which this replaces.
+        self.announce(end, &[], acks);
     }
 }
 

@@ -74,7 +74,8 @@ impl Monitor {
             match described.get(changelog)? {
                 None => return Some((changelog, Loss::Deleted)),
                 Some(id) if self.ids.is_recreated_in(&ChangelogIds::of([(changelog, *id)].into_iter()), changelog) => {
-                    return Some((changelog, Loss::Recreated));
+                    // A broker with stale metadata reports the id from before a reset.
+                    return (probe.ids(&[changelog]).ok()? == [*id]).then_some((changelog, Loss::Recreated));
                 }
                 Some(_) => {}
             }

@@ -29,15 +29,16 @@ impl Probe {
         QuietContext::consumer(&config).map(|client| Self { client, topic_ids: TopicIdPart::default() })
     }
 
-    /// The id of each topic, or `None` if it does not exist. Topics that the cluster could not describe are omitted.
+    /// The id of each topic according to one broker, or `None` if it does not exist. Omits those that it cannot describe.
     pub(super) fn describe(&self, topics: &[&str]) -> HashMap<String, Option<TopicId>> {
         self.client.poll(Duration::ZERO);
         TopicIds::fetch(self.client.client(), topics, REQUEST_TIMEOUT)
     }
 
-    /// The ids of `topics`, in the same order. Fails if a topic does not exist.
+    /// The ids of `topics`, in the same order. Fails if a topic does not exist, or the brokers do not agree on its id.
     pub(super) fn ids(&self, topics: &[&str]) -> KafkaResult<Vec<TopicId>> {
-        let described = self.describe(topics);
+        self.client.poll(Duration::ZERO);
+        let described = TopicIds::fetch_agreed(self.client.client(), topics, REQUEST_TIMEOUT);
         let id = |topic: &&str| match described.get(*topic) {
             Some(id) => id.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownTopicOrPartition)),
             None => Err(KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut)),

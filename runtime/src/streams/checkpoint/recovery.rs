@@ -1,8 +1,8 @@
 //! Compares a group's committed offsets with the changelogs, and recovers missing offsets.
 //!
 //! An offset that the processor committed is trusted, because its checkpoint was in the same transaction. The
-//! changelogs are scanned only if a partition has had records and its offset is missing or was set by a tool. All
-//! methods block.
+//! changelogs are scanned only if a partition has had records and its offset is missing or was set by a tool, or if the
+//! offset of a stateless task lacks its topic id. All methods block.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +13,8 @@ use rdkafka::topic_partition_list::Offset;
 use topology_codec::offset_metadata::PendingResults;
 
 use super::changelog_ids::ChangelogIds;
-use super::format::{OffsetCheckpoint, differ};
+use super::earlier_flow::unrecovered;
+use super::format::{InputOffset, OffsetCheckpoint, differ};
 use super::loss::{Loss, Repair};
 use super::placement::{Placement, StateTopics};
 use super::probe::Probe;
@@ -30,6 +31,8 @@ pub(crate) struct Layout {
     pub(crate) inputs: Vec<&'static str>,
     /// The inputs from which the processor deletes records once it has committed their offsets.
     pub(crate) internal: Vec<&'static str>,
+    /// The inputs of stateless tasks, whose checkpoints are only in the first changelog.
+    pub(crate) stateless: Vec<&'static str>,
     pub(crate) repair: Repair,
     pub(crate) pending: PendingResults,
     /// `None` for an aggregate, and in code from earlier releases.
@@ -44,8 +47,8 @@ pub(crate) struct Recovery {
     pub(super) shutdown: Shutdown,
     pub(super) config: ClientConfig,
     scan: Mutex<Scan>,
-    /// A separate scan of the added changelogs: those that the flow lacked when it committed one of the offsets.
-    pub(super) added: Mutex<Scan>,
+    /// A separate scan for [`Self::inputs_in`], which reads only some changelogs.
+    partial: Mutex<Scan>,
 }
 
 /// An input offset from a checkpoint. It belongs to the current topic, not to a deleted topic of the same name.
@@ -61,7 +64,7 @@ impl Recovery {
     /// `config` must be for a consumer in the processor's group, and must report the end of each partition.
     pub(crate) fn new(layout: Layout, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
         let (probe, shutdown, config) = (Probe::new(config)?, shutdown.clone(), config.clone());
-        Ok(Self { layout, probe, shutdown, config, scan: Mutex::default(), added: Mutex::default() })
+        Ok(Self { layout, probe, shutdown, config, scan: Mutex::default(), partial: Mutex::default() })
     }
 
     pub(crate) fn flow_check(&self) -> Option<Arc<FlowCheck>> {
@@ -82,6 +85,7 @@ impl Recovery {
 
     /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints.
     pub(super) fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
+        self.rewind_recreated(offsets)?;
         for Recovered { index, offset, .. } in self.find(offsets)? {
             let GroupOffset { topic, partition, offset: committed, .. } = &mut offsets[index];
             let why = match *committed {
@@ -95,6 +99,39 @@ impl Recovery {
             *committed = Some(offset);
         }
         Ok(())
+    }
+
+    /// Rewinds the offsets of stateless tasks that have no topic id, and whose checkpoint shows that they belong to a
+    /// deleted topic. A stateful task does that after its restore.
+    fn rewind_recreated(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
+        let is_unidentified = |offset: &&mut GroupOffset| {
+            offset.has_checkpoint() && offset.topic_id.is_none() && self.is_stateless(&offset.topic)
+        };
+        let unidentified: Vec<&mut GroupOffset> = offsets.iter_mut().filter(is_unidentified).collect();
+        if unidentified.is_empty() {
+            return Ok(());
+        }
+        let is_chosen = |number: i32| unidentified.iter().any(|offset| offset.partition == number);
+        let checkpoints = self.inputs_in(self.layout.changelogs[0], is_chosen)?;
+        let (topics, ids) = (&self.layout.stateless, self.probe.ids(&self.layout.stateless)?);
+        for GroupOffset { topic, partition, offset, .. } in unidentified {
+            let id = topics.iter().position(|own| *own == topic.as_str()).map(|position| ids[position]);
+            let own = || checkpoints.iter().filter(|own| own.topic == *topic && own.partition == *partition);
+            if own().all(|own| differ(own.id, id)) && own().any(|own| Some(own.offset) == *offset) {
+                let old_offset = offset.replace(0);
+                tracing::warn!(
+                    topic = topic.as_str(),
+                    partition = *partition,
+                    old_offset,
+                    "the committed offset belongs to a deleted topic of the same name, and is ignored"
+                );
+            }
+        }
+        Ok(())
+    }
+
+    fn is_stateless(&self, input: &str) -> bool {
+        self.layout.stateless.contains(&input)
     }
 
     /// Checks the group's offsets against the changelogs with these ids. Returns the inputs that checkpoints cover.
@@ -118,12 +155,16 @@ impl Recovery {
                 lost(before)
             }
         };
-        for found in commits {
+        for found in &commits {
             // A repair adds a checkpoint for the same offset, so state is lost only if all checkpoints are outdated.
             let lost: Option<Vec<_>> = found.changelogs.iter().map(recreated).collect();
             if let Some(changelog) = lost.and_then(|lost| lost.first().copied()) {
                 return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
             }
+        }
+        let lost = self.lost_with_changelog(ids, &commits, &offsets)?;
+        if !lost.is_empty() {
+            return Ok(Err(repair.lost_offsets(&Vec::from_iter(lost.iter().map(String::as_str)))));
         }
         let (checkpoints, has_state) = {
             let scan = self.scan();
@@ -131,7 +172,7 @@ impl Recovery {
         };
         let is_known = |topic: &&str| checkpoints.iter().any(|checkpoint| self.covers(checkpoint, topic));
         let (known, mut unknown): (Vec<&'static str>, Vec<_>) = inputs.iter().copied().partition(is_known);
-        unknown.retain(|topic| !self.layout.flow_check.as_ref().is_some_and(|check| check.is_new_source(topic)));
+        unknown.retain(|topic| !self.is_new_source(topic));
         // If the group's other offsets are intact, a topic without offsets is new in the flow. Offsets that a tool has
         // set are not enough to prove that they are intact.
         let is_intact = offsets.iter().any(|offset| {
@@ -139,6 +180,35 @@ impl Recovery {
         });
         let unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
         Ok(if unread.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&unread)) })
+    }
+
+    fn is_new_source(&self, topic: &str) -> bool {
+        self.layout.flow_check.as_ref().is_some_and(|check| check.is_new_source(topic))
+    }
+
+    /// The partitions without an offset whose stateless task wrote its last checkpoint to a changelog that is gone. The
+    /// announcement of that task remains, and `commits` has no checkpoint of its flow or a later one.
+    fn lost_with_changelog(
+        &self,
+        ids: &ChangelogIds,
+        commits: &[Recovered],
+        offsets: &[GroupOffset],
+    ) -> KafkaResult<Vec<String>> {
+        let announcements: Vec<OffsetCheckpoint> = self.scan().announcements().collect();
+        let mut lost = BTreeSet::new();
+        for OffsetCheckpoint { inputs, flow, .. } in
+            announcements.iter().filter(|one| !one.flow.changelogs.remain_in(ids))
+        {
+            for input in inputs.iter().filter(|input| self.is_stateless(&input.topic)) {
+                let InputOffset { topic, id, partition, .. } = input;
+                let is_missing = unrecovered((input, &flow.changelogs), commits, offsets)
+                    .is_some_and(|committed| committed.offset.is_none() && !self.is_new_source(topic));
+                if is_missing && !differ(*id, self.probe.ids(&[topic.as_str()])?.pop()) {
+                    lost.insert(format!("{topic}[{partition}]"));
+                }
+            }
+        }
+        Ok(Vec::from_iter(lost))
     }
 
     /// Whether a checkpoint proves that the changelogs hold an offset for every partition of `topic` that was read.
@@ -203,6 +273,20 @@ impl Recovery {
         let mut scan = self.scan();
         scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
         Ok(scan)
+    }
+
+    /// The input offsets in the checkpoints of one changelog, after a scan of its first partition and the chosen ones.
+    pub(super) fn inputs_in(
+        &self,
+        changelog: &'static str,
+        is_chosen: impl Fn(i32) -> bool,
+    ) -> KafkaResult<Vec<InputOffset>> {
+        let mut partitions = self.probe.partitions(&[changelog])?;
+        partitions.retain(|(_, number)| *number == 0 || is_chosen(*number));
+        let ends = self.probe.offsets(&partitions, Offset::End)?;
+        let mut scan = self.partial.lock().unwrap_or_else(PoisonError::into_inner);
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
+        Ok(scan.inputs_in(changelog))
     }
 
     /// Reads the placement of each partition from the changelogs of a sub-topology. Omits partitions without one.

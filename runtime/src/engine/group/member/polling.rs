@@ -158,6 +158,7 @@ fn poll_until_shutdown(
                 .take(&member.readiness)
                 .into_iter()
                 .for_each(|(topic, id, probing)| member.observe(&topic, id, probing));
+            member.resolve_doubts(client);
         }
         if counted.elapsed() >= END_OFFSETS_INTERVAL {
             counted = Instant::now();
