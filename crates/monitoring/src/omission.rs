@@ -51,6 +51,8 @@ pub enum OmissionReason {
     OpenTransaction,
     /// The requested range reaches below the log start offset.
     Deleted,
+    /// A tail found its start by timestamp, because the partition was unavailable when the tail began.
+    EstimatedStart,
     /// The records could not be tested, because they cannot be decoded.
     Undecodable,
     /// A live tail skipped the records, because they arrived too fast.
@@ -109,6 +111,11 @@ fn message(reason: OmissionReason, count: u64, partitions: &[OmittedOffsets]) ->
         OmissionReason::Deleted => {
             format!("The requested range reaches records that retention or a delete request has removed: {places}.")
         }
+        OmissionReason::EstimatedStart => format!(
+            "The start offset is estimated from timestamps, because the leader was unavailable when the tail began: \
+             {places}. A record that was written since then with an earlier timestamp may have been skipped; start at \
+             an offset to be sure."
+        ),
         OmissionReason::Undecodable => {
             format!("{} of the scanned records cannot be decoded, and may match too.", separated(count))
         }

@@ -269,6 +269,7 @@ fn the_other_partitions_are_read_while_one_is_offline() {
     fixture.cluster.fault(&["start", "2"]);
     // This record usually arrives before a tail has noticed that its partition is back.
     send(&fixture.producer, [record("orders", "k").partition(1)]);
+    started.wait_for("warning: The start offset is estimated from timestamps");
     for tail in [started, running] {
         tail.wait_for("reading partition 1 again, from offset 1");
         assert!(!tail.wait_for("orders:1:1").contains("orders:1:0"));

@@ -50,6 +50,8 @@ pub(super) struct LogScan {
     metadata_requested: Instant,
     /// The number of fetches so far. It rotates their partitions, since a broker fills its response in order.
     turn: usize,
+    /// The size limit of all responses in flight. It drops after a timeout, because the link may be too slow for it.
+    fetch_bytes: i32,
     /// The buffer for every record, so that reading allocates nothing per record.
     record: Record,
 }
@@ -83,6 +85,7 @@ impl LogScan {
             busy: BTreeSet::new(),
             metadata_requested: Instant::now(),
             turn: 0,
+            fetch_bytes: TOTAL_FETCH_BYTES,
             record: Record { place, timestamp: None, key: None, value: None, headers: Vec::new() },
         }
     }
@@ -123,7 +126,7 @@ impl LogScan {
                 None => partition.stall(LogError::Unavailable(lookup::NO_LEADER.to_owned())),
             }
         }
-        let max_bytes = (TOTAL_FETCH_BYTES / i32::try_from(due.len().max(2)).unwrap_or(i32::MAX)).max(MIN_FETCH_BYTES);
+        let max_bytes = (self.fetch_bytes / i32::try_from(due.len().max(2)).unwrap_or(i32::MAX)).max(MIN_FETCH_BYTES);
         for (leader, mut indexes) in due.into_iter().filter(|(leader, _)| self.busy.insert(Some(*leader))) {
             self.turn += 1;
             let first = self.turn % indexes.len();
@@ -151,6 +154,9 @@ impl LogScan {
             }
             Response::Fetch(fetch, response) => {
                 self.busy.remove(&Some(fetch.leader));
+                if matches!(response, Err(LogError::Timeout)) {
+                    self.fetch_bytes = MIN_FETCH_BYTES;
+                }
                 let failed = |error: LogError| fetch.positions.iter().map(|_| Err(error.clone())).collect();
                 self.deliver(&fetch, response.unwrap_or_else(failed), each);
             }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use monitoring::omission::Omission;
+use monitoring::omission::{Omission, OmissionReason};
 use monitoring::search::{Isolation, TransactionState};
 use provision::log::LogClient;
 use records::{Point, Record, timestamp};
@@ -196,7 +196,8 @@ impl Extent {
 
 impl Request {
     /// Looks up partitions that were unavailable at first. Their end offsets may have grown since, so a start that
-    /// counts from the end is moved back to the first record with a timestamp after the opening of the reader.
+    /// counts from the end is moved back to the first record with a timestamp after the opening of the reader. That
+    /// misses backdated records, so it is reported.
     async fn look_up_late(&self, client: &LogClient, selections: Vec<Selection>) -> Vec<PartitionScan> {
         let mut partitions = look_up(client.clone(), self.isolation, selections).await;
         if !matches!(self.from, Point::Latest | Point::Relative(_)) {
@@ -209,6 +210,9 @@ impl Request {
             match (&mut partition.readable, &by_time.readable) {
                 (Some(readable), Some(since)) => readable.start = readable.start.min(since.start),
                 _ => *partition = by_time,
+            }
+            if partition.readable.as_ref().is_some_and(|readable| readable.start > partition.log_start()) {
+                partition.omit(OmissionReason::EstimatedStart, 0..0);
             }
         }
         partitions

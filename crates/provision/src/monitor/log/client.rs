@@ -36,7 +36,14 @@ pub struct LogClient {
 #[derive(Default)]
 struct Brokers {
     addresses: BTreeMap<i32, String>,
-    connections: BTreeMap<String, Arc<BrokerConnection>>,
+    connections: BTreeMap<(String, Purpose), Arc<BrokerConnection>>,
+}
+
+/// What a connection is used for. A lookup that timed out behind a large fetch would close the connection of both.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    Lookup,
+    Fetch,
 }
 
 /// The leader of each partition; `None` if the partition is offline.
@@ -144,7 +151,7 @@ impl LogClient {
         for (partition, timestamp) in times {
             query.add(partition, *timestamp, None);
         }
-        let broker = self.leader(leader).await?;
+        let broker = self.leader(leader, Purpose::Lookup).await?;
         let mut offsets: BTreeMap<_, _> = query.send(&broker, visibility).await?.collect();
         Ok(times.iter().map(|(partition, _)| offsets.remove(partition).unwrap_or_else(unanswered)).collect())
     }
@@ -157,7 +164,7 @@ impl LogClient {
         visibility: Visibility,
         max_bytes: i32,
     ) -> Result<Vec<Result<Fetched, LogError>>, LogError> {
-        let broker = self.leader(leader).await?;
+        let broker = self.leader(leader, Purpose::Fetch).await?;
         // The time that the broker has muted the connection for must not count towards the timeout.
         broker.await_throttle().await;
         requests::fetch(&broker, positions, FetchLimits { visibility, max_bytes, timeout: FETCH_TIMEOUT }).await
@@ -178,8 +185,10 @@ impl LogClient {
         for address in addresses {
             let (client, topics) = (self.clone(), topics.to_vec());
             tasks.spawn(async move {
-                let broker = client.connect(&address).await?;
-                Ok(broker::metadata(&broker, topics.iter().map(String::as_str).collect()).await?)
+                let broker = client.connect(address, Purpose::Lookup).await?;
+                let metadata = broker::metadata(&broker, topics.iter().map(String::as_str).collect()).await?;
+                // With ZooKeeper, a broker that has just started knows no broker and no topic yet.
+                if metadata.brokers.is_empty() { unanswered() } else { Ok(metadata) }
             });
         }
         let mut response = unanswered();
@@ -192,18 +201,20 @@ impl LogClient {
         response
     }
 
-    async fn leader(&self, id: i32) -> Result<Arc<BrokerConnection>, LogError> {
+    async fn leader(&self, id: i32, purpose: Purpose) -> Result<Arc<BrokerConnection>, LogError> {
         let address = self.brokers().addresses.get(&id).cloned();
-        self.connect(&address.ok_or_else(|| LogError::Unavailable(format!("broker {id} is not in the cluster")))?).await
+        let address = address.ok_or_else(|| LogError::Unavailable(format!("broker {id} is not in the cluster")))?;
+        self.connect(address, purpose).await
     }
 
-    async fn connect(&self, address: &str) -> Result<Arc<BrokerConnection>, LogError> {
-        let open = self.brokers().connections.get(address).filter(|broker| broker.is_usable()).cloned();
+    async fn connect(&self, address: String, purpose: Purpose) -> Result<Arc<BrokerConnection>, LogError> {
+        let key = (address, purpose);
+        let open = self.brokers().connections.get(&key).filter(|broker| broker.is_usable()).cloned();
         if let Some(broker) = open {
             return Ok(broker);
         }
-        let broker = Arc::new(Box::pin(broker::connect(address, &self.connection, REQUEST_TIMEOUT)).await?);
-        self.brokers().connections.insert(address.to_owned(), Arc::clone(&broker));
+        let broker = Arc::new(Box::pin(broker::connect(&key.0, &self.connection, REQUEST_TIMEOUT)).await?);
+        self.brokers().connections.insert(key, Arc::clone(&broker));
         Ok(broker)
     }
 
