@@ -110,26 +110,34 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes_on_apache_kafka,
         a_full_disk_stops_the_service_and_loses_nothing,
     }
-    checkpoints as "checkpoints::" {
-        deleted_offsets_are_recovered(&admin::cluster()),
-        rewound_offsets_apply_no_record_twice,
-        inputs_recreated_during_downtime_are_read_from_the_beginning,
-        an_offset_of_a_deleted_input_skips_no_record,
-        an_offset_of_a_deleted_input_is_still_ignored_after_an_interrupted_restore,
-        an_offset_that_is_lost_with_a_removed_changelog_stops_the_service,
-        an_offset_that_a_tool_has_set_in_a_restored_input_is_used,
-        an_input_that_is_recreated_under_the_processor_is_counted_once,
-        advanced_offsets_skip_records,
+    checkpoints as "checkpoints::" { lost_offsets_state_and_records_on_apache_kafka }
+    checkpoints::aggregates as "checkpoints::" {
+        an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelog,
+        a_rebuild_includes_events_that_follow_an_open_transaction,
+    }
+    checkpoints::changelogs as "checkpoints::" {
         a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster()),
         a_deleted_or_recreated_changelog_stops_the_service_until_a_replay,
-        state_without_a_checkpoint_is_adopted_only_with_its_offsets,
+    }
+    checkpoints::edits as "checkpoints::" {
+        an_offset_that_is_lost_with_a_removed_changelog_stops_the_service,
         a_flow_that_would_strand_results_stops_until_a_replay,
         a_flow_that_loses_its_only_store_stops_until_a_reset,
         a_removed_and_restored_stage_does_not_reuse_its_old_state,
         a_removed_stage_is_detected_after_the_offsets_have_expired,
-        an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelog,
-        a_rebuild_includes_events_that_follow_an_open_transaction,
-        lost_offsets_state_and_records_on_apache_kafka,
+    }
+    checkpoints::inputs as "checkpoints::" {
+        inputs_recreated_during_downtime_are_read_from_the_beginning,
+        an_offset_of_a_deleted_input_skips_no_record,
+        an_offset_of_a_deleted_input_is_still_ignored_after_an_interrupted_restore,
+        an_offset_that_a_tool_has_set_in_a_restored_input_is_used,
+        an_input_that_is_recreated_under_the_processor_is_counted_once,
+    }
+    checkpoints::offsets as "checkpoints::" {
+        deleted_offsets_are_recovered(&admin::cluster()),
+        rewound_offsets_apply_no_record_twice,
+        advanced_offsets_skip_records,
+        state_without_a_checkpoint_is_adopted_only_with_its_offsets,
     }
     commands as "" { protobuf_commands_are_accepted_as_json }
     counts as "" {

@@ -1,0 +1,56 @@
+//! Offsets that are missing, or that a tool has moved.
+
+use topology_tests::poll;
+
+use super::{Counter, GROUP, commit, delete_group, expect_stop};
+use crate::admin::{self, Servers};
+use crate::counts::BY_CUSTOMER;
+
+pub(crate) fn deleted_offsets_are_recovered(cluster: &dyn Servers) {
+    let mut counter = Counter::stopped(cluster);
+    for role in ["counter", "late counter"] {
+        delete_group(cluster, GROUP);
+        let log = counter.count_round(role).stop();
+        assert!(log.contains("has expired or was deleted; continuing at offset"), "{log}");
+    }
+}
+
+pub(crate) fn rewound_offsets_apply_no_record_twice() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    commit(&cluster, &[("orders", 0, 3), ("orders", 1, 0)], "");
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("the group's offset was moved back to 3"), "{log}");
+    // This metadata marks the offsets as the processor's own commit, so only the restore can detect the rewind.
+    commit(&cluster, &[(BY_CUSTOMER.name(), 0, 0), (BY_CUSTOMER.name(), 1, 0)], "host -");
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("the group's offset is 0, behind the state"), "{log}");
+}
+
+pub(crate) fn advanced_offsets_skip_records() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    admin::write(&cluster, "orders", 0, &["no number"]);
+    commit(&cluster, &[("orders", 0, admin::end_offset(&cluster, "orders", 0))], "");
+    counter.count_round("counter").stop();
+}
+
+pub(crate) fn state_without_a_checkpoint_is_adopted_only_with_its_offsets() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    let offsets = counter.offsets();
+    counter.remove_checkpoints(&[]);
+    expect_stop(counter.start("counter"), "could apply the same records twice", "`topology offsets reset counter");
+
+    counter.remove_checkpoints(&offsets);
+    let adopting = counter.start("counter");
+    poll::until("each task has written its checkpoint", 60, || {
+        let records = admin::committed_pairs(&cluster, "counters-rates-changelog");
+        let is_checkpoint = |key: &[u8]| key.starts_with(b"\xff\xfftopology-offsets") && !key.ends_with(b"/first");
+        let count = records.iter().filter(|(key, _)| is_checkpoint(key)).count();
+        if count >= offsets.len() { Ok(()) } else { Err(adopting.output()) }
+    });
+    adopting.stop();
+    delete_group(&cluster, GROUP);
+    counter.count_round("counter").stop();
+}
