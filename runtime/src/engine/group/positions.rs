@@ -55,7 +55,8 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, shutdow
                 "a transaction that commits them is still open, or the group coordinator is unavailable".to_owned()
             }
             Some(RDKafkaErrorCode::UnknownTopicId) => {
-                "the brokers do not agree on the id of their topic; restart a broker whose metadata stays stale"
+                "too few brokers report the id of their topic, or they do not agree on it; check that the topic exists and \
+                 that most brokers are reachable, and restart a broker whose metadata stays stale"
                     .to_owned()
             }
             _ => error.to_string(),

@@ -21,6 +21,7 @@ use super::probe::Probe;
 use super::scan::Scan;
 use crate::engine::flow_check::FlowCheck;
 use crate::engine::group::checkpointer::GroupOffset;
+use crate::librdkafka::NO_TOPIC_ID;
 use crate::service::{ServiceError, Shutdown};
 
 /// The topics of a stateful processor.
@@ -85,7 +86,16 @@ impl Recovery {
 
     /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints.
     pub(super) fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
-        self.rewind_recreated(offsets)?;
+        for index in self.of_deleted_topics(offsets)? {
+            let GroupOffset { topic, partition, offset, .. } = &mut offsets[index];
+            let old_offset = offset.replace(0);
+            tracing::warn!(
+                topic = topic.as_str(),
+                partition = *partition,
+                old_offset,
+                "the committed offset belongs to a deleted topic of the same name, and is ignored"
+            );
+        }
         for Recovered { index, offset, .. } in self.find(offsets)? {
             let GroupOffset { topic, partition, offset: committed, .. } = &mut offsets[index];
             let why = match *committed {
@@ -101,36 +111,34 @@ impl Recovery {
         Ok(())
     }
 
-    /// Rewinds the offsets of stateless tasks that have no topic id, and whose checkpoint shows that they belong to a
-    /// deleted topic. A stateful task does that after its restore.
-    fn rewind_recreated(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
-        let is_unidentified = |offset: &&mut GroupOffset| {
+    /// The indices of the offsets of stateless tasks that have no topic id, and whose checkpoint shows that they belong
+    /// to a deleted topic. A stateful task finds that out after its restore.
+    fn of_deleted_topics(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<usize>> {
+        let is_unidentified = |index: &usize| {
+            let offset = &offsets[*index];
             offset.has_checkpoint() && offset.topic_id.is_none() && self.is_stateless(&offset.topic)
         };
-        let unidentified: Vec<&mut GroupOffset> = offsets.iter_mut().filter(is_unidentified).collect();
-        if unidentified.is_empty() {
-            return Ok(());
+        let mut indices: Vec<usize> = (0..offsets.len()).filter(is_unidentified).collect();
+        if indices.is_empty() {
+            return Ok(indices);
         }
-        let is_chosen = |number: i32| unidentified.iter().any(|offset| offset.partition == number);
-        let checkpoints = self.inputs_in(self.layout.changelogs[0], is_chosen)?;
         let (topics, ids) = (&self.layout.stateless, self.probe.ids(&self.layout.stateless)?);
-        for GroupOffset { topic, partition, offset, .. } in unidentified {
+        // Before Kafka 2.8, no offset ever gets an id, so every start would scan the changelog in vain.
+        if ids.iter().all(|id| *id == NO_TOPIC_ID) {
+            return Ok(Vec::new());
+        }
+        let is_chosen = |number: i32| indices.iter().any(|index| offsets[*index].partition == number);
+        let checkpoints = self.inputs_in(self.layout.changelogs[0], is_chosen)?;
+        indices.retain(|index| {
+            let GroupOffset { topic, partition, offset, .. } = &offsets[*index];
             let id = topics.iter().position(|own| *own == topic.as_str()).map(|position| ids[position]);
             let own = || checkpoints.iter().filter(|own| own.topic == *topic && own.partition == *partition);
-            if own().all(|own| differ(own.id, id)) && own().any(|own| Some(own.offset) == *offset) {
-                let old_offset = offset.replace(0);
-                tracing::warn!(
-                    topic = topic.as_str(),
-                    partition = *partition,
-                    old_offset,
-                    "the committed offset belongs to a deleted topic of the same name, and is ignored"
-                );
-            }
-        }
-        Ok(())
+            own().all(|own| differ(own.id, id)) && own().any(|own| Some(own.offset) == *offset)
+        });
+        Ok(indices)
     }
 
-    fn is_stateless(&self, input: &str) -> bool {
+    pub(super) fn is_stateless(&self, input: &str) -> bool {
         self.layout.stateless.contains(&input)
     }
 
@@ -145,6 +153,8 @@ impl Recovery {
         if let Err(error) = self.check_flow(ids, &offsets)? {
             return Ok(Err(error));
         }
+        // An assignment then only continues this scan, which would otherwise stall the rebalance of the whole group.
+        self.of_deleted_topics(&offsets)?;
         let commits = self.find(&offsets)?;
         // Even if its state is not needed, a recreated changelog may have had the only copy of an offset.
         let may_lack_checkpoint = self.may_lack_checkpoint(ids, &commits, &offsets);

@@ -67,7 +67,8 @@ impl<'r> Rewrite<'r> {
         let inputs = offsets.iter().flat_map(|&(topic, partition, offset)| {
             let id = layout.inputs.iter().position(|input| *input == topic).map(|position| ids[position]);
             let input = InputOffset { topic: topic.to_owned(), id, partition, offset };
-            let others = layout.changelogs[1..].iter().copied();
+            // A stateless task also announces in the first changelog, where an earlier flow's record must not remain.
+            let others = layout.changelogs.iter().copied().skip(usize::from(!self.recovery.is_stateless(topic)));
             let mut records: Vec<_> =
                 others.map(|changelog| self.flow.announcement(input.clone(), changelog)).collect();
             records.push(self.flow.input_record(input, (first, partitions.unwrap_or_default())));
