@@ -103,8 +103,8 @@ impl<'a> TopicIds<'a> {
         ids.poll_response(timeout).unwrap_or_default()
     }
 
-    /// The ids on which the brokers agree. Omits a topic unless most brokers describe it within `timeout`, and all of
-    /// them alike: ids have no order, so nothing shows which of two is stale. Blocks for up to twice `timeout`.
+    /// The ids on which the brokers agree. Omits a topic unless half of them describe it within `timeout`, and all of
+    /// those alike: ids have no order, so nothing shows which of two is stale. Blocks for up to twice `timeout`.
     pub(crate) fn fetch_agreed<C: ClientContext>(
         client: &'a Client<C>,
         topics: &[&str],
@@ -122,7 +122,7 @@ impl<'a> TopicIds<'a> {
         let responses: Vec<_> = (0..brokers.len()).map_while(next).collect();
         let agreed = |topic: &&str| {
             let reported: Vec<_> = responses.iter().filter_map(|response| response.get(*topic).copied()).collect();
-            let is_agreed = 2 * reported.len() > brokers.len() && reported.iter().all(|id| *id == reported[0]);
+            let is_agreed = 2 * reported.len() >= brokers.len().max(1) && reported.iter().all(|id| *id == reported[0]);
             is_agreed.then(|| ((*topic).to_owned(), reported[0]))
         };
         topics.iter().filter_map(agreed).collect()
