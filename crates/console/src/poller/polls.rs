@@ -6,6 +6,8 @@ use std::time::Instant;
 
 use provision::claims::CLAIMS_TOPIC;
 use provision::lag::GroupBacklog;
+use topology::Topology;
+use topology::ir::{FailureRole, Reading, Service, Then};
 
 use super::{PolledState, Poller, lock, now};
 use crate::events::{Event, EventKind};
@@ -89,7 +91,9 @@ impl Poller {
     }
 
     fn count_dead_letters(&self) -> bool {
-        if self.system.topology().is_none() {
+        let Some(topology) = self.system.topology() else { return true };
+        // Counting creates a client, and looks up the dead-letter topic of each service with requests of its own.
+        if self.polled().has_no_dead_letter_queue(&topology) {
             return true;
         }
         let queues = self.system.dead_letters();
@@ -125,5 +129,21 @@ impl Poller {
             });
         }
         true
+    }
+}
+
+impl PolledState {
+    /// Whether the last count found nothing, and no service has a dead-letter topic in the manifest or on the cluster.
+    /// The count is needed because the layout omits the topics that the principal may not describe.
+    fn has_no_dead_letter_queue(&self, topology: &Topology) -> bool {
+        let Some(layout) = self.layout() else { return false };
+        let has_queue = |reading: &Reading| {
+            let topic = format!("{}{}", reading.group, FailureRole::DeadLetters.suffix());
+            reading.on_error.then == Then::DeadLetter || layout.topics.contains_key(&topic)
+        };
+        self.dead_letters == Ok(0)
+            && !self.has_more_dead_letters
+            && self.freshness.of(Source::Layout).is_current()
+            && !topology.services.iter().filter_map(Service::reading).any(has_queue)
     }
 }
