@@ -132,12 +132,18 @@ pub(crate) fn now(machine: &mut Machine) {
 
 /// Returns every log that has records, with its topic's configs.
 fn logs(machine: &Machine) -> Vec<(TopicPartition, TopicConfig)> {
-    let mut settings = HashMap::new();
+    // No topic has an empty name, so these are the configs of every topic without overrides.
+    let defaults = machine.config().topic("");
+    let mut overridden = HashMap::new();
     let mut out = Vec::new();
     for (key, _) in machine.logs.iter().filter(|(_, log)| !log.has_no_segments()) {
         let Some(topic) = machine.metadata.topic_by_id(key.topic) else { continue };
-        let settings = settings.entry(key.topic).or_insert_with(|| machine.config().topic(&topic.name));
-        out.push((key, *settings));
+        let settings = if machine.metadata.configs.contains_key(&ConfigResource::topic(&topic.name)) {
+            *overridden.entry(key.topic).or_insert_with(|| machine.config().topic(&topic.name))
+        } else {
+            defaults
+        };
+        out.push((key, settings));
     }
     out
 }

@@ -53,8 +53,8 @@ fn sizes(machine: &Machine, cx: &Context, topic: &Topic, requested: Option<&[i32
         DescribeLogDirsPartition::default().with_partition_index(partition).with_partition_size(size)
     };
     let partitions: Vec<_> = (0..).zip(&topic.partitions).filter(shown).map(size).collect();
-    let name = TopicName(StrBytes::from_string(topic.name.clone()));
-    (!partitions.is_empty()).then(|| DescribeLogDirsTopic::default().with_name(name).with_partitions(partitions))
+    let name = || TopicName(StrBytes::from_string(topic.name.clone()));
+    (!partitions.is_empty()).then(|| DescribeLogDirsTopic::default().with_name(name()).with_partitions(partitions))
 }
 
 /// Handles `AlterReplicaLogDirs`. The only valid target is the broker's single directory, so nothing moves.

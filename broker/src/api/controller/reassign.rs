@@ -172,20 +172,22 @@ pub(crate) fn list(machine: &mut Machine, cx: &Context, request: &ListPartitionR
         return response.with_error_code(why.code()).with_error_message(why.text()).into();
     }
     let metadata = &machine.metadata;
-    let topics = match &request.topics {
-        None => metadata.topics().map(|topic| ongoing(topic, (0..).take(topic.partitions.len()))).collect::<Vec<_>>(),
+    let topics: Vec<_> = match &request.topics {
+        None => metadata.topics().filter_map(|topic| ongoing(topic, (0..).take(topic.partitions.len()))).collect(),
         Some(requested) => {
             let current = requested.iter().filter_map(|requested| Some((metadata.topic(&requested.name)?, requested)));
-            current.map(|(topic, requested)| ongoing(topic, requested.partition_indexes.iter().copied())).collect()
+            current
+                .filter_map(|(topic, requested)| ongoing(topic, requested.partition_indexes.iter().copied()))
+                .collect()
         }
     };
-    response.with_topics(topics.into_iter().filter(|topic| !topic.partitions.is_empty()).collect()).into()
+    response.with_topics(topics).into()
 }
 
 fn ongoing(
     topic: &crate::storage::metadata::Topic,
     requested: impl IntoIterator<Item = i32>,
-) -> OngoingTopicReassignment {
+) -> Option<OngoingTopicReassignment> {
     let ids = |brokers: &[i32]| brokers.iter().copied().map(BrokerId).collect::<Vec<_>>();
     let response = |(index, current): (i32, &Partition)| {
         OngoingPartitionReassignment::default()
@@ -196,8 +198,7 @@ fn ongoing(
     };
     let at = |index: i32| Some((index, topic.partitions.get(usize::try_from(index).ok()?)?));
     let moving = |(_, current): &(i32, &Partition)| !current.adding.is_empty() || !current.removing.is_empty();
-    let partitions = requested.into_iter().filter_map(at).filter(moving).map(response).collect();
-    OngoingTopicReassignment::default()
-        .with_name(TopicName(StrBytes::from_string(topic.name.clone())))
-        .with_partitions(partitions)
+    let partitions: Vec<_> = requested.into_iter().filter_map(at).filter(moving).map(response).collect();
+    let name = || TopicName(StrBytes::from_string(topic.name.clone()));
+    (!partitions.is_empty()).then(|| OngoingTopicReassignment::default().with_name(name()).with_partitions(partitions))
 }

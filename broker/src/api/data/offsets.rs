@@ -32,11 +32,11 @@ const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 pub(crate) fn list_offsets(machine: &mut Machine, cx: &Context, request: &ListOffsetsRequest) -> Outcome {
     let duplicated = duplicates(&request.topics);
-    let mut topics = Vec::new();
+    let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let id = machine.metadata.topic(&topic.name).map(|topic| topic.id);
         let allowed = cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &topic.name);
-        let mut partitions: Vec<ListOffsetsPartitionResponse> = Vec::new();
+        let mut partitions: Vec<ListOffsetsPartitionResponse> = Vec::with_capacity(topic.partitions.len());
         for requested in &topic.partitions {
             let is_duplicate = duplicated.contains(&(topic.name.as_str(), requested.partition_index));
             if is_duplicate && partitions.iter().any(|known| known.partition_index == requested.partition_index) {
@@ -60,9 +60,10 @@ pub(crate) fn list_offsets(machine: &mut Machine, cx: &Context, request: &ListOf
 }
 
 fn duplicates(topics: &[ListOffsetsTopic]) -> HashSet<(&str, i32)> {
-    let mut seen = HashSet::new();
     let all = topics.iter().flat_map(|topic| topic.partitions.iter().map(|requested| (topic.name.as_str(), requested)));
-    all.map(|(name, requested)| (name, requested.partition_index)).filter(|key| !seen.insert(*key)).collect()
+    let mut keys: Vec<(&str, i32)> = all.map(|(name, requested)| (name, requested.partition_index)).collect();
+    keys.sort_unstable();
+    keys.windows(2).filter(|pair| pair[0] == pair[1]).map(|pair| pair[0]).collect()
 }
 
 /// Whether this version of the request supports the timestamp. Later versions added special negative values.

@@ -8,8 +8,9 @@ use kafka_protocol::messages::offset_fetch_response::{
 };
 use kafka_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse, TopicName};
 use kafka_protocol::protocol::StrBytes;
+use uuid::Uuid;
 
-use super::name_topic;
+use super::{Committed, NamedPartition, name_topic};
 use crate::api::group::{Kind, access};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::storage::metadata::acl::{Operation, ResourceType};
@@ -115,21 +116,18 @@ fn named(
 /// Returns all offsets of a group, for the topics that the principal may describe.
 fn all(machine: &Machine, cx: &Context, group: &str, require_stable: bool) -> Vec<OffsetFetchResponseTopics> {
     let mut topics: Vec<OffsetFetchResponseTopics> = Vec::new();
-    for (topic, partition) in machine.groups.offsets(group).into_iter().flat_map(|offsets| offsets.keys()) {
-        let id = machine.metadata.topic(topic).map(|topic| topic.id);
-        // A response that identifies topics by id cannot include a deleted topic.
-        if id.is_none() && cx.version >= 10
-            || !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, topic)
-        {
+    for (key, offset) in machine.groups.offsets(group).into_iter().flatten() {
+        let (topic, found) = (key.0.as_str(), partition_response(machine, group, key, Some(offset), require_stable));
+        if let Some(last) = topics.last_mut().filter(|last| last.name.as_str() == topic) {
+            last.partitions.push(found);
             continue;
         }
-        if topics.last().is_none_or(|last| last.name.as_str() != topic) {
-            let name = TopicName(StrBytes::from_string(topic.clone()));
-            topics.push(OffsetFetchResponseTopics::default().with_name(name).with_topic_id(id.unwrap_or_default()));
-        }
-        let found = committed(machine, group, topic, *partition, require_stable);
-        if let Some(last) = topics.last_mut() {
-            last.partitions.push(found);
+        // A response that identifies topics by id cannot include a deleted topic.
+        let id = if cx.version >= 10 { machine.metadata.topic(topic).map(|topic| topic.id) } else { Some(Uuid::nil()) };
+        if let Some(id) = id.filter(|_| cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, topic)) {
+            let name = TopicName(StrBytes::from_string(topic.to_owned()));
+            let response = OffsetFetchResponseTopics::default().with_name(name).with_topic_id(id);
+            topics.push(response.with_partitions(vec![found]));
         }
     }
     topics
@@ -143,10 +141,22 @@ fn committed(
     require_stable: bool,
 ) -> OffsetFetchResponsePartitions {
     let key = (topic.to_owned(), partition);
-    if require_stable && machine.groups.is_pending(group, &key) {
+    let offset = machine.groups.offsets(group).and_then(|offsets| offsets.get(&key));
+    partition_response(machine, group, &key, offset, require_stable)
+}
+
+fn partition_response(
+    machine: &Machine,
+    group: &str,
+    key: &NamedPartition,
+    offset: Option<&Committed>,
+    require_stable: bool,
+) -> OffsetFetchResponsePartitions {
+    let partition = key.1;
+    if require_stable && machine.groups.is_pending(group, key) {
         return no_offset(partition, ResponseError::UnstableOffsetCommit.code());
     }
-    match machine.groups.offsets(group).and_then(|offsets| offsets.get(&key)) {
+    match offset {
         Some(committed) => OffsetFetchResponsePartitions::default()
             .with_partition_index(partition)
             .with_committed_offset(committed.offset)
