@@ -1,10 +1,11 @@
 //! The documents of the JSON API.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use launch::status::ProcessStatus;
-use monitoring::{ProcessDetails, SearchResult};
-use provision::lag::{GroupBacklog, GroupDocument};
+use monitoring::{ProcessDetails, Sample, SearchResult};
+use provision::lag::{GroupBacklog, GroupDocument, LagReport};
 use provision::observed::{BrokerLiveness, Controllers, ObservedTopic};
 use provision::{GroupStatus, Plan};
 use serde::Serialize;
@@ -13,18 +14,33 @@ use serde_json::{Value, json};
 use crate::attention::{Reason, reasons};
 use crate::metric_totals;
 use crate::offset_history::{OffsetHistory, Point};
-use crate::poller::PolledState;
+use crate::poller::{PolledState, Replication};
+use crate::system::Comparison;
 
-/// The state of the whole system. It borrows the polled state, which is expensive to copy for a large cluster.
+/// The data of a [`SystemDocument`]. It shares the large results, so that polling continues while they are sent.
+#[derive(Debug)]
+pub(crate) struct SystemSnapshot {
+    environment: String,
+    attention: Vec<Reason>,
+    sample: Arc<Sample>,
+    report: Arc<LagReport>,
+    comparison: Result<Arc<Comparison>, String>,
+    muted_groups: Vec<String>,
+    brokers: Option<u32>,
+    expected_brokers: Vec<BrokerLiveness>,
+    replication: Option<Replication>,
+}
+
+/// The state of the whole system.
 #[derive(Debug, Serialize)]
 pub(crate) struct SystemDocument<'a> {
     format_version: u32,
     environment: &'a str,
-    attention: Vec<Reason>,
+    attention: &'a [Reason],
     processes: Option<&'a [ProcessStatus]>,
     groups: Option<Vec<GroupDocument<'a>>>,
     groups_problem: Option<&'a String>,
-    muted_groups: Vec<&'a str>,
+    muted_groups: &'a [String],
     brokers: Option<u32>,
     expected_brokers: &'a [BrokerLiveness],
     offline_partitions: Option<usize>,
@@ -51,31 +67,51 @@ pub(crate) struct RecordsDocument<'a> {
     note: Option<&'a str>,
 }
 
-pub(crate) fn system<'a>(environment: &'a str, polled: &'a PolledState) -> SystemDocument<'a> {
-    let (comparison, replication) = (polled.comparison.as_ref(), polled.replication());
-    SystemDocument {
-        format_version: 1,
-        environment,
-        attention: reasons(polled),
-        processes: polled.sample.processes.as_ref().map(|status| &status.processes[..]),
-        groups: groups(polled).ok(),
-        groups_problem: polled.sample.groups.as_ref().err(),
-        muted_groups: polled.muted.names().collect(),
-        brokers: polled.broker_counts().and_then(|(up, _)| u32::try_from(up).ok()),
-        expected_brokers: &polled.liveness.brokers,
-        offline_partitions: replication.map(|counts| counts.offline),
-        under_replicated_partitions: replication.map(|counts| counts.under_replicated),
-        controllers: comparison.ok().and_then(|comparison| comparison.controllers.as_ref()),
-        topics: comparison.ok().map(|comparison| &comparison.observed.topics),
-        plan: comparison.ok().map(|comparison| &comparison.plan),
-        cluster_problem: comparison.err(),
+impl SystemSnapshot {
+    pub(crate) fn of(environment: &str, polled: &PolledState) -> Self {
+        Self {
+            environment: environment.to_owned(),
+            attention: reasons(polled),
+            sample: Arc::clone(&polled.sample),
+            report: Arc::clone(&polled.report),
+            comparison: polled.comparison.clone(),
+            muted_groups: polled.muted.names().map(str::to_owned).collect(),
+            brokers: polled.broker_counts().and_then(|(up, _)| u32::try_from(up).ok()),
+            expected_brokers: polled.liveness.brokers.clone(),
+            replication: polled.replication(),
+        }
+    }
+
+    pub(crate) fn document(&self) -> SystemDocument<'_> {
+        let comparison = self.comparison.as_ref();
+        SystemDocument {
+            format_version: 1,
+            environment: &self.environment,
+            attention: &self.attention,
+            processes: self.sample.processes.as_ref().map(|status| &status.processes[..]),
+            groups: group_documents(&self.sample, &self.report).ok(),
+            groups_problem: self.sample.groups.as_ref().err(),
+            muted_groups: &self.muted_groups,
+            brokers: self.brokers,
+            expected_brokers: &self.expected_brokers,
+            offline_partitions: self.replication.map(|counts| counts.offline),
+            under_replicated_partitions: self.replication.map(|counts| counts.under_replicated),
+            controllers: comparison.ok().and_then(|comparison| comparison.controllers.as_ref()),
+            topics: comparison.ok().map(|comparison| &comparison.observed.topics),
+            plan: comparison.ok().map(|comparison| &comparison.plan),
+            cluster_problem: comparison.err(),
+        }
     }
 }
 
 /// Every group with its verdict, or the error from listing the groups.
 pub(crate) fn groups(polled: &PolledState) -> Result<Vec<GroupDocument<'_>>, String> {
-    let groups = polled.sample.groups.as_ref().map_err(String::clone)?;
-    Ok(groups.iter().zip(&polled.report.groups).map(|(status, backlog)| GroupDocument::new(status, backlog)).collect())
+    group_documents(&polled.sample, &polled.report)
+}
+
+fn group_documents<'a>(sample: &'a Sample, report: &'a LagReport) -> Result<Vec<GroupDocument<'a>>, String> {
+    let groups = sample.groups.as_ref().map_err(String::clone)?;
+    Ok(groups.iter().zip(&report.groups).map(|(status, backlog)| GroupDocument::new(status, backlog)).collect())
 }
 
 /// One group, with the history of its offsets summed over all partitions.

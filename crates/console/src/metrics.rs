@@ -59,7 +59,7 @@ impl Metrics {
     }
 
     /// Encodes the metrics and passes them to `send` in chunks of a few kilobytes. Stops if `send` returns an error.
-    pub(crate) fn write(self, send: impl FnMut(String) -> fmt::Result) -> fmt::Result {
+    pub(crate) fn write(self, send: impl FnMut(&str) -> fmt::Result) -> fmt::Result {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(self));
         text::encode(&mut Chunks(send), &registry)
@@ -258,9 +258,9 @@ impl Families<'_> {
 /// Passes on each chunk that the encoder flushes.
 struct Chunks<F>(F);
 
-impl<F: FnMut(String) -> fmt::Result> fmt::Write for Chunks<F> {
+impl<F: FnMut(&str) -> fmt::Result> fmt::Write for Chunks<F> {
     fn write_str(&mut self, chunk: &str) -> fmt::Result {
-        (self.0)(chunk.to_owned())
+        (self.0)(chunk)
     }
 }
 

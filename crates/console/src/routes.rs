@@ -16,6 +16,7 @@ mod overview;
 mod produce;
 mod schemas;
 mod services;
+mod streamed;
 mod topics;
 
 use std::convert::Infallible;

@@ -1,13 +1,15 @@
 //! The overview and the global search.
 
+use std::io::Write as _;
+
 use axum::extract::State;
-use axum::http::StatusCode;
 use axum::response::{Html, Response};
 use axum::routing::get;
 
-use super::{Routes, Shared, json};
+use super::{Routes, Shared, streamed};
+use crate::document::SystemSnapshot;
+use crate::pages;
 use crate::ui::View;
-use crate::{document, pages};
 
 pub(super) fn router() -> Routes {
     Routes::new().route("/", get(overview)).route("/search", get(search)).route("/api/system", get(system_document))
@@ -27,5 +29,9 @@ async fn search(State(console): Shared, view: View) -> Html<String> {
 }
 
 async fn system_document(State(console): Shared) -> Response {
-    json(StatusCode::OK, &document::system(&console.site.name, &console.poller.polled()))
+    let snapshot = SystemSnapshot::of(&console.site.name, &console.poller.polled());
+    streamed::response("application/json", move |body| {
+        serde_json::to_writer(&mut *body, &snapshot.document())?;
+        body.write_all(b"\n")
+    })
 }
