@@ -196,6 +196,11 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
+    /// Keeps other consoles from saving a cluster's muted groups until the returned file is closed. Default: no lock.
+    fn lock_muted_groups(&self, _cluster_id: &str) -> Result<Option<std::fs::File>, String> {
+        Ok(None)
+    }
+
     /// Saves the list of a cluster's muted groups, for other consoles and the next start. Default: an error.
     fn save_muted_groups(&self, _cluster_id: &str, _text: &str) -> Result<(), String> {
         Err("this console has no storage".to_owned())

@@ -1,5 +1,7 @@
 //! Tests muting an abandoned group in a read-only console without a manifest.
 
+use std::fs::{self, File};
+use std::thread;
 use std::time::Duration;
 
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
@@ -53,7 +55,25 @@ fn a_muted_group_is_no_problem_until_it_has_a_member() {
     other.commit(&offsets, CommitMode::Sync).expect("the commit succeeds");
     let page = second.wait_for_text("/", "other has stopped on visits.");
     let form = [("group", "other"), ("token", super::messages::input(&page, "token"))];
-    assert_contains(&second.post("/actions/mute", &second.address, &form).1, &[">2 muted groups<"]);
+    // A console that finds the list locked reads it only after the holder has saved its change.
+    let files = fs::read_dir(home.path().join("topology/muted-groups")).expect("the list is saved");
+    let mut paths: Vec<_> = files.map(|file| file.expect("the directory is readable").path()).collect();
+    paths.sort();
+    let [list, lock] = paths.as_slice() else { panic!("expected a list and its lock: {paths:?}") };
+    let lock = File::open(lock).expect("the file exists");
+    lock.lock().expect("the file system supports locks");
+    let saved = fs::read(list).expect("the file exists");
+    fs::remove_file(list).expect("the directory is writable");
+    thread::scope(|scope| {
+        let posted = scope.spawn(|| second.post("/actions/mute", &second.address, &form).1);
+        poll::until("the mute has arrived", 30, || {
+            let muted = second.document("/api/system")["muted_groups"].to_string();
+            if muted.contains("other") { Ok(()) } else { Err(muted) }
+        });
+        fs::write(list, saved).expect("the directory is writable");
+        drop(lock);
+        assert_contains(&posted.join().expect("the console responds"), &[">2 muted groups<"]);
+    });
     console.wait_for_text("/", ">2 muted groups<");
 
     drop((console, second));

@@ -178,6 +178,10 @@ impl System for Adapter {
         muted_groups::load(cluster_id)
     }
 
+    fn lock_muted_groups(&self, cluster_id: &str) -> Result<Option<std::fs::File>, String> {
+        as_text(muted_groups::lock(cluster_id).map(Some))
+    }
+
     fn save_muted_groups(&self, cluster_id: &str, text: &str) -> Result<(), String> {
         as_text(muted_groups::save(cluster_id, text))
     }

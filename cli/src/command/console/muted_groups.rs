@@ -3,7 +3,9 @@
 //! The files are in the user's state directory, because a console without a manifest has no project.
 
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::fs::{File, OpenOptions};
+use std::io;
+use std::path::{Path, PathBuf};
 
 use worktree::Files;
 
@@ -14,11 +16,23 @@ pub(super) fn load(cluster_id: &str) -> Option<String> {
     Files::NAMED.read_text(directory()?.join(file_name(cluster_id))).ok()
 }
 
+/// Waits for the lock on a cluster's list. The lock has its own file, because saving replaces that of the list.
+pub(super) fn lock(cluster_id: &str) -> Result<File, Failure> {
+    write_file(&(file_name(cluster_id) + ".lock"), |path| {
+        let file = Files::NAMED.open_with(path, OpenOptions::new().write(true).create(true).truncate(false))?;
+        file.lock().map(|()| file)
+    })
+}
+
 pub(super) fn save(cluster_id: &str, text: &str) -> Result<(), Failure> {
+    write_file(&file_name(cluster_id), |path| Files::NAMED.replace(path, text))
+}
+
+fn write_file<T>(name: &str, write: impl FnOnce(&Path) -> io::Result<T>) -> Result<T, Failure> {
     let directory = directory()
         .ok_or_else(|| Failure::environment("this user has no home directory").help("set `XDG_STATE_HOME`"))?;
-    let file = directory.join(file_name(cluster_id));
-    let written = Files::NAMED.create_directory(&directory).and_then(|()| Files::NAMED.replace(&file, text));
+    let file = directory.join(name);
+    let written = Files::NAMED.create_directory(&directory).and_then(|()| write(&file));
     written.map_err(|error| {
         Failure::environment(format!("cannot write `{}`", file.display()))
             .because(&error)

@@ -34,12 +34,15 @@ impl Poller {
     pub(crate) fn sync_muted_groups(&self) {
         let _saving = lock(&self.saving);
         let Some(cluster_id) = self.polled().muted.cluster_id.clone() else { return };
+        let has_changes = !self.polled().muted.unsaved.is_empty();
+        let locked = has_changes.then(|| self.system.lock_muted_groups(&cluster_id));
         let saved = self.system.load_muted_groups(&cluster_id);
         let mut polled = self.polled();
-        let Some(text) = polled.muted.merge(saved.as_deref()) else { return };
+        // A first change that has arrived meanwhile is saved by the call that follows it.
+        let (Some(text), Some(locked)) = (polled.muted.merge(saved.as_deref()), locked) else { return };
         let changes = mem::take(&mut polled.muted.unsaved);
         drop(polled);
-        let problem = self.system.save_muted_groups(&cluster_id, &text).err();
+        let problem = locked.and_then(|_lock| self.system.save_muted_groups(&cluster_id, &text)).err();
         let muted = &mut self.polled().muted;
         if problem.is_some() {
             muted.unsaved.extend(changes);
