@@ -108,6 +108,17 @@ fn dead_letters_are_listed_and_shown_with_their_reasons() {
         .map(|args| project.transcript(&args))
         .join("\n")
     );
+
+    let client: BaseProducer = project.client().create().expect("a valid client config");
+    let foreign = BaseRecord::to("shop-billing-dead-letters").key("k").payload("no headers");
+    client.send(foreign).map_err(|(error, _)| error).expect("the queue has room");
+    client.flush(Duration::from_secs(10)).expect("the record is delivered");
+    binary::assert_contains(
+        &project.run(&["dlq", "list"]).expect_code(0).stderr,
+        &["not listed: 1 record without the headers", "`topology topic tail shop-billing-dead-letters --until-end`"],
+    );
+    let letters = &console.document("/api/dead-letters")["services"][0];
+    assert_eq!((&letters["count"], &letters["unrecognized"]), (&3.into(), &1.into()), "{letters:#}");
 }
 
 #[test]

@@ -49,19 +49,24 @@ fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
         let text = format!("{table}{}, {pending} not replayed\n", counted(count, "dead letter"));
         scope.terminal.result(if count == 0 { "no dead letters\n" } else { &text });
     }
+    for queue in &queues {
+        warn_of_unrecognized(queue, "not listed", scope);
+    }
     Ok(())
 }
 
 fn show(args: &DlqShowArgs, scope: &Scope) -> Result<(), Failure> {
     let (context, name) = (Session::open(scope, &args.endpoints)?.context, &args.service);
     let (selection, mut is_empty) = (on_cluster(&context, &args.selection), true);
-    DeadLetterQueue::open(&context, name)?.show(filter(&selection), |letter| {
+    let queue = DeadLetterQueue::open(&context, name)?;
+    queue.show(filter(&selection), |letter| {
         is_empty = false;
         scope.terminal.result(&match args.format {
             Format::Human => details(&letter),
             Format::Json => format!("{}\n", json!(letter)),
         });
     })?;
+    warn_of_unrecognized(&queue, "not shown", scope);
     match selection.records.first() {
         Some(record) if is_empty => Err(Failure::usage(format!("`{name}` has no dead letter for record {record}"))
             .help(format!("`topology dlq list {name}` lists its dead letters"))),
@@ -87,6 +92,7 @@ fn purge(args: &DlqPurgeArgs, scope: &Scope) -> Result<(), Failure> {
         count += 1;
         pending += usize::from(!letter.replayed);
     })?;
+    warn_of_unrecognized(&queue, if count == 0 { "not deleted" } else { "a purge also deletes" }, scope);
     let letters = counted(count, "dead letter");
     let question = format!("Permanently delete {letters} of {name} ({pending} not replayed)?");
     if count == 0 {
@@ -98,6 +104,16 @@ fn purge(args: &DlqPurgeArgs, scope: &Scope) -> Result<(), Failure> {
         terminal.info("nothing was deleted");
     }
     Ok(())
+}
+
+fn warn_of_unrecognized(queue: &DeadLetterQueue<'_>, consequence: &str, scope: &Scope) {
+    if queue.unrecognized() > 0 {
+        let (records, topic) = (counted(queue.unrecognized(), "record"), queue.owner.dead_letter_topic());
+        scope.terminal.report(&format!(
+            "warning: {consequence}: {records} without the headers of a dead letter; \
+             `topology topic tail {topic} --until-end` shows all records"
+        ));
+    }
 }
 
 /// The selection, with the names that its topics have on the cluster.

@@ -3,6 +3,7 @@
 mod replay;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use records::decode::{Decoder, Schemas};
 use records::dlq::{self, delete_before};
@@ -33,6 +34,7 @@ pub struct DeadLetterQueue<'c> {
     queue: dlq::DeadLetterQueue,
     /// For a stateful processor, the only topics whose dead letters can be replayed.
     stateless_inputs: Option<BTreeSet<String>>,
+    unrecognized: AtomicUsize,
 }
 
 /// Selects dead letters. An empty list matches all.
@@ -114,7 +116,7 @@ impl<'c> DeadLetterQueue<'c> {
     fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
         let queue = dlq::DeadLetterQueue::open(&context.cluster, &owner.dead_letter_topic(), &owner.retry_topic())?;
         let stateless_inputs = context.stateless_inputs(&owner);
-        Ok(queue.map(|queue| Self { context, owner, queue, stateless_inputs }))
+        Ok(queue.map(|queue| Self { context, owner, queue, stateless_inputs, unrecognized: AtomicUsize::new(0) }))
     }
 
     /// Calls `each` with every matching dead letter, without its content.
@@ -133,6 +135,11 @@ impl<'c> DeadLetterQueue<'c> {
         )
     }
 
+    /// The number of records that the latest read has skipped, because they lack the headers of a dead letter.
+    pub fn unrecognized(&self) -> usize {
+        self.unrecognized.load(Ordering::Relaxed)
+    }
+
     /// Deletes the dead letters permanently, except those that arrived after the queue was opened.
     pub fn purge(&self) -> Result<(), Failure> {
         let ends = self.queue.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect();
@@ -146,8 +153,13 @@ impl<'c> DeadLetterQueue<'c> {
         mut each: impl FnMut(Record, DeadLetterHeaders) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let mut reader = Reader::open(&self.context.cluster, self.queue.ranges())?;
+        self.unrecognized.store(0, Ordering::Relaxed);
         while let Some(record) = reader.next().await? {
-            if let Some(headers) = DeadLetterHeaders::of(&record).filter(|headers| filter.matches(headers)) {
+            let Some(headers) = DeadLetterHeaders::of(&record) else {
+                self.unrecognized.fetch_add(1, Ordering::Relaxed);
+                continue;
+            };
+            if filter.matches(&headers) {
                 each(record, headers)?;
             }
         }

@@ -110,7 +110,7 @@ impl DeadLetterQueue<'_> {
 
     /// Copies the matching dead letters, and returns how many were sent.
     async fn send(&mut self, options: DlqReplayOptions<'_>) -> Result<usize, Failure> {
-        let Self { context, owner, queue, stateless_inputs } = self;
+        let Self { context, owner, queue, stateless_inputs, .. } = self;
         let mut copier = Copier::new(Reader::open(&context.cluster, queue.ranges())?);
         let writer = Writer::connect(&context.cluster)?;
         let (retry_topic, before) = (owner.retry_topic(), queue.replayed.clone());

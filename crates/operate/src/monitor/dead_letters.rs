@@ -50,5 +50,6 @@ fn summary(decoder: &mut RecordDecoder<'_>, queue: &DeadLetterQueue<'_>) -> Resu
         Ok(document)
     });
     let last = last.collect::<Result<_, Failure>>()?;
-    Ok(DlqSummary { service: queue.owner.name().to_owned(), count, waiting, is_whole, last })
+    let unrecognized = queue.unrecognized();
+    Ok(DlqSummary { service: queue.owner.name().to_owned(), count, waiting, unrecognized, is_whole, last })
 }
