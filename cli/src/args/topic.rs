@@ -122,7 +122,7 @@ pub(crate) struct TailArgs {
 pub(crate) enum IsolationLevel {
     /// Skip aborted records, and stop at the first open transaction.
     ReadCommitted,
-    /// Read all records, and label those that are aborted or not committed yet.
+    /// Read all records, and label those that are aborted or not known to be committed.
     ReadUncommitted,
 }
 

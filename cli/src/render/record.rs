@@ -35,6 +35,7 @@ pub(crate) fn line(place: &Place, record: &Value, formats: Formats, color: bool)
     let time = record["timestamp"].as_str().unwrap_or("-");
     let transaction = match record["transaction"].as_str() {
         Some("behind_open") => " (behind an open transaction)".to_owned(),
+        Some("undecided") => " (outcome not known yet)".to_owned(),
         Some(state) => format!(" ({state})"),
         None => String::new(),
     };

@@ -15,6 +15,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::KafkaError;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{Message as _, Offset, TopicPartitionList};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use topology_tests::admin::block_on;
@@ -199,7 +200,7 @@ fn records_behind_an_open_transaction_are_reported_or_read_with_a_label() {
     assert_eq!(uncommitted.exit_code(), Some(0));
     binary::assert_contains(
         &uncommitted.wait_for("Skipped 2 transaction markers"),
-        &[":1 (aborted)  ", ":3  ", ":5 (undecided)  ", ":6 (behind an open transaction)  "],
+        &[":1 (aborted)  ", ":3  ", ":5 (outcome not known yet)  ", ":6 (behind an open transaction)  "],
     );
     binary::assert_contains(&tail.stderr, &["pen transaction hides 2 offsets", "--isolation-level read_uncommitted"]);
     assert_eq!(tail.stdout.lines().count(), 1, "{}", tail.transcript());
@@ -261,9 +262,13 @@ fn the_other_partitions_are_read_while_one_is_offline() {
 
     fixture.console.wait_for_text("/topics/orders?live=yes", "no leader is available: partition 1");
     let mut bounded = fixture.tail("bounded", &["--until-end"]);
-    for tail in [&running, &started, &bounded] {
+    let mut interrupted = fixture.tail("interrupted", &["--until-end"]);
+    for tail in [&running, &started, &bounded, &interrupted] {
         tail.wait_for("no leader is available: partition 1");
     }
+    interrupted.process.signal(Signal::INT);
+    interrupted.wait_for("so the result is incomplete");
+    assert_eq!(interrupted.exit_code(), Some(0));
     send(&fixture.producer, [record("orders", "k")]);
     started.wait_for("orders:0:1");
     fixture.cluster.fault(&["start", "2"]);
@@ -283,22 +288,50 @@ fn the_other_partitions_are_read_while_one_is_offline() {
 }
 
 #[test]
-fn a_live_tail_stops_if_its_topic_is_recreated() {
+fn a_live_tail_waits_for_its_start_and_stops_if_its_topic_is_recreated() {
     let fixture = Fixture::start(&[topic("orders", 1)]);
     // The position stays 0, which is inside every log, so only the topic id can reveal the change.
     fixture.console.wait_for_text("/topics/orders?live=yes", "0 so far");
     let mut tail = fixture.tail("tail", &[]);
     tail.wait_for("Following");
     let options = AdminOptions::new();
-    block_on(fixture.admin.delete_topics(&["orders"], &options)).expect("the cluster responds");
-    poll::until("the topic is recreated", 30, || {
-        let created =
-            block_on(fixture.admin.create_topics([&topic("orders", 1)], &options)).expect("the cluster responds");
-        if created.iter().all(Result::is_ok) { Ok(()) } else { Err(format!("{created:?}")) }
-    });
+    let orders = topic("orders", 1).set("message.timestamp.after.max.ms", "9000000000000");
+    let recreate = || {
+        block_on(fixture.admin.delete_topics(&["orders"], &options)).expect("the cluster responds");
+        poll::until("the topic is recreated", 30, || {
+            let created = block_on(fixture.admin.create_topics([&orders], &options)).expect("the cluster responds");
+            if created.iter().all(Result::is_ok) { Ok(()) } else { Err(format!("{created:?}")) }
+        });
+    };
+    recreate();
     fixture.console.wait_for_text("/topics/orders?live=yes", "the topic was deleted and recreated");
     tail.wait_for("the topic was deleted and recreated");
     assert_eq!(tail.exit_code(), Some(3));
+
+    // A start that the log has not reached yet skips the records before it, and only those.
+    let future = ["2", "+2", "2099-01-01"].map(|from| fixture.tail(from, &["--from", from]));
+    for tail in &future {
+        tail.wait_for("Following");
+    }
+    fixture.console.wait_for_text("/topics/orders?live=yes&from=2", "0 so far");
+    send(&fixture.producer, [1, 2, 4_100_000_000_000, 3].map(|time| record("orders", "k").timestamp(time)));
+    fixture.console.wait_for_text("/topics/orders?live=yes&from=2", "2 so far");
+    for tail in &future {
+        let output = tail.wait_for("orders:0:3");
+        assert!(output.contains("orders:0:2") && !output.contains("orders:0:1"), "{output}");
+    }
+
+    // While the tail is stopped, the new log grows past its position.
+    let mut tail = fixture.tail("overtaken", &[]);
+    tail.wait_for("Following");
+    tail.process.signal(Signal::STOP);
+    recreate();
+    let producer: BaseProducer = fixture.cluster.client_config().create().expect("a valid client config");
+    send(&producer, (0..6).map(|_| record("orders", "new")));
+    tail.process.signal(Signal::CONT);
+    let output = tail.wait_for("the topic was deleted and recreated");
+    let is_named = output.contains("may belong to the new topic: partition 0 from offset 4");
+    assert_eq!((is_named, tail.exit_code()), (output.contains("orders:0:4"), Some(3)), "{output}");
 
     let mut tail = fixture.tail("deleted", &[]);
     tail.wait_for("Following");

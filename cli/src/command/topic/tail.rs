@@ -52,8 +52,14 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     };
     let mut progress = ScanProgress::default();
     let result = scan.run_with_progress(args.filter.as_ref(), args.limit, &mut progress, &mut print);
-    // Ctrl-C is the normal way to stop.
-    result.or_else(|failure| if failure.is_interrupt() { Ok(()) } else { Err(failure) })?;
+    match result {
+        Err(failure) if !failure.is_interrupt() => return Err(failure),
+        Err(_) if args.until_end => {
+            terminal.report("warning: interrupted before the end of the topic, so the result is incomplete");
+        }
+        // Ctrl-C is the normal way to stop following.
+        _ => {}
+    }
     if args.filter.is_some() {
         report_filter(&progress, scope)?;
     }

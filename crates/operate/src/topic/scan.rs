@@ -13,6 +13,7 @@ use records::internal::{Deserializers, Match, RecordFilter, Tally};
 use records::{Point, Record};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
+use tokio::time::timeout;
 
 use self::omissions::{ReportedOmissions, is_routine};
 use crate::context::{ClusterContext, Decoded, RegistrySchemas};
@@ -28,6 +29,9 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How long a scan with an end waits for unavailable partitions, after it has read the others.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How long an interrupted scan waits to learn whether its last records came from a recreated topic.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The offset ranges to read in the partitions of a topic.
 #[derive(Debug)]
@@ -165,13 +169,17 @@ impl<'a> TopicScan<'a> {
         progress.tally = filter.as_ref().map(RecordFilter::tally).unwrap_or_default();
         let decoder = Decoder::new(context.schemas()?).with_deserializers(deserializers);
         let mut matcher = Matcher { context, decoder, filter, limit: limit.unwrap_or(u64::MAX), progress, each };
-        runtime.block_on(interrupt::until_signal(async {
+        let result = runtime.block_on(interrupt::until_signal(async {
             if matcher.read(&mut reader, extent).await?.is_continue() {
                 let mut totals = reader.omissions().into_iter().filter(is_routine);
                 _ = totals.try_for_each(|omission| (matcher.each)(ScanEvent::Omitted(&omission)));
             }
-            reader.close().await
-        }))
+            reader.check_topic().await
+        }));
+        if result.as_ref().is_err_and(Failure::is_interrupt) {
+            runtime.block_on(async { timeout(EXIT_TIMEOUT, reader.check_topic()).await }).unwrap_or(Ok(()))?;
+        }
+        result
     }
 }
 

@@ -188,7 +188,7 @@ fn labels(record: &Value) -> Markup {
     html! {
         @match record[DETAILS][TRANSACTION].as_str() {
             Some("aborted") => { (badge(Tone::Bad, "aborted")) " " },
-            Some("undecided") => { (badge(Tone::Warning, "commit not confirmed")) " " },
+            Some("undecided") => { (badge(Tone::Warning, "outcome not known yet")) " " },
             Some(_) => { (badge(Tone::Info, "behind an open transaction")) " " },
             None => {},
         }

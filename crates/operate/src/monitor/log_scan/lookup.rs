@@ -174,6 +174,12 @@ fn select(partition: &mut PartitionScan, selection: &Selection, log: LogOffsets,
     if matches!(selection.start, Point::Offset(_)) && (wanted > log.end || (wanted == log.end && is_one_offset)) {
         partition.omit(OmissionReason::BeyondEnd, log.end..log.end);
     }
+    partition.future_start = match selection.start {
+        Point::Offset(offset) if offset > log.end => Some(selection.start),
+        Point::Time(0..) if log.at_time < 0 => Some(selection.start),
+        Point::Relative(count @ 1..) => Some(Point::Offset(visible_end.saturating_add(count))),
+        _ => None,
+    };
     partition.leader = Some(log.leader);
     (partition.start, partition.stable, partition.end) = (log.start, log.stable, log.end);
     partition.readable = Some(start..end.min(visible_end).max(start));

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use monitoring::omission::{OmissionReason, OmittedOffsets};
 use monitoring::search::{Isolation, TransactionState};
 use provision::log::{FetchPosition, Fetched, LogEntry, LogError, LogRecord, Visibility};
+use records::Point;
 use records::partitions::PartitionId;
 
 use super::epochs::Epochs;
@@ -35,6 +36,8 @@ pub(in crate::monitor) struct PartitionScan {
     pub(in crate::monitor) readable: Option<Range<i64>>,
     /// The offsets that are read next.
     pub(in crate::monitor) window: Range<i64>,
+    /// The requested offset or time, while the log has not reached it. A live tail skips the records before it.
+    pub(super) future_start: Option<Point>,
     /// The log start offset, the last stable offset and the high watermark.
     pub(super) start: i64,
     pub(super) stable: i64,
@@ -60,6 +63,7 @@ impl PartitionScan {
             leader: None,
             readable: None,
             window: 0..0,
+            future_start: None,
             start: 0,
             stable: 0,
             end: 0,
@@ -203,8 +207,9 @@ impl PartitionScan {
                 LogEntry::Record(record) if record.is_aborted && isolation == Isolation::ReadCommitted => {
                     self.skip(OmissionReason::Aborted, record.offset + 1);
                 }
+                LogEntry::Record(record) if self.is_before_start(&record) => self.window.start = record.offset + 1,
                 LogEntry::Record(record) => {
-                    self.window.start = record.offset + 1;
+                    (self.window.start, self.future_start) = (record.offset + 1, None);
                     return each(&record, transaction_state(&record, visibility));
                 }
             }
@@ -255,6 +260,14 @@ impl PartitionScan {
                  ends at {}; start the tail again",
                 log.end
             )));
+        }
+    }
+
+    fn is_before_start(&self, record: &LogRecord<'_>) -> bool {
+        match self.future_start {
+            Some(Point::Offset(offset)) => record.offset < offset,
+            Some(Point::Time(millis)) => record.timestamp().is_none_or(|timestamp| timestamp < millis),
+            _ => false,
         }
     }
 

@@ -24,6 +24,8 @@ pub(crate) struct TopicReader {
     pub(in crate::monitor) log: LogScan,
     request: Request,
     topic_id: Option<[u8; 16]>,
+    /// The positions before the last check of the topic id. Earlier records are known to be of that topic.
+    confirmed: BTreeMap<i32, Option<i64>>,
     discovery: Option<JoinHandle<Discovery>>,
 }
 
@@ -51,6 +53,8 @@ struct Discovery {
     /// Whether a broker has reported that the topic does not exist.
     is_missing: bool,
     topic_id: Option<[u8; 16]>,
+    /// The positions of the reader before the id was requested.
+    known: BTreeMap<i32, Option<i64>>,
     /// The partitions that the reader does not read yet.
     partitions: Vec<PartitionScan>,
 }
@@ -82,7 +86,8 @@ impl TopicReader {
         let client = LogClient::new(&context.connection);
         let topic_id = client.topic_id(topic).await;
         let partitions = look_up(client.clone(), isolation, selections).await;
-        Ok(Self { log: LogScan::new(client, isolation, partitions), request, topic_id, discovery: None })
+        let log = LogScan::new(client, isolation, partitions);
+        Ok(Self { log, request, topic_id, confirmed: BTreeMap::new(), discovery: None })
     }
 
     /// Starts reading.
@@ -125,8 +130,12 @@ impl TopicReader {
     /// Takes over the partitions that have become available, and fails if reading cannot continue. Call it regularly.
     pub(crate) async fn refresh(&mut self) -> Result<(), Failure> {
         if let Some(finished) = self.discovery.take_if(|task| task.is_finished()) {
-            let Discovery { is_missing, topic_id, partitions } = finished.await.expect("a lookup does not panic");
+            let Discovery { is_missing, topic_id, known, partitions } =
+                finished.await.expect("a lookup does not panic");
             self.require_topic(topic_id)?;
+            if topic_id.is_some() {
+                self.confirmed = known;
+            }
             // One broker's metadata may be stale, so the fetches must have failed too.
             if is_missing && self.is_waiting() {
                 return Err(Failure::environment("the topic was deleted").help("start the tail again once it exists"));
@@ -143,19 +152,31 @@ impl TopicReader {
             self.discovery = Some(tokio::spawn(self.next_discovery()));
         }
         self.log.check_epochs().await;
-        let error = self.log.partitions.iter().find_map(PartitionScan::permanent_error);
-        error.map_or(Ok(()), |why| Err(Failure::environment(why)))
+        let Some(why) = self.log.partitions.iter().find_map(PartitionScan::permanent_error) else { return Ok(()) };
+        // A recreation can look like the truncation of one partition, but it affects the records of all.
+        self.check_topic().await?;
+        Err(Failure::environment(why))
     }
 
     /// Fails if the topic has been recreated since the reader was opened, so that records may have been skipped.
-    pub(crate) async fn close(mut self) -> Result<(), Failure> {
+    pub(crate) async fn check_topic(&mut self) -> Result<(), Failure> {
         let topic_id = self.log.client.topic_id(&self.request.topic).await;
         self.require_topic(topic_id)
     }
 
     fn require_topic(&mut self, topic_id: Option<[u8; 16]>) -> Result<(), Failure> {
         if topic_id.is_some_and(|id| *self.topic_id.get_or_insert(id) != id) {
-            let message = "the topic was deleted and recreated, so the offsets of the tail no longer apply";
+            let unconfirmed = self.log.partitions.iter().filter_map(|known| {
+                let confirmed = self.confirmed.get(&known.id.1).copied().flatten();
+                let first = confirmed.or(known.readable.as_ref().map(|readable| readable.start))?;
+                (first < known.window.start).then(|| format!("partition {} from offset {first}", known.id.1))
+            });
+            let unconfirmed = unconfirmed.collect::<Vec<_>>().join(", ");
+            let mut message =
+                "the topic was deleted and recreated, so the offsets of the tail no longer apply".to_owned();
+            if !unconfirmed.is_empty() {
+                message = format!("{message}; these records may belong to the new topic: {unconfirmed}");
+            }
             return Err(Failure::environment(message).help("start the tail again, from `earliest`"));
         }
         Ok(())
@@ -163,24 +184,26 @@ impl TopicReader {
 
     fn next_discovery(&self) -> impl Future<Output = Discovery> + use<> {
         let (client, request) = (self.log.client.clone(), self.request.clone());
-        let known: Vec<_> = self.positions().collect();
+        let known: BTreeMap<_, _> = self.positions().collect();
         async move {
             tokio::time::sleep(DISCOVERY_INTERVAL).await;
             let leaders = client.leaders(std::slice::from_ref(&request.topic)).await;
             let is_missing = leaders.as_ref().is_ok_and(BTreeMap::is_empty);
             let (mut late, mut added) = (Vec::new(), Vec::new());
             for id in leaders.unwrap_or_default().into_keys() {
-                match known.iter().find(|(number, _)| *number == id.1) {
-                    Some((_, None)) => late.push(Selection { id, start: request.from, end: i64::MAX }),
+                match known.get(&id.1) {
+                    Some(None) => late.push(Selection { id, start: request.from, end: i64::MAX }),
                     None if request.has_all_partitions && request.extent == Extent::Follow => {
-                        added.push(Selection { id, start: Point::Earliest, end: i64::MAX });
+                        // An offset refers to the partitions that existed, whereas a time applies to all.
+                        let start = if matches!(request.from, Point::Time(_)) { request.from } else { Point::Earliest };
+                        added.push(Selection { id, start, end: i64::MAX });
                     }
                     _ => {}
                 }
             }
             let mut partitions = request.look_up_late(&client, late).await;
             partitions.extend(look_up(client.clone(), request.isolation, added).await);
-            Discovery { is_missing, topic_id: client.topic_id(&request.topic).await, partitions }
+            Discovery { is_missing, topic_id: client.topic_id(&request.topic).await, known, partitions }
         }
     }
 }
