@@ -117,8 +117,8 @@ fn dead_letters_are_listed_and_shown_with_their_reasons() {
         &project.run(&["dlq", "list"]).expect_code(0).stderr,
         &["not listed: 1 record without the headers", "`topology topic tail shop-billing-dead-letters --until-end`"],
     );
-    let letters = &console.document("/api/dead-letters")["services"][0];
-    assert_eq!((&letters["count"], &letters["unrecognized"]), (&3.into(), &1.into()), "{letters:#}");
+    assert_eq!(console.document("/api/dead-letters")["services"][0]["count"], 3);
+    assert_eq!(console.document("/api/dead-letters/errors")["services"][0]["unrecognized"], 1);
 }
 
 #[test]

@@ -99,8 +99,6 @@ pub struct DlqSummary {
     pub count: usize,
     /// The number of dead letters that have not been replayed.
     pub waiting: usize,
-    /// The number of records in the topic that lack the headers of a dead letter, and are not counted as such.
-    pub unrecognized: usize,
     /// Whether all were counted before the timeout.
     pub is_whole: bool,
     /// The latest dead letters, newest first, in the format of `topology dlq show --format json`.

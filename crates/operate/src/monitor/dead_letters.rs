@@ -50,6 +50,5 @@ fn summary(decoder: &mut RecordDecoder<'_>, queue: &DeadLetterQueue<'_>) -> Resu
         Ok(document)
     });
     let last = last.collect::<Result<_, Failure>>()?;
-    let unrecognized = queue.unrecognized();
-    Ok(DlqSummary { service: queue.owner.name().to_owned(), count, waiting, unrecognized, is_whole, last })
+    Ok(DlqSummary { service: queue.owner.name().to_owned(), count, waiting, is_whole, last })
 }
