@@ -8,6 +8,8 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::KafkaError;
 use rdkafka::{ClientConfig, Message as _, Offset, TopicPartitionList};
 
+use super::traffic;
+
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A topic and a partition number.
@@ -169,7 +171,19 @@ fn offsets(
     if found.len() == partitions.len() { Ok(found) } else { Err(KafkaError::NoMessageReceived) }
 }
 
+/// An EOF event does not name its topic, and the partition with steady traffic reports one after every record. Counted
+/// together with the others, these would end the read early, so that partition is read on its own.
 fn consume(
+    consumer: &BaseConsumer,
+    partitions: &[PartitionId],
+) -> Result<BTreeMap<PartitionId, Vec<Record>>, KafkaError> {
+    let (growing, complete): (Vec<_>, Vec<_>) = partitions.iter().cloned().partition(|id| *id == traffic::partition());
+    let mut records = consume_until_eof(consumer, &complete)?;
+    records.extend(consume_until_eof(consumer, &growing)?);
+    Ok(records)
+}
+
+fn consume_until_eof(
     consumer: &BaseConsumer,
     partitions: &[PartitionId],
 ) -> Result<BTreeMap<PartitionId, Vec<Record>>, KafkaError> {
