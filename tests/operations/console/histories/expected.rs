@@ -63,8 +63,8 @@ pub(super) struct ExpectedPartition {
 
 impl ExpectedGroup {
     pub(super) fn of(group: &GroupState, logs: &Logs, watched: Watched<'_>) -> Self {
-        let has_started = group.members > 0 || group.is_declared && !group.committed.is_empty();
-        let listed = group.partitions.iter().filter(|id| has_started || group.committed.contains_key(id));
+        let is_subscribed = group.members > 0 || group.is_declared;
+        let listed = group.partitions.iter().filter(|id| is_subscribed || group.committed.contains_key(id));
         let mut partitions: Vec<_> = listed.map(|id| ExpectedPartition::of(group, id, logs)).collect();
         partitions.sort_by(|one, other| one.id.cmp(&other.id));
         for partition in &mut partitions {
