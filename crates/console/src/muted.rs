@@ -73,7 +73,7 @@ impl MutedGroups {
         is_new
     }
 
-    /// Replaces the list with the saved one plus the unsaved changes, and returns the text to save if there are any. A
+    /// Replaces the list with the saved one plus the unsaved changes, and returns the JSON to save if there are any. A
     /// damaged list, or one of another version, mutes nothing.
     pub(crate) fn merge(&mut self, text: Option<&str>) -> Option<String> {
         let saved = text.and_then(|text| serde_json::from_str::<Saved>(text).ok());
