@@ -69,7 +69,23 @@ impl Cost {
 ///
 /// If the process does not exist.
 pub fn cpu_seconds(pid: u32) -> f64 {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process is running");
+    cpu_seconds_in(&fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process is running"))
+}
+
+/// The CPU time of the running threads of a process whose names start with one of `prefixes`, in seconds.
+///
+/// # Panics
+///
+/// If the process does not exist.
+pub fn thread_cpu_seconds(pid: u32, prefixes: &[&str]) -> f64 {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the process is running").flatten();
+    let stats = threads.filter_map(|thread| fs::read_to_string(thread.path().join("stat")).ok());
+    let is_selected = |name: &str| prefixes.iter().any(|prefix| name.starts_with(prefix));
+    let selected = stats.filter(|stat| stat.split_once('(').is_some_and(|(_, name)| is_selected(name)));
+    selected.fold(0.0, |sum, stat| sum + cpu_seconds_in(&stat))
+}
+
+fn cpu_seconds_in(stat: &str) -> f64 {
     // User and system time are fields 14 and 15. Count from the end of field 2, the name, which may contain spaces.
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
     fields[11..13].iter().map(|ticks| ticks.parse::<f64>().expect("ticks are a number") / TICKS_PER_SECOND).sum()
@@ -91,6 +107,15 @@ pub fn resident_megabytes(pid: u32) -> f64 {
 /// If the process has exited.
 pub fn peak_megabytes(pid: u32) -> f64 {
     try_peak_megabytes(pid).expect("the process is running")
+}
+
+/// Resets the peak resident memory of a process to its current resident memory.
+///
+/// # Panics
+///
+/// If the process has exited.
+pub fn reset_peak(pid: u32) {
+    fs::write(format!("/proc/{pid}/clear_refs"), "5").expect("the process is running");
 }
 
 /// Like [`peak_megabytes`], but returns `None` if the process has exited.

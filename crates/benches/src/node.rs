@@ -1,10 +1,11 @@
 //! Runs a single Apache Kafka broker without replication, which leaves as much CPU as possible to the clients.
 
 use std::fs::{self, File};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use rdkafka::admin::{NewTopic, TopicReplication};
+use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use tempfile::TempDir;
@@ -12,6 +13,9 @@ use topology_tests::kafka::distribution;
 use topology_tests::{admin, poll, ports};
 
 use crate::process::Process;
+
+/// Keeps the JIT compiler threads of a JVM running, because `/proc` does not list the CPU time of a thread that has exited.
+pub const KEEP_COMPILER_THREADS: &str = "-XX:-UseDynamicNumberOfCompilerThreads";
 
 /// Any 16 bytes, in URL-safe base64.
 const CLUSTER_ID: &str = "c3RyZWFtcy1iZW5jaC0tLQ";
@@ -21,7 +25,7 @@ const CLUSTER_ID: &str = "c3RyZWFtcy1iZW5jaC0tLQ";
 pub struct Node {
     /// Its bootstrap address.
     pub server: String,
-    _process: Process,
+    process: Process,
     folder: TempDir,
 }
 
@@ -41,20 +45,24 @@ impl Node {
              controller.listener.names=CONTROLLER\nlog.dirs={}\nauto.create.topics.enable=false\n\
              group.initial.rebalance.delay.ms=0\nlog.retention.ms=-1\noffsets.topic.replication.factor=1\n\
              share.coordinator.state.topic.replication.factor=1\nshare.coordinator.state.topic.min.isr=1\n\
-             transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n",
+             transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n\
+             log.initial.task.delay.ms=0\nlog.segment.delete.delay.ms=200\nlog.retention.check.interval.ms=86400000\n",
             folder.path().join("data").display()
         );
         fs::write(&config, settings).expect("a temporary directory is writable");
         let java = |args: &[&str]| {
             let log = File::create(folder.path().join("log")).expect("a temporary directory is writable");
             let mut command = Command::new(&distribution().java.program);
-            command.args(["-Xmx1g", "-cp", &distribution().class_path()]).args(args).arg(&config);
+            command
+                .args(["-Xmx1g", KEEP_COMPILER_THREADS, "-cp", &distribution().class_path()])
+                .args(args)
+                .arg(&config);
             Process::spawn(command.stdin(Stdio::null()).stderr(Stdio::null()).stdout(log))
         };
         let formatted = java(&["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).wait();
         assert!(formatted.is_ok_and(|status| status.success()), "formatting the storage failed");
         let process = java(&["kafka.Kafka"]);
-        let node = Self { server: client, _process: process, folder };
+        let node = Self { server: client, process, folder };
         let consumer: BaseConsumer = node.client().create().expect("a client can be created");
         poll::until("Apache Kafka", 60, || {
             consumer.fetch_metadata(None, Duration::from_secs(1)).map(drop).map_err(|error| error.to_string())
@@ -65,6 +73,11 @@ impl Node {
     /// A temporary directory that is deleted with the node.
     pub fn folder(&self) -> &std::path::Path {
         self.folder.path()
+    }
+
+    /// The id of the broker's process.
+    pub fn pid(&self) -> u32 {
+        self.process.id()
     }
 
     /// A client configuration with the bootstrap address.
@@ -82,5 +95,39 @@ impl Node {
     /// Creates a topic. Panics if it exists.
     pub fn create_with(&self, topic: &str, partitions: i32) {
         admin::create_topics(&self.client(), &[NewTopic::new(topic, partitions, TopicReplication::Fixed(1))]);
+    }
+
+    /// Deletes topics, and waits until the broker has removed their files.
+    ///
+    /// # Panics
+    ///
+    /// If a topic does not exist.
+    pub fn delete(&self, topics: &[&str]) {
+        let client: AdminClient<_> = self.client().create().expect("a client can be created");
+        let deleted = admin::block_on(client.delete_topics(topics, &AdminOptions::new())).expect("the broker responds");
+        assert!(deleted.iter().all(Result::is_ok), "{deleted:?}");
+        poll::until("the files of deleted topics are removed", 60, || {
+            self.partition_folders(topics).first().map_or(Ok(()), |folder| Err(folder.display().to_string()))
+        });
+    }
+
+    /// The size of the log segments of these topics. It includes deleted records, because the broker checks retention
+    /// only once a day.
+    pub fn log_bytes(&self, topics: &[&str]) -> u64 {
+        let files = self.partition_folders(topics).into_iter().flat_map(fs::read_dir).flatten().flatten();
+        let segments = files.filter(|file| file.path().extension().is_some_and(|extension| extension == "log"));
+        segments.filter_map(|segment| segment.metadata().ok()).map(|metadata| metadata.len()).sum()
+    }
+
+    fn partition_folders(&self, topics: &[&str]) -> Vec<PathBuf> {
+        let is_partition = |name: &str| {
+            let mut suffixes = topics.iter().filter_map(|topic| name.strip_prefix(topic)?.strip_prefix('-'));
+            suffixes.any(|suffix| suffix.starts_with(|first: char| first.is_ascii_digit()))
+        };
+        let folders = fs::read_dir(self.folder().join("data")).expect("the broker has created its directory").flatten();
+        folders
+            .filter(|folder| is_partition(&folder.file_name().to_string_lossy()))
+            .map(|folder| folder.path())
+            .collect()
     }
 }

@@ -1,6 +1,17 @@
+import com.sun.management.GarbageCollectionNotificationInfo;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryType;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import javax.management.JMException;
+import javax.management.Notification;
+import javax.management.NotificationEmitter;
+import javax.management.ObjectName;
+import javax.management.openmbean.CompositeData;
 import org.apache.flink.api.common.JobStatus;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.core.execution.JobClient;
@@ -8,43 +19,65 @@ import org.apache.flink.table.api.EnvironmentSettings;
 import org.apache.flink.table.api.TableEnvironment;
 import org.apache.flink.table.api.TableResult;
 
-/** Runs each line of stdin as a statement of Flink SQL, and prints `running` and `done` for its job. The arguments are a directory for
- * checkpoints, and the state backend. */
+/** Runs the jobs on stdin. A job consists of lines `SET key=value`, statements that create tables, and one `INSERT`. Prints `running`
+ * when it has started, and then `done` with the most megabytes of heap that were in use after a garbage collection. */
 public class Sql {
-    public static void main(String[] arguments) throws Exception {
-        Configuration config = new Configuration();
-        config.setString("parallelism.default", Integer.toString(Runtime.getRuntime().availableProcessors()));
-        config.setString("rest.bind-address", "127.0.0.1");
-        config.setString("state.backend.type", arguments[1]);
-        config.setString("execution.checkpointing.mode", "EXACTLY_ONCE");
-        config.setString("execution.checkpointing.interval", "180 s");
-        config.setString("execution.checkpointing.dir", "file://" + arguments[0]);
-        config.setString("restart-strategy.type", "none");
-        config.setString("table.local-time-zone", "UTC");
-        // With the default of 128 MB, a join on RocksDB runs for over a quarter of an hour.
-        config.setString("taskmanager.memory.managed.size", "1 gb");
-        // The usual tuning for throughput.
-        config.setString("pipeline.object-reuse", "true");
-        config.setString("table.exec.mini-batch.enabled", "true");
-        config.setString("table.exec.mini-batch.allow-latency", "2 s");
-        config.setString("table.exec.mini-batch.size", "50000");
-        TableEnvironment flink = TableEnvironment.create(EnvironmentSettings.newInstance().inStreamingMode().withConfiguration(config).build());
+    private static final AtomicLong peakHeap = new AtomicLong();
+
+    public static void main(String[] arguments) {
+        for (var collector : ManagementFactory.getGarbageCollectorMXBeans()) {
+            ((NotificationEmitter) collector).addNotificationListener((notification, unused) -> collected(notification), null, null);
+        }
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
-        for (String statement; (statement = input.readLine()) != null; ) {
-            try {
-                TableResult result = flink.executeSql(statement);
-                JobClient job = result.getJobClient().orElse(null);
-                while (job != null && Set.of(JobStatus.INITIALIZING, JobStatus.CREATED).contains(job.getJobStatus().get())) {
-                    Thread.sleep(5);
+        List<String> lines = new ArrayList<>();
+        try {
+            for (String line; (line = input.readLine()) != null; ) {
+                if (line.startsWith("INSERT")) {
+                    run(lines, line);
+                    lines.clear();
+                } else {
+                    lines.add(line);
                 }
-                System.out.println("running");
-                result.await();
-                System.out.println("done");
-            } catch (Exception error) {
-                error.printStackTrace();
-                System.exit(1);
             }
+        } catch (Throwable error) {
+            error.printStackTrace();
+            System.exit(1);
         }
         System.exit(0);
+    }
+
+    private static void run(List<String> lines, String insert) throws Exception {
+        releaseMemory();
+        Configuration config = new Configuration();
+        config.setString("parallelism.default", Integer.toString(Runtime.getRuntime().availableProcessors()));
+        lines.stream().filter(line -> line.startsWith("SET ")).map(line -> line.substring(4).split("=", 2))
+            .forEach(option -> config.setString(option[0], option[1]));
+        TableEnvironment flink = TableEnvironment.create(EnvironmentSettings.newInstance().inStreamingMode().withConfiguration(config).build());
+        lines.stream().filter(line -> !line.startsWith("SET ")).forEach(flink::executeSql);
+        TableResult result = flink.executeSql(insert);
+        JobClient job = result.getJobClient().orElseThrow();
+        while (Set.of(JobStatus.INITIALIZING, JobStatus.CREATED).contains(job.getJobStatus().get())) {
+            Thread.sleep(5);
+        }
+        System.out.println("running");
+        result.await();
+        System.out.println("done " + (peakHeap.get() >> 20));
+    }
+
+    /** Frees the memory of earlier jobs, so that the next job neither collects it nor is charged for it. */
+    private static void releaseMemory() throws JMException {
+        System.gc();
+        peakHeap.set(ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed());
+        ObjectName commands = new ObjectName("com.sun.management:type=DiagnosticCommand");
+        ManagementFactory.getPlatformMBeanServer().invoke(commands, "systemTrimNativeHeap", null, null);
+    }
+
+    private static void collected(Notification notification) {
+        var collection = GarbageCollectionNotificationInfo.from((CompositeData) notification.getUserData());
+        if (!collection.getGcCause().equals("System.gc()")) {
+            var pools = ManagementFactory.getMemoryPoolMXBeans().stream().filter(pool -> pool.getType() == MemoryType.HEAP);
+            long used = pools.mapToLong(pool -> collection.getGcInfo().getMemoryUsageAfterGc().get(pool.getName()).getUsed()).sum();
+            peakHeap.accumulateAndGet(used, Math::max);
+        }
     }
 }

@@ -1,37 +1,70 @@
 //! Compares the Nexmark queries of `examples/nexmark` with Flink SQL. Both run exactly-once on the same topics of one
 //! Apache Kafka broker.
 //!
-//! Arguments name the queries to run; without any, all run. `NEXMARK_EVENTS` sets the number of events. A query counts
-//! only if both sides have the same final results. `--disk` runs the queries that have the most state, with `store:
-//! disk` and with Flink on `RocksDB`.
+//! Arguments name the queries to run; without any, all run. A query counts only if both sides have the same final
+//! results. `CONTRIBUTING.md` lists the options and variables.
 //!
 //! * `events`: generates the input. `results`: reduces the output to a comparable digest.
-//! * `service`, `flink`: the two sides.
-#![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
+//! * `service`: our side. `progress` decides when it has finished.
+//! * `flink`: the other side. `sql` has its statements and options, and `stored` keeps its measurements.
+//! * `usage`: what a run costs. `report` prints and compares it.
 
 mod events;
 mod flink;
+mod progress;
+mod report;
 mod results;
 mod service;
+mod sql;
+mod stored;
+mod usage;
 
-use topology_bench::meter::Cost;
+use std::env;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
 use topology_bench::node::Node;
 
 use flink::Flink;
+use report::Report;
 use results::Outcome;
 use service::Project;
 
-const DEFAULT_EVENTS: u32 = 1_000_000;
-const ROUNDS: usize = 3;
+const DEFAULT_EVENTS: u32 = 5_000_000;
+const DEFAULT_ROUNDS: u32 = 3;
 
-const DISK: &str = "--disk";
 /// The queries with the most state of each kind: sessions, distinct counts, a table, top N and a join.
 const ON_DISK: [&str; 5] = ["q11", "q16", "q18", "q19", "q20"];
+
+/// The options and variables of a run.
+struct Settings {
+    queries: Vec<String>,
+    events: u32,
+    rounds: u32,
+    storage: StateStorage,
+    sides: Sides,
+    /// The directory for a `perf` profile of each service.
+    profiles: Option<PathBuf>,
+    /// Options of the form `key=value`, separated by commas, that override those in `sql`.
+    flink_options: String,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum StateStorage {
     Memory,
     Disk,
+}
+
+/// Which sides run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sides {
+    Both,
+    /// Flink runs only the queries that have no stored measurement.
+    Reuse,
+    /// Flink does not run. Its stored measurements are compared.
+    Alone,
+    /// Only Flink runs, to store its measurements.
+    Flink,
 }
 
 /// A query, its input topics, and which of its output records are final results.
@@ -74,89 +107,69 @@ const WITH_WINDOWS: [Query; 5] = [
     query("q17", BIDS, Outcome::Rows),
 ];
 
-fn main() {
-    let (flags, mut args): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|arg| arg == DISK);
-    let storage = if flags.is_empty() { StateStorage::Memory } else { StateStorage::Disk };
-    if storage == StateStorage::Disk && args.is_empty() {
-        args = ON_DISK.map(str::to_owned).into();
-    }
-    let is_wanted = |query: &&Query| args.is_empty() || args.iter().any(|arg| arg == query.name);
-    let count = std::env::var("NEXMARK_EVENTS")
-        .map_or(DEFAULT_EVENTS, |count| count.parse().expect("NEXMARK_EVENTS is a number"));
-    let wanted: Vec<&str> =
-        WITHOUT_WINDOWS.iter().chain(&WITH_WINDOWS).filter(is_wanted).map(|query| query.name).collect();
-    Project::build(&wanted, storage);
+fn main() -> ExitCode {
+    let settings = Settings::read();
+    let is_wanted =
+        |query: &Query| settings.queries.is_empty() || settings.queries.iter().any(|name| name == query.name);
+    let [plain, windowed]: [Vec<Query>; 2] =
+        [&WITHOUT_WINDOWS[..], &WITH_WINDOWS].map(|queries| queries.iter().copied().filter(is_wanted).collect());
+    let runs_services = settings.sides != Sides::Flink;
+    let services: Vec<&str> = plain.iter().chain(&windowed).filter(|_| runs_services).map(|query| query.name).collect();
+    Project::build(&services, settings.storage);
     let node = Node::start();
     let project = Project::apply(&node);
-    events::write(&node, &project, count);
-    println!("{count} events; thousands per CPU second, median (range) of {ROUNDS} runs");
-    println!("      {:>22} {:>6} {:>22} {:>6} | CPU x  memory x  results", "topology", "MB", "Flink", "MB");
-    let mut ratios: Vec<f64> = WITHOUT_WINDOWS
-        .iter()
-        .filter(is_wanted)
-        .filter_map(|query| run(&node, &project, *query, (count, storage)))
-        .collect();
-    events::close_windows(&node, &project);
-    ratios.extend(
-        WITH_WINDOWS.iter().filter(is_wanted).filter_map(|query| run(&node, &project, *query, (count, storage))),
-    );
-    let queries = f64::from(u32::try_from(ratios.len()).expect("there are few queries"));
-    let mean = (ratios.iter().map(|ratio| ratio.ln()).sum::<f64>() / queries).exp();
-    println!(
-        "geometric mean of {queries} queries {mean:.1} x, worst {:.1} x",
-        ratios.into_iter().fold(f64::INFINITY, f64::min)
-    );
-}
+    events::write(&node, &project, settings.events);
 
-/// Runs a query on both sides and prints its row. Returns the ratio of Flink's CPU time to ours, or `None` if the
-/// results differ.
-fn run(node: &Node, project: &Project, query: Query, (events, storage): (u32, StateStorage)) -> Option<f64> {
-    let mut flink = Flink::start(node, query, (events, storage));
-    let (mut ours, mut theirs, mut results) = (Vec::new(), Vec::new(), 0);
-    for round in 0..ROUNDS {
-        ours.push(project.run(node, query, storage));
-        theirs.push(flink.run(round));
-        if round == 0 {
-            let [own, peer] = [results::of_service(node, query), flink.results(node)];
-            if own != peer || own.count == 0 {
-                println!(
-                    "{:<5} does not count, because the results differ: {own:?}, and in Flink {peer:?}",
-                    query.name
-                );
-                return None;
-            }
-            results = own.count;
+    let (mut report, mut flink) = (Report::begin(&settings), None);
+    let mut run = |query: Query| {
+        let ours = runs_services.then(|| project.measure(&node, query, &settings));
+        let file = stored::path(query, &settings);
+        let mut theirs = matches!(settings.sides, Sides::Reuse | Sides::Alone).then(|| stored::read(&file)).flatten();
+        if theirs.is_none() && settings.sides != Sides::Alone {
+            let flink = flink.get_or_insert_with(|| Flink::start(&node, &settings));
+            stored::write(&file, theirs.insert(flink.measure(query)));
         }
-    }
-    let [ours, theirs] = [ours, theirs].map(|costs| Summary::of(&costs, events));
-    let (cpu, memory) = (ours.rates[1] / theirs.rates[1], theirs.megabytes / ours.megabytes);
-    println!("{:<5} {ours} {theirs} | {cpu:>5.1} {memory:>9.1} {results:>8}", query.name);
-    Some(cpu)
+        report.add(query.name, ours.as_ref(), theirs.as_ref());
+    };
+    plain.into_iter().for_each(&mut run);
+    events::close_windows(&node, &project);
+    windowed.into_iter().for_each(run);
+    report.finish()
 }
 
-/// The statistics of one side over all rounds.
-struct Summary {
-    /// The lowest, the median and the highest number of events per CPU second, in thousands.
-    rates: [f64; 3],
-    /// The median peak memory.
-    megabytes: f64,
-}
-
-impl Summary {
-    fn of(costs: &[Cost], events: u32) -> Self {
-        let sorted = |figure: &dyn Fn(&Cost) -> f64| {
-            let mut figures: Vec<f64> = costs.iter().map(figure).collect();
-            figures.sort_by(f64::total_cmp);
-            [0, costs.len() / 2, costs.len() - 1].map(|index| figures[index])
+impl Settings {
+    fn read() -> Self {
+        let (mut queries, mut storage, mut sides) = (Vec::new(), StateStorage::Memory, Sides::Both);
+        for arg in env::args().skip(1) {
+            match arg.as_str() {
+                "--disk" => storage = StateStorage::Disk,
+                "--reuse" => sides = Sides::Reuse,
+                "--alone" => sides = Sides::Alone,
+                "--flink" => sides = Sides::Flink,
+                name if WITHOUT_WINDOWS.iter().chain(&WITH_WINDOWS).any(|query| query.name == name) => {
+                    queries.push(arg)
+                }
+                _ => panic!("`{arg}` is neither a query nor an option"),
+            }
+        }
+        if storage == StateStorage::Disk {
+            assert!(queries.iter().all(|name| ON_DISK.contains(&name.as_str())), "`--disk` takes only {ON_DISK:?}");
+            if queries.is_empty() {
+                queries = ON_DISK.map(str::to_owned).into();
+            }
+        }
+        let number = |name: &str, default: u32| {
+            let number = env::var(name).map_or(Some(default), |text| text.parse().ok());
+            number.filter(|number| *number > 0).unwrap_or_else(|| panic!("{name} must be a positive number"))
         };
-        let rates = sorted(&|cost| f64::from(events) / cost.cpu_seconds / 1e3);
-        Self { rates, megabytes: sorted(&|cost| cost.peak_megabytes)[1] }
-    }
-}
-
-impl std::fmt::Display for Summary {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let [lowest, median, highest] = self.rates;
-        write!(f, "{:>22} {:>6.0}", format!("{median:.0} ({lowest:.0}-{highest:.0})"), self.megabytes)
+        Self {
+            queries,
+            events: number("NEXMARK_EVENTS", DEFAULT_EVENTS),
+            rounds: number("NEXMARK_ROUNDS", DEFAULT_ROUNDS),
+            storage,
+            sides,
+            profiles: env::var_os("NEXMARK_PROFILES").map(PathBuf::from),
+            flink_options: env::var("NEXMARK_FLINK_OPTIONS").unwrap_or_default(),
+        }
     }
 }

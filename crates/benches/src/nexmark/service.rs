@@ -1,24 +1,23 @@
 //! Builds `examples/nexmark`, and runs its processors. Their cost includes their startup.
 
 use std::fs::{self, File};
+use std::io::{BufRead as _, BufReader};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use rdkafka::consumer::{BaseConsumer, Consumer as _};
-use rdkafka::{Offset, TopicPartitionList};
-use topology_bench::meter::{Cost, Meter};
 use topology_bench::node::Node;
 use topology_bench::process::Process;
 use topology_bench::{cli, generated};
 use topology_tests::binary::repository;
+use topology_tests::project;
 use topology_tests::registry::Registry;
-use topology_tests::{poll, project};
 
-use crate::events::PARTITIONS;
-use crate::{ON_DISK, Query, StateStorage};
+use crate::progress::Progress;
+use crate::results::{self, Ends};
+use crate::usage::{Measurement, Usage, UsageMeter};
+use crate::{ON_DISK, Query, Settings, StateStorage};
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_mins(1);
 /// The memory budget of stores on disk.
 const STATE_MEMORY: &str = "16MiB";
@@ -29,7 +28,7 @@ pub(crate) struct Project {
 }
 
 impl Project {
-    /// Generates the code of the example, and builds the services of these queries.
+    /// Copies the example, and builds the services of these queries.
     pub(crate) fn build(queries: &[&str], storage: StateStorage) {
         project::copy(&repository().join("examples/nexmark"), &folder());
         for name in ON_DISK.iter().filter(|_| storage == StateStorage::Disk) {
@@ -39,8 +38,10 @@ impl Project {
                 &format!("  {name}:\n    store: disk\n"),
             );
         }
-        succeed(topology().arg("generate"));
-        generated::build(&folder(), queries);
+        if !queries.is_empty() {
+            succeed(topology().arg("generate"));
+            generated::build(&folder(), queries);
+        }
     }
 
     pub(crate) fn apply(node: &Node) -> Self {
@@ -57,39 +58,41 @@ impl Project {
         id.and_then(|id| u8::try_from(id).ok()).filter(|id| *id < 128).expect("the registry has few schemas")
     }
 
-    /// Processes all events from empty state, until everything is committed.
-    pub(crate) fn run(&self, node: &Node, query: Query, storage: StateStorage) -> Cost {
-        succeed(self.connect(topology().args(["processors", "reset", query.name, "--yes"]), node));
-        let group = format!("nexmark-{}", query.name);
-        let client: BaseConsumer = node
-            .client()
-            .set("group.id", &group)
-            .set("isolation.level", "read_uncommitted")
-            .create()
-            .expect("a client can be created");
-        let metadata = client.fetch_metadata(None, REQUEST_TIMEOUT).expect("the broker responds");
-        let topics = metadata.topics().iter().map(rdkafka::metadata::MetadataTopic::name);
-        let internal: Vec<&str> =
-            topics.filter(|name| name.starts_with(&format!("{group}-")) && name.ends_with("-repartition")).collect();
+    /// Runs a query once for each round, and then deletes the topics that it has written.
+    pub(crate) fn measure(&self, node: &Node, query: Query, settings: &Settings) -> Measurement {
+        let progress = Progress::of(node, query);
+        let (first, ends) = self.run(node, &progress, settings);
+        // Only results that were committed when the measurement ended can make the digests equal.
+        let digest = results::of_service(node, query, ends);
+        let mut rounds = vec![first];
+        for _ in 1..settings.rounds {
+            succeed(self.connect(topology().args(["processors", "reset", query.name, "--yes"]), node));
+            rounds.push(self.run(node, &progress, settings).0);
+        }
+        node.delete(&progress.written_topics());
+        Measurement { rounds, digest }
+    }
 
-        let (log, mut command) = (node.folder().join(query.name), Command::new(generated::executable(query.name)));
-        command
-            .env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0")
-            .stderr(File::create(&log).expect("the directory is writable"));
+    /// Processes all events from empty state, until everything is committed. Also returns the end offsets of the output.
+    fn run(&self, node: &Node, progress: &Progress, settings: &Settings) -> (Usage, Ends) {
+        let name = progress.query.name;
+        let (log, mut command) = (node.folder().join(name), launcher(name, settings));
+        command.arg(generated::executable(name)).env("TOPOLOGY_HTTP_LISTEN", "127.0.0.1:0");
+        command.stdin(Stdio::null()).stdout(Stdio::piped());
+        command.stderr(File::create(&log).expect("the directory is writable"));
         let state = tempfile::tempdir_in(node.folder()).expect("the directory is writable");
-        if storage == StateStorage::Disk {
+        if settings.storage == StateStorage::Disk {
             command.env("TOPOLOGY_STATE_DIR", state.path()).env("TOPOLOGY_STATE_MEMORY", STATE_MEMORY);
         }
-        let service =
-            Process::spawn(self.connect(&mut command, node).stdin(Stdio::null())).with_grace(SHUTDOWN_TIMEOUT);
-        let meter = Meter::begin(service.id());
-        poll::until("all events are processed", 600, || {
-            // The last offset of an internal topic is a transaction marker.
-            let is_done = query.inputs.iter().all(|topic| lag(&client, topic) == 0)
-                && internal.iter().all(|topic| lag(&client, topic) <= 1);
-            if is_done { Ok(()) } else { Err(fs::read_to_string(&log).unwrap_or_default()) }
-        });
-        meter.end()
+        let mut service = Process::spawn(self.connect(&mut command, node)).with_grace(SHUTDOWN_TIMEOUT);
+        let failed =
+            |cause: &str| format!("{name} has failed: {cause}\n{}", fs::read_to_string(&log).unwrap_or_default());
+        let mut pid = String::new();
+        BufReader::new(service.stdout.as_mut().expect("stdout is piped")).read_line(&mut pid).expect("stdout is text");
+        let pid = pid.trim().parse().unwrap_or_else(|_| panic!("{}", failed("it has not started")));
+        let meter = UsageMeter::begin(node, pid, progress.written_topics());
+        let ends = progress.wait(&mut service).unwrap_or_else(|cause| panic!("{}", failed(&cause)));
+        (meter.end(), ends)
     }
 
     fn connect<'c>(&self, command: &'c mut Command, node: &Node) -> &'c mut Command {
@@ -104,17 +107,18 @@ impl Project {
     }
 }
 
-/// The largest lag of the client's group in a partition of a topic.
-fn lag(client: &BaseConsumer, topic: &str) -> i64 {
-    let mut partitions = TopicPartitionList::new();
-    partitions.add_partition_range(topic, 0, PARTITIONS - 1);
-    let committed = client.committed_offsets(partitions, REQUEST_TIMEOUT).expect("the broker responds");
-    let lags = committed.elements().into_iter().map(|partition| {
-        let (_, end) =
-            client.fetch_watermarks(topic, partition.partition(), REQUEST_TIMEOUT).expect("the broker responds");
-        if let Offset::Offset(offset) = partition.offset() { end - offset } else { end }
-    });
-    lags.max().unwrap_or_default()
+/// A command that prints the id of a process, and then runs its last argument in it. With a profile, the process is a
+/// child of `perf`.
+fn launcher(query: &str, settings: &Settings) -> Command {
+    let mut command = Command::new(if settings.profiles.is_some() { "perf" } else { "sh" });
+    if let Some(folder) = &settings.profiles {
+        command
+            .args(["record", "--freq", "999", "--output"])
+            .arg(folder.join(format!("{query}.data")))
+            .args(["--", "sh"]);
+    }
+    command.args(["-c", r#"echo $$; exec "$0""#]);
+    command
 }
 
 fn folder() -> PathBuf {
