@@ -13,7 +13,7 @@ pub mod stream;
 pub mod format {
     pub use crate::schema::format::*;
     #[cfg(feature = "streams")]
-    pub use crate::streams::format::{Changes, Plain, Responses, Subtotals, TableChanges};
+    pub use crate::streams::format::{Changes, Partials, Plain, Responses, Subtotals, TableChanges};
 }
 
 /// Sending records: the producer that handlers and services use, and the service that only produces.

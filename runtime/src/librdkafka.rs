@@ -44,7 +44,6 @@ pub(crate) use host_name::host_name;
 pub(crate) use memory::{return_large_blocks, share_arenas, wait_for_clients};
 pub(crate) use offsets::OffsetCommit;
 pub(crate) use open_files::{open_files_advice, raise_open_files_limit};
-pub(crate) use outgoing::CombineFn;
 pub(crate) use outgoing::{Compaction, Outgoing};
 pub(crate) use report::{Receipt, Report, Reports};
 pub(crate) use topic_ids::{NO_TOPIC_ID, TopicId, TopicIds};

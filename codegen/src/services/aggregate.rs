@@ -231,15 +231,22 @@ impl<'a> AggregateResult<'a> {
             Function::Collect | Function::CountDistinct => true,
             Function::MinBy | Function::MaxBy => self.stores_all,
             // Spilled values are sorted by their `Rank`, which only scalar types have.
-            Function::Min | Function::Max => {
-                use RustType::{Bool, Bytes, F32, F64, I32, I64, Logical, String};
-                let value = self.rust_type.as_ref().map(not_null);
-                let is_scalar = matches!(value, Some(Bool | Bytes | F32 | F64 | I32 | I64 | Logical(_) | String));
-                let is_primitive = matches!(self.target, Target::Whole(payload) if payload.primitive_name().is_some());
-                self.stores_all && (is_scalar || is_primitive)
-            }
+            Function::Min | Function::Max => self.stores_all && self.stores_scalars(),
             _ => false,
         }
+    }
+
+    /// Whether its result, or each item of a result with a `limit`, has a type without a schema of its own.
+    pub(crate) fn stores_scalars(&self) -> bool {
+        use RustType::{Bool, Bytes, F32, F64, I32, I64, Logical, String};
+        let value = self.rust_type.as_ref().map(not_null);
+        let value = if self.outcome.limit().is_some() { value.and_then(item) } else { value };
+        matches!(value, Some(Bool | Bytes | F32 | F64 | I32 | I64 | Logical(_) | String))
+            || matches!(self.target, Target::Whole(payload) if payload.primitive_name().is_some())
+    }
+
+    pub(crate) fn is_floating_point(&self) -> bool {
+        matches!(self.accumulated.to_string().as_str(), "f32" | "f64")
     }
 
     /// The fingerprint input that determines whether stored state is still compatible.

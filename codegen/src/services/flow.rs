@@ -22,7 +22,7 @@
 //! * `decide`: event-sourced aggregates.
 //! * `foreign_key_join`: foreign-key joins.
 //! * `sink`: topic selection and producing.
-//! * `partial_aggregate`: partial aggregation before repartitioning.
+//! * `partial_aggregate`: partial aggregation before repartitioning; `subtotals`: that of earlier releases.
 //! * `state`: state stores and internal topics.
 //! * `fingerprint`: identifies the format of stored state; `evolution`: the schemas of stored rows.
 //! * `identity`: what the content of each store depends on.
@@ -49,6 +49,7 @@ mod sink;
 pub(super) mod state;
 mod stream_join;
 mod partial_aggregate;
+mod subtotals;
 mod aggregation;
 mod watermarks;
 mod wiring;
@@ -229,8 +230,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
         Input::Own(FlowRole::Repartition(stage)) => flow.repartition_source(stage.0),
         _ => None,
     });
-    let partial_aggregates = (0..flow.processor.flow.len()).filter(|stage| !flow.emits_changes(*stage));
-    let partial_aggregates = partial_aggregates.filter_map(|stage| flow.partial_aggregate_function(stage));
+    let partial_aggregates = (0..flow.processor.flow.len()).filter_map(|stage| flow.partial_aggregate_function(stage));
     let functions: Vec<TokenStream> =
         stages.chain(partial_aggregates).chain(repartition_sources).chain(flow.ticks()).collect();
     let uses = |word: &str| functions.iter().any(|function| mentions(function, word));
@@ -249,7 +249,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let unused = flow.processor.has_state().then(|| {
         quote! {
             #![allow(
-                unused_variables, clippy::clone_on_copy, clippy::collapsible_if,
+                unused_variables, clippy::clone_on_copy, clippy::collapsible_if, clippy::type_complexity,
                 reason = "every stage takes the state and has the same shape, whatever its types and functions"
             )]
         }
@@ -303,8 +303,13 @@ impl Flow<'_> {
 
     /// The body of a stage's function, which counts the record first.
     fn with_count(&self, stage: usize, body: &TokenStream) -> TokenStream {
-        let place = Literal::usize_unsuffixed((0..stage).filter(|stage| self.is_reached(*stage)).count());
-        quote!(output.count(#place); #body)
+        let counter = self.counter(stage);
+        quote!(output.count(#counter); #body)
+    }
+
+    /// The position of a stage among those that are [counted](Self::counted).
+    fn counter(&self, stage: usize) -> Literal {
+        Literal::usize_unsuffixed((0..stage).filter(|stage| self.is_reached(*stage)).count())
     }
 
     /// A function that consumes the records of `stage` from a topic. It runs in the sub-topology that contains the

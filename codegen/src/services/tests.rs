@@ -189,17 +189,19 @@ fn partial_aggregation_is_used_only_where_it_is_unobservable() {
         assert!(ADDER.contains(old), "{old}");
         let files = super::files(&load(&ADDER.replace(old, new)));
         let flow = files.iter().find(|file| file.path == "generated/adder/src/flow.rs").expect("it has a flow");
-        flow.text.contains("output.subtotal(")
+        flow.text.contains(".combine(")
     };
-    for function in ["sum(event)", "count()", "min(event)", "max(event)"] {
-        assert!(pre_aggregates("sum(event)", function), "{function}");
+    for function in
+        ["sum(event * 2)", "count(filter = event > 1)", "count_distinct(event)", "min(event)", "last(event)"]
+    {
+        assert!(pre_aggregates("sum(event)", &format!("'{function}'")), "{function}");
     }
+    assert!(pre_aggregates("aggregate:", "window: { tumbling: 1m }, aggregate:"));
     for (old, new) in [
         ("then: stop", "then: skip"),
         ("then: stop", "retry_topics: [1m]"),
-        ("sum(event)", "sum(event * 2)"),
-        ("sum(event)", "last(event)"),
-        ("aggregate:", "window: { tumbling: 1m }, aggregate:"),
+        ("aggregate: sum(event)", "window: { tumbling: 1m }, aggregate: last(event)"),
+        ("aggregate:", "window: { session: 1m, emit: final }, aggregate:"),
         ("into: long, map: event / 1000", "filter: event > 1000"),
         ("from: thousand, sink: totals", "from: thousand, sink: totals }\n      more: { from: by-unit, sink: totals"),
         ("consumers:", "      copy: { from: readings, sink: raw }\nconsumers:"),

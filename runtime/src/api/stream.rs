@@ -23,7 +23,7 @@ pub use crate::streams::operator::dedupe::Deduplicate;
 pub use crate::streams::operator::foreign_key_join::ForeignKeyIndex;
 pub use crate::streams::operator::incremental::Incremental;
 pub use crate::streams::operator::local_time::Transition;
-pub use crate::streams::operator::partial_aggregate::{Subtotal, Total};
+pub use crate::streams::operator::partial_aggregate::{Grouping, Partial, PartialFunctions, Subtotal, Total};
 pub use crate::streams::operator::process::{Ending, ProcessContext};
 pub use crate::streams::operator::retraction;
 pub use crate::streams::operator::retraction::{WindowResults, in_window};

@@ -92,7 +92,7 @@ pub(crate) struct Shared {
     /// The largest `max.message.bytes` among the topics.
     max_message_bytes: usize,
     /// Whether records are buffered for transactions.
-    is_transactional: bool,
+    pub(crate) is_transactional: bool,
     /// Whether the last flush has begun.
     is_closed: AtomicBool,
     /// Clients that higher layers attach, such as those that send commands.

@@ -1,13 +1,18 @@
 //! The output of a handler or a flow for one input record.
 //!
-//! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`drops`], [`write`](mod@write)
-//! and [`refused`], and those of stateful stages in `streams::output`.
+//! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`drops`], [`write`](mod@write),
+//! [`held`] and [`refused`], and those of stateful stages in `streams::output`.
 
+mod combiner;
 mod command;
 mod drops;
 mod event_time;
+mod held;
 mod refused;
 mod write;
+
+pub(crate) use combiner::Combinable;
+pub(crate) use held::Group;
 
 use std::any::Any;
 use std::fmt;
@@ -44,6 +49,7 @@ pub struct Output {
     pub(crate) stage_context: StageContext,
     command: command::CommandContext,
     checks: refused::StepChecks,
+    held: held::HeldRecords,
 }
 
 /// The context that the stages of a stream processor share while they process a record.
@@ -67,6 +73,8 @@ pub struct Staged {
     pub(crate) earlier: Compaction,
     /// The position in `Output::bytes` of the value of the record's [`STAMP`] header.
     stamp: Option<Range<usize>>,
+    /// Set if the record is held, to be combined with others.
+    group: Option<Group>,
 }
 
 impl Staged {
@@ -114,6 +122,7 @@ impl Output {
             stage_context: StageContext::default(),
             command: command::CommandContext::default(),
             checks: refused::StepChecks::default(),
+            held: held::HeldRecords::default(),
         }
     }
 
@@ -172,6 +181,7 @@ impl Output {
             headers,
             earlier: Compaction::Keep,
             stamp: None,
+            group: None,
         };
         Ok(self.records.push_mut(staged))
     }
@@ -219,6 +229,7 @@ impl Output {
         self.drops.pending.clear();
         self.command.reply = None;
         self.checks.clear();
+        self.held.discard_staged();
     }
 }
 

@@ -4,12 +4,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::application::TaskResources;
 use super::output::Output;
-use super::queue::Records;
-use super::task::SimpleTask;
+use super::queue::{RecordQueue, Records};
+use super::task::{Lifecycle, Punctuation, Requests};
 use super::{Failure, RawRecord, Task};
 use crate::client::producer::AckTracker;
 use crate::record::error::HandlerError;
 use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::ServiceError;
 use crate::service::context::Context;
 use crate::service::panics;
 
@@ -48,7 +49,19 @@ impl StatelessTask {
     }
 }
 
-impl SimpleTask for StatelessTask {}
+impl Lifecycle for StatelessTask {
+    fn open(&self, output: &mut Output, _: i32, mut inputs: Vec<RecordQueue>) -> RecordQueue {
+        output.enable_holding();
+        inputs.pop().unwrap_or_else(RecordQueue::closed)
+    }
+
+    async fn flush(&self, output: &mut Output, _: i32, acks: &mut AckTracker) -> Result<(), ServiceError> {
+        output.release(acks).await.map_err(ServiceError::Lost)
+    }
+}
+
+impl Punctuation for StatelessTask {}
+impl Requests for StatelessTask {}
 
 impl Task for StatelessTask {
     type State = Output;

@@ -33,12 +33,7 @@ pub(crate) enum Compaction {
     Keep,
     /// The new record replaces it.
     Replace,
-    /// The two are combined into one record.
-    Combine(CombineFn),
 }
-
-/// Appends the combination of an earlier and a later value. Returns whether they could be combined.
-pub(crate) type CombineFn = fn(&[u8], &[u8], &mut Vec<u8>) -> bool;
 
 impl Outgoing<'_> {
     /// The approximate size in bytes.

@@ -31,8 +31,6 @@ pub enum DropReason {
     UndeletedRow,
     /// A global table cannot decode the record.
     UnreadableRow,
-    /// A partial aggregate belongs to a stage that the flow no longer has.
-    ObsoleteAggregate,
     /// A sum or a count of rows does not fit its type.
     OutOfRange,
     /// The new key of the record is null.
@@ -95,9 +93,6 @@ impl DropReason {
                 "unreadable_row",
                 "a global table lacks a record that it cannot decode; write the row again with a compatible schema",
             ),
-            Self::ObsoleteAggregate => {
-                ("obsolete_aggregate", "skipped a partial aggregate: the flow no longer has a stage that merges it")
-            }
             Self::OutOfRange => {
                 ("out_of_range", "withheld a result whose sum or count does not fit its type; give it a wider type")
             }

@@ -9,7 +9,8 @@ use std::marker::PhantomData;
 
 use topology_codec::Contract;
 
-use super::operator::partial_aggregate::{self, Subtotal, Total};
+use super::operator::partial_aggregate::{self, Partial, PartialFunctions, Subtotal, Total};
+use crate::engine::output::Combinable as _;
 use crate::schema::format::{Format, Presence, private};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, Undecodable};
@@ -22,6 +23,10 @@ pub struct Plain<T>(PhantomData<fn() -> T>);
 /// The format also decodes single records in the format `F`.
 #[derive(Clone, Copy, Debug)]
 pub struct Subtotals<F, T>(PhantomData<fn() -> (F, T)>);
+
+/// As [`Subtotals`], which reads version 1 of partial aggregates, for version 2.
+#[derive(Clone, Copy, Debug)]
+pub struct Partials<F, P>(PhantomData<fn() -> (F, P)>);
 
 impl<T> private::Sealed for Plain<T> {}
 
@@ -53,21 +58,54 @@ impl<F: Format, T: Total> Format for Subtotals<F, T> {
         match value {
             Subtotal::One(value) => F::encode(value.borrow(), schemas, out),
             Subtotal::Of(total) => {
-                partial_aggregate::write(total, out);
+                partial_aggregate::write_total(total, out);
                 Presence::Bytes
             }
         }
     }
 
     fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Subtotal<F::Value, T>, Undecodable> {
-        match payload.and_then(partial_aggregate::read) {
+        match payload.and_then(partial_aggregate::read_total) {
             Some(total) => Ok(Subtotal::Of(total)),
             None => F::decode(payload, schemas).map(Subtotal::One),
         }
     }
 }
 
+impl<F: Format, P> private::Sealed for Partials<F, P> {}
+
+impl<F: Format, P: PartialFunctions> Format for Partials<F, P> {
+    type Value = Subtotal<F::Value, Partial<P>>;
+    type Borrowed = Self::Value;
+
+    const CONTRACTS: &'static [Contract] = F::CONTRACTS;
+
+    #[inline]
+    fn encode(value: &Self::Value, schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+        match value {
+            Subtotal::One(value) => F::encode(value.borrow(), schemas, out),
+            Subtotal::Of(partial) => {
+                partial.write(out);
+                Presence::Bytes
+            }
+        }
+    }
+
+    fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Self::Value, Undecodable> {
+        match payload.and_then(partial_aggregate::read) {
+            Some(partial) => Ok(Subtotal::Of(partial)),
+            None => F::decode(payload, schemas).map(Subtotal::One),
+        }
+    }
+}
+
 impl<K: Format, V: Format> Topic<K, V> {
+    /// As [`with_subtotals`](Self::with_subtotals), for partial aggregates of version 2.
+    #[must_use]
+    pub const fn with_partials<P: PartialFunctions>(self) -> Topic<K, Partials<V, P>> {
+        self.with_formats()
+    }
+
     /// The same topic for a reader that accepts partial aggregates as well as single records.
     #[must_use]
     pub const fn with_subtotals<T: Total>(self) -> Topic<K, Subtotals<V, T>> {

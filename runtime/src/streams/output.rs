@@ -1,10 +1,9 @@
-//! The methods of [`Output`] that stateful stages use: updates, partial aggregates, windows, late records and global tables.
+//! The methods of [`Output`] that stateful stages use: updates, windows, late records and global tables.
 
 use std::sync::Arc;
 
 use super::erased::AnyState;
 use super::operator::global_table::Globals;
-use super::operator::partial_aggregate::{self, Subtotal, Total};
 use super::operator::window::Window;
 use super::state::key::Key;
 use crate::engine::output::Output;
@@ -27,22 +26,6 @@ impl Output {
         value: &V::Borrowed,
     ) -> Result<(), HandlerError> {
         self.stage(topic, key, value)?.earlier = Compaction::Replace;
-        Ok(())
-    }
-
-    /// Writes a partial aggregate. The partial aggregates of one key in a commit are combined into one record.
-    ///
-    /// # Errors
-    ///
-    /// As [`send`](Self::send).
-    pub fn subtotal<K: Format, V: Format, T: Total>(
-        &mut self,
-        topic: &Topic<K, V>,
-        key: &K::Borrowed,
-        total: T,
-    ) -> Result<(), HandlerError> {
-        self.stage(&topic.with_subtotals::<T>(), key, &Subtotal::Of(total))?.earlier =
-            Compaction::Combine(partial_aggregate::join::<T>);
         Ok(())
     }
 

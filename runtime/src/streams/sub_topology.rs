@@ -20,7 +20,6 @@ use crate::record::error::HandlerError;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
-use crate::service::drops::DropReason;
 
 /// The state of a sub-topology for one partition. Generated code implements it.
 pub trait State: Send + Sync + 'static {
@@ -149,8 +148,7 @@ impl<K: Format, V: Format, S: State> Input for TypedInput<K, V, S> {
         if matches!(passed, Err(Failure::Undecodable { .. }))
             && crate::record::partial_aggregate::is_subtotal(self.topic.name(), raw.value)
         {
-            output.dropped(self.schemas.topic, DropReason::ObsoleteAggregate);
-            return Ok(());
+            return Err(Failure::Handler(super::operator::partial_aggregate::unmergeable()));
         }
         passed?.map_err(Failure::Handler)
     }

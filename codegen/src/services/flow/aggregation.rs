@@ -30,8 +30,25 @@ impl Flow<'_> {
         aggregate: &Aggregate,
         results: &[AggregateResult<'_>],
     ) -> TokenStream {
-        let (store, from) = (self.stages.stage(index), self.processor.flow[index].inputs[position].value);
+        let from = self.processor.flow[index].inputs[position].value;
         let change = self.accumulate((index, position), results);
+        let (what, body) = self.aggregation_body((index, position), aggregate, &change, None);
+        let doc = format!(" Stage `{}`: {what}.", self.processor.flow[index].name);
+        let body = if self.consumes_retractions(index) { body } else { self.with_value(index, from, &body) };
+        self.input_function(&self.stages.input(index, position), index, from, &doc, &body)
+    }
+
+    /// The description and the code of an input that applies the closure `change` to the state. `late` replaces the code
+    /// for a late record.
+    pub(super) fn aggregation_body(
+        &self,
+        (index, position): (usize, usize),
+        aggregate: &Aggregate,
+        change: &TokenStream,
+        late: Option<&TokenStream>,
+    ) -> (&'static str, TokenStream) {
+        let (store, from) = (self.stages.stage(index), self.processor.flow[index].inputs[position].value);
+        let results = self.results(index, aggregate);
         let (delete, check_and_emit) =
             (self.delete_empty_group(index, aggregate), self.check_and_emit(index, aggregate));
         let windows = aggregate.window.as_ref().map(|window| match window.shape {
@@ -43,8 +60,8 @@ impl Flow<'_> {
             }
         });
         let windows = windows.zip(aggregate.window.as_ref()).map(|(windows, window)| {
-            let (previous, late) =
-                (self.previous_results(index, window), self.handle_late(index, from, window.late.value));
+            let previous = self.previous_results(index, window);
+            let late = late.cloned().unwrap_or_else(|| self.handle_late(index, from, window.late.value));
             let partly_late = self.report_closed_windows(index, window.shape);
             quote! {
                 #previous
@@ -54,7 +71,7 @@ impl Flow<'_> {
                 } #partly_late
             }
         });
-        let (what, body) = match aggregate.window.as_ref().map(|window| window.emit) {
+        match aggregate.window.as_ref().map(|window| window.emit) {
             None if self.consumes_retractions(index) => {
                 let name = self.name(index);
                 (
@@ -109,10 +126,7 @@ impl Flow<'_> {
                     },
                 )
             }
-        };
-        let doc = format!(" Stage `{}`: {what}.", self.processor.flow[index].name);
-        let body = if self.consumes_retractions(index) { body } else { self.with_value(index, from, &body) };
-        self.input_function(&self.stages.input(index, position), index, from, &doc, &body)
+        }
     }
 
     /// A closure that applies a record or a change from one input to the state of a key.

@@ -1,26 +1,35 @@
 //! Partial aggregation (a combiner) before repartitioning.
 //!
-//! An aggregation does not need the individual records. Re-keyed records are therefore pre-aggregated, and one record
-//! in the repartition topic replaces several. This is done only where it is unobservable: no downstream stage sees
-//! every intermediate result, and the result does not depend on the order of aggregation.
+//! An aggregation needs only what its functions take from a record. The task that writes its repartition topic therefore
+//! evaluates them, and one record in the topic replaces several. Records are combined only where that is unobservable: no
+//! downstream stage sees every intermediate result, and the result does not depend on the order across tasks.
 //!
 //! Partial aggregates are accepted wherever this manifest or an earlier one may have written them.
 
-use proc_macro2::{Ident, Literal, TokenStream};
+use codec::state_identity::{AccumulatorField, DependencyKind};
+use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use syn::Expr;
-use topology::ir::{Aggregate, FlowRole, Function, Gives, Operation, Outcome, Payload, Sink, StageId, Then};
+use topology::ir::{
+    Aggregate, Emit, FlowRole, Function, Gives, Lateness, Operation, Outcome, Payload, Sink, StageId, Then, WindowShape,
+};
 
 use super::Flow;
 use super::fingerprint::hash;
+use super::state::milliseconds;
 use crate::services::aggregate::AggregateResult;
 
-/// The maximum number of functions in a partial aggregate. A reader may have to try every permutation of them.
-const MAX_FUNCTIONS: usize = 6;
+/// What a stage writes to its repartition topic, if not every record.
+enum Combining {
+    /// Partial aggregates, with this `stream::Grouping`.
+    Partial(TokenStream),
+    /// The last record of each key.
+    Latest,
+}
 
 impl Flow<'_> {
-    /// The aggregations that can read partial aggregates from a stage's repartition topic.
-    fn partial_aggregate_readers(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
+    /// The aggregations with one input that read a stage's repartition topic, if its values differ from partial aggregates.
+    pub(super) fn repartitioned_aggregations(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
         let is_distinguishable = matches!(
             self.processor.flow[stage].value,
             Payload::String | Payload::Int | Payload::Long | Payload::Schema(_) | Payload::OneOf(_)
@@ -29,97 +38,127 @@ impl Flow<'_> {
             return Vec::new();
         }
         let aggregates = self.properties[stage].repartitioned.iter().filter_map(|reader| {
-            let Operation::Aggregate(aggregate) = &self.processor.flow[reader.stage].operation else { return None };
-            self.is_mergeable(reader.stage, aggregate).then_some((reader.stage, aggregate))
+            let stage = &self.processor.flow[reader.stage];
+            let Operation::Aggregate(aggregate) = &stage.operation else { return None };
+            (!stage.is_cogroup() && functions(aggregate).next().is_some()).then_some((reader.stage, aggregate))
         });
         aggregates.collect()
     }
 
-    /// Whether accumulators can be merged in any order. This depends only on the inputs of the state fingerprint, so a
-    /// stage that resumes from its state can also read the partial aggregates that were in flight.
-    fn is_mergeable(&self, index: usize, aggregate: &Aggregate) -> bool {
-        let results = self.results(index, aggregate);
-        let mut functions = results.iter().filter_map(|result| match result.outcome {
-            Outcome::Function { function, .. } => Some((*function, result.accumulated.to_string())),
-            Outcome::Shared(_) => None,
-        });
-        let is_exact = |(function, value_type): (Function, String)| match function {
-            Function::Count | Function::Min | Function::Max => true,
-            // Floating-point rounding depends on the order.
-            Function::Sum => !matches!(value_type.as_str(), "f32" | "f64"),
-            _ => false,
+    /// The aggregations that can merge partial aggregates from a stage's repartition topic.
+    fn partial_readers(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
+        let can_merge = |(index, aggregate): &(usize, &Aggregate)| {
+            let needs_late_records = !self.properties[*index].side_outputs.is_empty()
+                || aggregate.window.as_ref().is_some_and(|window| window.late.value != Lateness::Drop);
+            !self.emits_changes(stage)
+                && !self.consumes_retractions(*index)
+                && !needs_late_records
+                && self.results(*index, aggregate).iter().all(is_mergeable)
         };
-        let is_plain = aggregate.window.is_none() && !self.processor.flow[index].is_cogroup();
-        is_plain && functions.clone().next().is_some() && functions.all(is_exact)
+        self.repartitioned_aggregations(stage).into_iter().filter(can_merge).collect()
     }
 
-    /// The aggregation for which a stage writes partial aggregates instead of records.
-    pub(super) fn partial_aggregate(&self, stage: usize) -> Option<usize> {
-        let [(index, aggregate)] = self.partial_aggregate_readers(stage)[..] else { return None };
-        let properties = &self.properties[stage];
-        let on_error = &self.service.reading()?.on_error;
-        // An instance of an earlier release rejects partial aggregates, and must stop rather than skip them.
+    /// The aggregation for which a stage combines its records, and how.
+    fn combining(&self, stage: usize) -> Option<(usize, &Aggregate, Combining)> {
+        let [(index, aggregate)] = self.repartitioned_aggregations(stage)[..] else { return None };
+        let (properties, on_error) = (&self.properties[stage], &self.service.reading()?.on_error);
+        // A failure must stop the service: a partial aggregate cannot be skipped or dead-lettered like one of its records, and
+        // an instance of an earlier release cannot decode it.
         let stops = on_error.then == Then::Stop && on_error.retry_topics.is_empty();
+        let reads_headers = self.processor.flow[index].expressions().iter().any(|(it, _)| it.text.contains("header"));
+        let needs_record = reads_headers || self.contexts[index].has_window || properties.tombstones;
+        if properties.repartitioned.len() > 1 || !stops || needs_record || self.emits_changes(stage) {
+            return None;
+        }
+        let grouping = self.grouping(stage, index, aggregate);
+        let combining = if self.partial_readers(stage).is_empty() {
+            let is_latest = aggregate.window.is_none() && self.results(index, aggregate).iter().all(takes_last_record);
+            grouping.filter(|_| is_latest).map(|_| Combining::Latest)
+        } else {
+            // What the functions take from one record is usually smaller than a record with a schema.
+            let has_fields = matches!(self.processor.flow[stage].value, Payload::Schema(_) | Payload::OneOf(_));
+            grouping.or_else(|| has_fields.then(|| quote!(Record))).map(Combining::Partial)
+        };
+        Some((index, aggregate, combining?))
+    }
+
+    /// The `stream::Grouping` of the records that a stage can combine for the aggregation `index` without changing its output.
+    fn grouping(&self, stage: usize, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
+        let is_stateless = self.properties[stage].state.is_none();
         let part = self.parts.iter().find(|part| part.stages.contains(&StageId(stage)))?;
         let is_sink = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Sink(_));
         // A rejected write fails the input record that caused it, which is unknown for a partial aggregate.
-        let can_be_rejected = properties.state.is_none() && part.stages.iter().any(is_sink);
-        let is_sent = properties.repartitioned.len() == 1 && !properties.tombstones && stops && !can_be_rejected;
-        let results = self.results(index, aggregate);
-        (is_sent
-            && self.identifies_function_order(&results)
-            && takes_plain_values(aggregate)
-            && self.only_last_value_is_observed(index))
-        .then_some(index)
+        if is_stateless && part.stages.iter().any(is_sink) {
+            return None;
+        }
+        let Some(window) = &aggregate.window else {
+            return self.only_last_value_is_observed(index, false).then(|| quote!(Key));
+        };
+        // The records of a tumbling window are all late or all in time. That does not hold for a session.
+        let WindowShape::Regular { size, every } = window.shape else { return None };
+        // The records of all tasks are merged by event time, and these functions would show a change of that order.
+        let is_ordered = |function| matches!(function, Function::First | Function::Last | Function::Average);
+        // The watermark of a stateful task can trail its event time, and then each stamp affects which records are late.
+        let is_exact =
+            size == every && window.time_zone.is_none() && is_stateless && !functions(aggregate).any(is_ordered);
+        let [size, offset] = [size, window.offset].map(milliseconds);
+        (is_exact && (window.emit == Emit::Final || self.only_last_value_is_observed(index, true)))
+            .then(|| quote!(Tumbling { size: #size, offset: #offset }))
     }
 
-    /// Whether the fingerprint of a partial aggregate identifies the order of its functions, which a deployment can
-    /// change while the partial aggregate is in flight.
-    fn identifies_function_order(&self, results: &[AggregateResult<'_>]) -> bool {
-        let function_inputs: Vec<String> =
-            results.iter().filter_map(|result| result.fingerprint_input(self.names)).collect();
-        function_inputs.len() <= MAX_FUNCTIONS
-            && (0..function_inputs.len())
-                .all(|position| !function_inputs[..position].contains(&function_inputs[position]))
-    }
-
-    /// Whether downstream stages observe only the last value, when a stage emits several values for a key at once.
-    fn only_last_value_is_observed(&self, stage: usize) -> bool {
+    /// Whether downstream stages observe only the last value, when a stage emits several values for a key and window at once.
+    fn only_last_value_is_observed(&self, stage: usize, has_windows: bool) -> bool {
         let reads = |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
         (0..self.processor.flow.len()).filter(reads).all(|reader| match self.processor.flow[reader].operation {
-            // A dynamically chosen topic can depend on a skipped intermediate value.
-            Operation::Sink(Sink { choice: None, .. }) => self.processor.writes_updates(StageId(reader)),
-            Operation::Map { .. } => self.only_last_value_is_observed(reader),
+            // A dynamically chosen topic or partition can depend on a skipped intermediate value.
+            Operation::Sink(Sink { choice: None, partition: None, .. }) => {
+                has_windows || self.processor.writes_updates(StageId(reader))
+            }
+            Operation::Map { .. } => self.only_last_value_is_observed(reader, has_windows),
             _ => false,
         })
     }
 
-    /// The function that writes a record's contribution as a partial aggregate.
+    /// The aggregation for which a stage calls a [function](Self::partial_aggregate_function) instead of writing its records.
+    pub(super) fn partial_aggregate(&self, stage: usize) -> Option<usize> {
+        self.combining(stage).map(|(index, ..)| index)
+    }
+
+    /// The function that writes a record's contribution to an aggregation.
     pub(super) fn partial_aggregate_function(&self, stage: usize) -> Option<TokenStream> {
-        let index = self.partial_aggregate(stage)?;
-        let (function, accumulator) = (self.stages.partial_aggregate(index), self.state.accumulator(index)?);
-        let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
-        let arguments = self.arguments(index, StageId(stage));
-        let results = self.results(index, aggregate);
-        let adds = results.iter().filter_map(|result| result.add(&arguments));
-        let constant = self.stages.constant(FlowRole::Repartition(StageId(stage)));
-        let body = quote! {
-            let mut kept = state::#accumulator::default();
-            #(#adds)*
-            output.subtotal(&state::#constant, key, kept)
+        let (index, aggregate, combining) = self.combining(stage)?;
+        let (constant, counter) = (self.stages.constant(FlowRole::Repartition(StageId(stage))), self.counter(index));
+        let body = match combining {
+            Combining::Latest => quote!(output.send_latest(&state::#constant, (key, event), #counter)),
+            Combining::Partial(grouping) => {
+                let (arguments, results) = (self.arguments(index, StageId(stage)), self.results(index, aggregate));
+                let (adds, name) =
+                    (results.iter().filter_map(|result| result.add(&arguments)), self.state.partial(index));
+                quote! {
+                    let add = |kept: &mut state::#name, time: i64| { #(#adds)* };
+                    output.combine(&state::#constant, (key, event), (#counter, stream::Grouping::#grouping), add)
+                }
+            }
         };
-        let doc = format!(" Stage `{}`: adds a record to a partial aggregate before repartitioning.", self.name(index));
-        let key = self.names.borrowed(self.processor.flow[stage].key);
-        let event = ("event", &self.event_type(StageId(stage)));
-        Some(self.signature(&quote!(fn #function), &doc, &key, event, stage, &self.with_count(index, &body)))
+        let doc = format!(" Stage `{}`: combines a record with others before repartitioning.", self.name(index));
+        let (function, key) =
+            (self.stages.partial_aggregate(index), self.names.borrowed(self.processor.flow[stage].key));
+        Some(self.signature(
+            &quote!(fn #function),
+            &doc,
+            &key,
+            ("event", &self.event_type(StageId(stage))),
+            stage,
+            &body,
+        ))
     }
 
     /// A stage's repartition topic as it is consumed, including partial aggregates.
     pub(super) fn repartition_input(&self, stage: usize) -> TokenStream {
         let constant = self.stages.constant(FlowRole::Repartition(StageId(stage)));
-        let accumulator =
-            self.partial_aggregate_readers(stage).into_iter().filter_map(|(index, _)| self.state.accumulator(index));
-        quote!(state::#constant #(.with_subtotals::<state::#accumulator>())*)
+        let totals = self.subtotal_readers(stage).into_iter().map(|(index, _)| self.state.accumulator(index));
+        let partials = self.partial_readers(stage).into_iter().map(|(index, _)| self.state.partial(index));
+        quote!(state::#constant #(.with_subtotals::<state::#totals>())* #(.with_partials::<state::#partials>())*)
     }
 
     /// The value type of a repartition topic, and code that handles the variable `event`. `forward` handles an ordinary
@@ -138,83 +177,139 @@ impl Flow<'_> {
         stage: usize,
         single: (TokenStream, TokenStream),
     ) -> Option<(TokenStream, TokenStream)> {
-        let aggregates = self.partial_aggregate_readers(stage);
-        if aggregates.is_empty() {
+        let readers = self.partial_readers(stage);
+        if readers.is_empty() && self.subtotal_readers(stage).is_empty() {
             return None;
         }
-        Some(aggregates.into_iter().fold(single, |(value, forward), (index, aggregate)| {
-            let (accumulator, store, check_and_emit) =
-                (self.state.accumulator(index), self.stages.stage(index), self.check_and_emit(index, aggregate));
+        Some(readers.into_iter().fold(self.with_subtotals(stage, single), |(value, forward), (index, aggregate)| {
+            let (results, stage_name) = (self.results(index, aggregate), self.name(index));
+            let merges = results.iter().filter_map(|result| {
+                let name = result.name();
+                Some(match function(result)? {
+                    Function::CountDistinct => quote!(kept.#name.add_partial(&partial.functions.#name);),
+                    Function::Average => {
+                        quote!(partial.functions.#name.values().for_each(|value| kept.#name.add(value));)
+                    }
+                    _ => quote!(kept.#name.merge(partial.functions.#name.clone());),
+                })
+            });
+            let late = quote!(for _ in 0..partial.records { output.late(#stage_name); });
+            let (_, merge) = self.aggregation_body((index, 0), aggregate, &quote!(|kept| { #(#merges)* }), Some(&late));
+            let (merge, name) = (self.with_count(index, &merge), self.state.partial(index));
             let body = quote! {
                 match event {
                     stream::Subtotal::One(event) => { #forward }
-                    stream::Subtotal::Of(other) => {
-                        let (kept, time) =
-                            state.#store.update(key, output.time(), |kept| stream::Total::merge(kept, other.clone()));
-                        #check_and_emit
-                    }
+                    stream::Subtotal::Of(partial) => { #merge }
                 }
             };
-            (quote!(stream::Subtotal<#value, state::#accumulator>), body)
+            (quote!(stream::Subtotal<#value, stream::Partial<state::#name>>), body)
         }))
     }
 
-    /// Implements `stream::Total` for an accumulator that may arrive as a partial aggregate.
-    pub(super) fn total_impl(
-        &self,
-        index: usize,
-        name: &Ident,
-        results: &[AggregateResult<'_>],
-    ) -> Option<TokenStream> {
-        let is_read = |stage: &usize| self.partial_aggregate_readers(*stage).iter().any(|(reader, _)| *reader == index);
-        (0..self.processor.flow.len()).find(is_read)?;
-        let mut inputs = vec![format!("subtotal {}", self.processor.flow[index].origin())];
-        inputs.extend(results.iter().filter_map(|result| result.fingerprint_input(self.names)));
-        let fingerprint = Literal::u32_unsuffixed(hash(&inputs.join("\n")));
-        let merges = results.iter().filter_map(|result| result.merge(&TokenStream::new()));
-        let merges = merges.chain(self.row_count(index).map(|rows| quote!(self.#rows.merge(other.#rows);)));
-        let reordered = (inputs.len() > 2 && self.identifies_function_order(results)).then(|| {
-            let (stage, function_inputs) = (&inputs[0], &inputs[1..]);
-            let fields = results.iter().filter(|result| result.outcome.input().is_some()).map(AggregateResult::name);
-            let positions = (0..function_inputs.len()).map(Literal::usize_unsuffixed);
-            let rows = self.row_count(index).map(|rows| quote!(total.#rows = Decode::decode(cursor).ok()?;));
-            quote! {
-                fn decode_reordered(form: u32, cursor: &mut Cursor<'_>) -> ::core::option::Option<Self> {
-                    let mut total = Self::default();
-                    for position in stream::operator::partial_aggregate::function_order(form, #stage, &[#(#function_inputs),*])? {
-                        match position {
-                            #(#positions => total.#fields = Decode::decode(cursor).ok()?,)*
-                            _ => return ::core::option::Option::None,
-                        }
+    /// The type of the accumulators in a partial aggregate, if an aggregation can merge one.
+    pub(super) fn partial_definition(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
+        let from = self.processor.flow[index].inputs.first()?.value;
+        self.partial_readers(from.0).iter().find(|(reader, _)| *reader == index)?;
+        let (name, mut results) = (self.state.partial(index), self.results(index, aggregate));
+        results.retain(|result| function(result).is_some());
+        let names: Vec<_> = results.iter().map(AggregateResult::name).collect();
+        let types = results.iter().map(|result| match function(result) {
+            Some(Function::CountDistinct) => Some(quote!(aggregate::PartialDistinct)),
+            Some(Function::Average) => Some(quote!(aggregate::PartialAverage)),
+            _ => result.accumulator_type(),
+        });
+        let (stage, ids) = self.ids(index, aggregate, &results)?;
+        let positions = (0..names.len()).map(Literal::usize_unsuffixed);
+        let doc = format!(" The accumulators in a partial aggregate for stage `{}`.", self.name(index));
+        Some(quote! {
+            #[doc = #doc]
+            #[derive(Debug, Default)]
+            pub(crate) struct #name {
+                #(pub(crate) #names: #types,)*
+            }
+
+            impl stream::PartialFunctions for #name {
+                const STAGE: u32 = #stage;
+                const FUNCTIONS: &'static [&'static [u32]] = &[#(#ids),*];
+
+                fn merge(&mut self, later: Self) {
+                    #(self.#names.merge(later.#names);)*
+                }
+
+                fn decode_function(&mut self, position: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
+                    match position {
+                        #(#positions => Decode::decode(cursor).map(|decoded| self.#names = decoded),)*
+                        _ => unreachable!("the stage has no such function"),
                     }
-                    #rows
-                    ::core::option::Option::Some(total)
                 }
             }
-        });
-        Some(quote! {
-            impl stream::Total for #name {
-                const FORM: u32 = #fingerprint;
 
-                fn merge(&mut self, other: Self) {
-                    #(#merges)*
+            impl Encode for #name {
+                fn encode(&self, out: &mut Vec<u8>) {
+                    #(self.#names.encode(out);)*
                 }
-
-                #reordered
             }
         })
     }
+
+    /// The id of an aggregation in its partial aggregates, and the ids of each function. They derive from the identity of
+    /// its state, and are stored, so the strings that they are hashed from must never change.
+    fn ids(
+        &self,
+        index: usize,
+        aggregate: &Aggregate,
+        results: &[AggregateResult<'_>],
+    ) -> Option<(Literal, Vec<TokenStream>)> {
+        let identity = self.names.topology.declared_identities(self.service).remove(&StageId(index))?;
+        let mut stage = vec![self.processor.flow[index].origin().to_string()];
+        stage.extend(aggregate.window.iter().map(|window| {
+            let zone = window.time_zone.as_ref().map_or("UTC", |zone| zone.name());
+            format!("{:?} + {} {zone}", window.shape, window.offset.as_millis())
+        }));
+        let compared = identity.dependencies.values().filter(|one| one.kind == DependencyKind::Comparisons);
+        stage.extend(compared.filter_map(|one| one.digests.first().cloned()));
+        let ids = |(field, result): (&AccumulatorField, &AggregateResult<'_>)| {
+            let format = format!("{} {}", field.format, result.fingerprint_input(self.names).unwrap_or_default());
+            let names = [&field.name].into_iter().chain(&field.aliases);
+            let ids = names.map(|name| Literal::u32_unsuffixed(hash(&format!("{name} {format}"))));
+            quote!(&[#(#ids),*])
+        };
+        Some((Literal::u32_unsuffixed(hash(&stage.join("\n"))), identity.fields.iter().zip(results).map(ids).collect()))
+    }
 }
 
-/// Whether all arguments are plain variables or fields. A computed one may fail, which must fail only its record.
-fn takes_plain_values(aggregate: &Aggregate) -> bool {
-    aggregate.results.iter().all(|(_, outcome)| match outcome {
-        Outcome::Function { filter: Some(_), .. } => false,
-        Outcome::Function { argument: Some(argument), .. } => {
-            argument.parse().is_ok_and(|argument| is_plain(&argument))
-        }
-        Outcome::Function { .. } | Outcome::Shared(_) => true,
+fn functions(aggregate: &Aggregate) -> impl Iterator<Item = Function> {
+    aggregate.results.iter().filter_map(|(_, outcome)| match outcome {
+        Outcome::Function { function, .. } => Some(*function),
+        Outcome::Shared(_) => None,
     })
+}
+
+fn function(result: &AggregateResult<'_>) -> Option<Function> {
+    if let Outcome::Function { function, .. } = result.outcome { Some(*function) } else { None }
+}
+
+/// Whether the result is the same if its records arrive in partial aggregates.
+fn is_mergeable(result: &AggregateResult<'_>) -> bool {
+    function(result).is_none_or(|function| match function {
+        Function::Count | Function::CountDistinct | Function::Average | Function::Min | Function::Max => true,
+        // Floating-point rounding depends on the order.
+        Function::Sum => !result.is_floating_point(),
+        // A partial aggregate has no schema ids, so a stored record could not follow a change of its schema.
+        Function::First | Function::Last | Function::MinBy | Function::MaxBy => result.stores_scalars(),
+        Function::Collect | Function::Fold => false,
+    })
+}
+
+/// Whether the result depends only on the last record, and cannot fail for an earlier one.
+fn takes_last_record(result: &AggregateResult<'_>) -> bool {
+    match result.outcome {
+        Outcome::Function { function: Function::Last, filter: None, argument: Some(argument), .. } => {
+            !result.skips_nulls() && argument.parse().is_ok_and(|argument| is_plain(&argument))
+        }
+        Outcome::Function { .. } => false,
+        Outcome::Shared(_) => true,
+    }
 }
 
 fn is_plain(expression: &Expr) -> bool {

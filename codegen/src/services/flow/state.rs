@@ -29,6 +29,8 @@ pub(super) struct StateNames {
     pub(super) parts: Vec<Option<Ident>>,
     /// The per-key accumulator type of each `aggregate` stage.
     accumulators: Vec<Option<Ident>>,
+    /// The type of the accumulators in its partial aggregates.
+    partials: Vec<Option<Ident>>,
 }
 
 impl StateNames {
@@ -36,18 +38,25 @@ impl StateNames {
         self.accumulators[stage].as_ref()
     }
 
+    pub(super) fn partial(&self, stage: usize) -> Option<&Ident> {
+        self.partials[stage].as_ref()
+    }
+
     pub(super) fn new(names: &Names<'_>, processor: &Processor, stages: &StageNames, parts: &[Part]) -> Self {
         let mut taken = names.events_at_root();
         taken.extend(["Cursor", "Decode", "DecodeError", "Encode"].map(str::to_owned));
         let has_state = |stage: &StageId| processor.stage(*stage).operation.has_state();
         let has_own = |stage: usize| matches!(processor.flow[stage].operation, Operation::Aggregate(_));
-        let accumulators: Vec<Option<Ident>> = (0..processor.flow.len())
-            .map(|stage| has_own(stage).then(|| stages.type_of(stage, "Kept", &taken)))
-            .collect();
-        taken.extend(accumulators.iter().flatten().map(ToString::to_string));
+        let [accumulators, partials] = ["Kept", "Partial"].map(|what| {
+            let stages =
+                (0..processor.flow.len()).map(|stage| has_own(stage).then(|| stages.type_of(stage, what, &taken)));
+            let names: Vec<Option<Ident>> = stages.collect();
+            taken.extend(names.iter().flatten().map(ToString::to_string));
+            names
+        });
         let first = |part: &Part| part.stages.iter().copied().find(has_state);
         let parts = parts.iter().map(|part| Some(stages.type_of(first(part)?.0, "State", &taken))).collect();
-        Self { parts, accumulators }
+        Self { parts, accumulators, partials }
     }
 }
 
@@ -147,6 +156,7 @@ impl Flow<'_> {
         });
         let (total_impl, accumulator) =
             (self.total_impl(index, name, &results), self.accumulator(index, aggregate, name));
+        let partial = self.partial_definition(index, aggregate);
         let doc = format!(" The per-key accumulator of stage `{}`.", self.processor.flow[index].name);
         // An aggregate without functions stores only that the key had a record.
         let [out, cursor] =
@@ -173,6 +183,8 @@ impl Flow<'_> {
                     Ok(Self { #(#names: Decode::decode(#cursor)?),* })
                 }
             }
+
+            #partial
         })
     }
 

@@ -110,6 +110,8 @@ pub(crate) struct AckTracker {
     /// The records that wait for a transaction.
     buffer: RecordBuffer,
     pub(crate) broadcasts: Vec<Broadcast>,
+    /// Whether a record may combine the output of several input records.
+    pub(crate) may_combine: bool,
     /// Callbacks that send replies after the commit.
     on_commit: Vec<CommitCallback>,
 }
@@ -130,6 +132,7 @@ impl AckTracker {
             open: None,
             buffer: RecordBuffer::default(),
             broadcasts: Vec::new(),
+            may_combine: false,
             on_commit: Vec::new(),
         }
     }
@@ -153,11 +156,6 @@ impl AckTracker {
         self.buffer.push(self.index, record);
     }
 
-    /// Whether a buffered record may combine the output of several input records.
-    pub(crate) fn may_combine(&self) -> bool {
-        self.buffer.may_combine()
-    }
-
     pub(crate) fn buffered(&self) -> usize {
         self.buffer.len()
     }
@@ -166,12 +164,7 @@ impl AckTracker {
         self.buffer.size()
     }
 
-    /// Sets the savepoint to which the buffer can be rolled back.
-    pub(crate) fn mark(&mut self) -> usize {
-        self.buffer.mark()
-    }
-
-    /// Discards the records that were buffered after the last savepoint.
+    /// Discards the buffered records from index `first` on.
     pub(crate) fn roll_back_to(&mut self, first: usize) {
         self.buffer.truncate(first);
     }

@@ -1,7 +1,6 @@
 //! Buffers records until they are written in one transaction.
 //!
-//! Only the last update of each key is written, because a transaction becomes visible atomically. The partial
-//! aggregates of a key are combined as they arrive.
+//! Only the last update of each key is written, because a transaction becomes visible atomically.
 
 use std::convert::Infallible;
 use std::hash::BuildHasher as _;
@@ -10,27 +9,16 @@ use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::Span;
-use crate::librdkafka::{CombineFn, Compaction, Header, Outgoing};
+use crate::librdkafka::{Compaction, Header, Outgoing};
 
 /// Encoded records in one contiguous buffer.
 #[derive(Debug, Default)]
 pub(crate) struct RecordBuffer {
     bytes: Vec<u8>,
     records: Vec<BufferedRecord>,
-    /// The index in `records` of each key's last update or partial aggregate.
+    /// The index in `records` of each key's last update.
     updates: HashTable<usize>,
     hasher: DefaultHashBuilder,
-    combined: CombinedRecords,
-}
-
-/// The state needed to combine partial aggregates.
-#[derive(Debug, Default)]
-struct CombinedRecords {
-    has_any: bool,
-    /// The undo log: the index and previous content of each record that has changed since the last savepoint.
-    previous: Vec<(usize, Content)>,
-    /// A scratch buffer for the combined value.
-    value: Vec<u8>,
 }
 
 #[derive(Debug)]
@@ -40,7 +28,9 @@ struct BufferedRecord {
     topic: usize,
     partition: Option<i32>,
     key: Span,
-    content: Content,
+    timestamp: Option<i64>,
+    value: Span,
+    headers: Vec<(Span, Span)>,
     /// Whether the buffer has a later update of its key.
     is_superseded: bool,
     /// `None` if the record is not an update. Otherwise the index of the key's previous update, or `Some(None)` if
@@ -48,74 +38,20 @@ struct BufferedRecord {
     update_of: Option<Option<usize>>,
 }
 
-/// The parts of a record that combining replaces.
-#[derive(Debug)]
-struct Content {
-    timestamp: Option<i64>,
-    value: Span,
-    headers: Vec<(Span, Span)>,
-}
-
 impl RecordBuffer {
     /// Copies an output record of the input record at this index.
     pub(crate) fn push(&mut self, index: usize, record: &Outgoing<'_>) {
-        if let Compaction::Combine(join) = record.earlier
-            && self.join(record, join)
-        {
-            return;
-        }
-        let Outgoing { topic, partition, .. } = *record;
-        let key = Span::copied(&mut self.bytes, record.key);
-        let content = self.content(record, record.value);
+        let Outgoing { topic, partition, timestamp, .. } = *record;
+        let mut keep = |bytes: Option<&[u8]>| Span::copied(&mut self.bytes, bytes);
+        let (key, value) = (keep(record.key), keep(record.value));
+        let headers = record.headers.iter().map(|(name, value)| (keep(Some(name)), keep(*value))).collect();
         // A record without a key is never an update.
         let update_of =
             (!matches!(record.earlier, Compaction::Keep) && record.key.is_some()).then(|| self.supersede(topic, key));
-        if let (Compaction::Combine(_), Some(Some(uncombined))) = (record.earlier, update_of) {
-            self.records[uncombined].is_superseded = false;
-        }
-        self.records.push(BufferedRecord { index, topic, partition, key, content, is_superseded: false, update_of });
-    }
-
-    fn content(&mut self, record: &Outgoing<'_>, value: Option<&[u8]>) -> Content {
-        let mut keep = |bytes: Option<&[u8]>| Span::copied(&mut self.bytes, bytes);
-        let value = keep(value);
-        let headers = record.headers.iter().map(|(name, value)| (keep(Some(name)), keep(*value))).collect();
-        Content { timestamp: record.timestamp, value, headers }
-    }
-
-    /// Combines a record into its key's partial aggregate, if there is one. The result has the new record's headers and
-    /// the later timestamp.
-    fn join(&mut self, record: &Outgoing<'_>, join: CombineFn) -> bool {
-        self.combined.has_any = true;
-        let Self { bytes, records, updates, hasher, combined } = self;
-        let (Some(key), Some(later)) = (record.key, record.value) else { return false };
-        let of = |index: &usize| (records[*index].topic, records[*index].key.of(bytes));
-        let topic_key = (record.topic, Some(key));
-        let Some(&index) = updates.find(hasher.hash_one(topic_key), |index| of(index) == topic_key) else {
-            return false;
-        };
-        let earlier = &records[index].content;
-        combined.value.clear();
-        if !earlier.value.of(bytes).is_some_and(|earlier| join(earlier, later, &mut combined.value)) {
-            return false;
-        }
-        let timestamp = earlier.timestamp.max(record.timestamp);
-        let value = std::mem::take(&mut combined.value);
-        let content = Content { timestamp, ..self.content(record, Some(&value)) };
-        self.combined.value = value;
-        self.combined.previous.push((index, std::mem::replace(&mut self.records[index].content, content)));
-        true
-    }
-
-    /// Whether the buffer may contain combined records.
-    pub(crate) fn may_combine(&self) -> bool {
-        self.combined.has_any
-    }
-
-    /// Sets the savepoint for [`truncate`](Self::truncate).
-    pub(crate) fn mark(&mut self) -> usize {
-        self.combined.previous.clear();
-        self.records.len()
+        let is_superseded = false;
+        let record =
+            BufferedRecord { index, topic, partition, key, timestamp, value, headers, is_superseded, update_of };
+        self.records.push(record);
     }
 
     /// Registers the next record as the latest update of a key. Returns the index of the previous update.
@@ -159,15 +95,11 @@ impl RecordBuffer {
         self.bytes.capacity() + self.records.capacity() * size_of::<BufferedRecord>()
     }
 
-    /// Rolls back to the last savepoint. `first` is the value that [`mark`](Self::mark) returned.
+    /// Removes the records from index `first` on.
     pub(crate) fn truncate(&mut self, first: usize) {
         while self.records.len() > first {
             self.undo_last();
         }
-        for (index, content) in self.combined.previous.drain(..).rev().filter(|(index, _)| *index < first) {
-            self.records[index].content = content;
-        }
-        self.records.truncate(first);
     }
 
     /// Calls `write` with each record and the index of its input record. Stops at the first error.
@@ -175,7 +107,7 @@ impl RecordBuffer {
         self.records.iter().filter(|record| !record.is_superseded).try_for_each(|record| {
             let bytes = |span: Span| span.of(&self.bytes);
             let header = |(name, value): &(Span, Span)| (bytes(*name).unwrap_or_default(), bytes(*value));
-            let Content { timestamp, value, headers } = &record.content;
+            let BufferedRecord { timestamp, value, headers, .. } = record;
             let headers: Vec<Header<'_>> = headers.iter().map(header).collect();
             let outgoing = Outgoing {
                 topic: record.topic,
@@ -245,46 +177,6 @@ mod tests {
             buffer.push(0, &Outgoing { value: Some(value), earlier: Compaction::Replace, ..Outgoing::default() });
         }
         assert_eq!(written(&buffer), "12348xy");
-    }
-
-    #[test]
-    fn combines_partial_aggregates_and_rolls_back_to_the_savepoint() {
-        let mut buffer = RecordBuffer::default();
-        let push = |buffer: &mut RecordBuffer, key: &str, value: &str, timestamp| {
-            let earlier = Compaction::Combine(|earlier, later, both| {
-                both.extend_from_slice(&[earlier, later].concat());
-                true
-            });
-            let (key, value, header) = (Some(key.as_bytes()), Some(value.as_bytes()), (value.as_bytes(), None));
-            let timestamp = Some(timestamp);
-            buffer.push(0, &Outgoing { key, value, timestamp, headers: &[header], earlier, ..Outgoing::default() });
-        };
-        let written = |buffer: &RecordBuffer| {
-            let mut all = Vec::new();
-            let Ok(()) = buffer.each(|_, record| {
-                let [key, value] =
-                    [record.key, record.value].map(|bytes| String::from_utf8_lossy(bytes.expect("it has both")));
-                let header = String::from_utf8_lossy(record.headers[0].0);
-                all.push(format!("{key}{value} {header} {}", record.timestamp.unwrap_or_default()));
-                Ok::<(), Infallible>(())
-            });
-            all
-        };
-        push(&mut buffer, "a", "1", 5);
-        push(&mut buffer, "b", "2", 5);
-        push(&mut buffer, "a", "3", 4);
-        assert!(buffer.may_combine());
-        let previous = ["a13 3 5", "b2 2 5"];
-        assert_eq!(written(&buffer), previous);
-        let mark = buffer.mark();
-        for (key, value) in [("a", "4"), ("c", "5"), ("a", "6"), ("c", "7")] {
-            push(&mut buffer, key, value, 9);
-        }
-        assert_eq!(written(&buffer), ["a1346 6 9", "b2 2 5", "c57 7 9"]);
-        buffer.truncate(mark);
-        assert_eq!(written(&buffer), previous);
-        push(&mut buffer, "c", "8", 1);
-        assert_eq!(written(&buffer), ["a13 3 5", "b2 2 5", "c8 8 1"]);
     }
 
     #[test]

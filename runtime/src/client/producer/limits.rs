@@ -171,7 +171,7 @@ impl Producer {
 
     /// The largest record that a topic accepts according to the manifest.
     #[inline]
-    fn declared_size(&self, topic: usize) -> usize {
+    pub(crate) fn declared_size(&self, topic: usize) -> usize {
         let limit = self.shared.topics[topic].max_message_bytes.unwrap_or(config::MAX_MESSAGE_BYTES);
         (limit as usize).saturating_sub(BATCH_OVERHEAD)
     }

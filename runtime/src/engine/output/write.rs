@@ -3,11 +3,8 @@
 use super::Output;
 use crate::client::producer::AckTracker;
 use crate::engine::{Failure, RawRecord};
-use crate::librdkafka::{Compaction, Header, Outgoing};
+use crate::librdkafka::{Header, Outgoing};
 use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
-
-/// A record whose timestamp is more than this many milliseconds in the future is not combined into a partial aggregate.
-const MAX_COMBINED_SKEW_MS: i64 = 60_000;
 
 /// Headers that describe one specific record, and that its output does not inherit.
 const UNINHERITED_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
@@ -17,7 +14,10 @@ impl Output {
     ///
     /// The output of a batch inherits no timestamp and no headers, unless
     /// [`Staged::follows`](super::Staged::follows) names its input record.
-    pub(crate) async fn write(&self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Result<(), Failure> {
+    pub(crate) async fn write(&mut self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Result<(), Failure> {
+        if self.has_combiners() {
+            self.make_room(raw, acks).await?;
+        }
         let Some(producer) = &self.producer else { return Ok(()) };
         if self.checks.has_entries() {
             Box::pin(self.admit_state(producer, raw)).await?;
@@ -25,9 +25,9 @@ impl Output {
         if self.records.is_empty() {
             return Ok(());
         }
-        let (mut reports, mut latest_joined) = (Vec::new(), None);
-        let (inherited, before) = (raw.map(|raw| self.inherited(raw)).unwrap_or_default(), acks.mark());
-        for (number, staged) in self.records.iter().enumerate() {
+        let mut reports = Vec::new();
+        let (inherited, before) = (raw.map(|raw| self.inherited(raw)).unwrap_or_default(), acks.buffered());
+        for (number, staged) in self.records.iter().enumerate().filter(|(_, staged)| staged.group.is_none()) {
             let own = staged.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
             let stamp = staged.stamp.clone().map(|range| (STAMP.as_bytes(), self.bytes.get(range)));
             let all: Vec<Header<'_>>;
@@ -39,7 +39,7 @@ impl Output {
                     &all
                 }
             };
-            let mut record = Outgoing {
+            let record = Outgoing {
                 topic: staged.topic,
                 partition: staged.partition,
                 key: staged.key.of(&self.bytes),
@@ -48,23 +48,12 @@ impl Output {
                 headers,
                 earlier: staged.earlier,
             };
-            // A partial aggregate has its records' latest timestamp, so one future record could get them all refused.
-            if let Compaction::Combine(_) = record.earlier
-                && record.timestamp
-                    > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_COMBINED_SKEW_MS))
-            {
-                record.earlier = Compaction::Keep;
-            }
             #[cfg(feature = "opentelemetry")]
             let (span, mut headers) = (producer.create_span(&record), Vec::new());
             #[cfg(feature = "opentelemetry")]
-            let mut record = span.inject(&record, &mut headers);
+            let record = span.inject(&record, &mut headers);
             let mut written = Ok(());
             if producer.needs_probe(&record) {
-                // Do not combine a probed record later, because the probe would no longer apply to the result.
-                if let Compaction::Combine(_) = record.earlier {
-                    record.earlier = Compaction::Keep;
-                }
                 written = Box::pin(producer.admit(&record)).await;
             }
             if written.is_ok() {
@@ -90,11 +79,14 @@ impl Output {
             return Err(failure);
         }
         self.report_results(reports);
+        if self.has_combiners() {
+            self.absorb(raw, acks);
+        }
         Ok(())
     }
 
     /// The headers that the output of a record inherits.
-    fn inherited<'r>(&self, raw: &RawRecord<'r>) -> Vec<Header<'r>> {
+    pub(super) fn inherited<'r>(&self, raw: &RawRecord<'r>) -> Vec<Header<'r>> {
         let mut headers = raw.headers();
         // The events of an aggregate carry the id of their command.
         let has_command = self.command.headers.is_some();

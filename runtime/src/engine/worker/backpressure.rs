@@ -13,7 +13,7 @@ use crate::engine::raw::RawRecord;
 const MAX_IN_FLIGHT: usize = 2000;
 /// Replaces `MAX_IN_FLIGHT` with transactions. It is higher because a commit takes longer than an acknowledgement.
 const MAX_UNCOMMITTED: usize = 20_000;
-/// Records that only change state buffer no output, so this many of them count as one towards `MAX_UNCOMMITTED`.
+/// Records that only change state or partial aggregates buffer no output, so this many of them count as one towards `MAX_UNCOMMITTED`.
 const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
 /// How long output may be unacknowledged before the service is unready. A leader election takes less.
 const ACK_OVERDUE: Duration = Duration::from_secs(15);
@@ -41,8 +41,7 @@ impl<H: EngineTask> Worker<H> {
 
     /// How many records a batch counts as towards the in-flight limit.
     pub(super) fn weight(&self, batch: &PendingBatch) -> usize {
-        let is_state = self.task_context.transactions.is_some() && self.task.is_stateful();
-        if is_state {
+        if self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.may_combine) {
             batch.acks.buffered().clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
         } else {
             batch.count

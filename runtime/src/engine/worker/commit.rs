@@ -79,7 +79,7 @@ impl<H: EngineTask> Worker<H> {
     /// state, partial aggregates and batch handlers.
     fn origins(&self, batch: &PendingBatch) -> Option<Origins> {
         let topics = || (0..self.partition_states.len()).map(|input| self.task.topic(input)).collect();
-        (!self.task.is_stateful() && !batch.acks.may_combine() && batch.batch_indexes.len() <= 1)
+        (!self.task.is_stateful() && !batch.acks.may_combine && batch.batch_indexes.len() <= 1)
             .then(|| Origins::new(topics(), Arc::clone(&batch.records), Arc::clone(&self.task_context)))
     }
 

@@ -96,7 +96,7 @@ impl<H: EngineTask> Worker<H> {
     /// Whether a batch may stay open for later records. A larger batch writes fewer state changes and partial
     /// aggregates per key.
     fn may_stay_open(&self, batch: &PendingBatch) -> bool {
-        self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.may_combine())
+        self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.may_combine)
     }
 
     /// Completes a successful record, or adds it to the batch if it must wait for acknowledgements.

@@ -10,6 +10,7 @@
 //! * `row_count`: the number of rows of a group whose functions do not count them.
 //! * `upgraded`: lets the accumulators in `rows` read the state of a release in which they could not retract.
 //! * `top`: `max_by` and `min_by`. `rank`: the values that they compare.
+//! * `partial`: the distinct values and the averages in a partial aggregate.
 //! * `collection`: spills large accumulators. `multiset`: the spilled form of `rows` and `top`.
 
 mod collect;
@@ -18,6 +19,7 @@ mod distinct;
 mod exact;
 mod multiset;
 mod number;
+mod partial;
 mod rank;
 mod row_count;
 mod rows;
@@ -35,6 +37,7 @@ pub(crate) use collection::Owner;
 pub use collection::{Accumulator, Collection};
 pub use distinct::CountDistinct;
 pub use number::{Number, OutOfRange};
+pub use partial::{PartialAverage, PartialDistinct};
 pub use rank::Rank;
 pub use row_count::RowCount;
 pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};

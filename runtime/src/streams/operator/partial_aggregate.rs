@@ -1,48 +1,48 @@
 //! Partial aggregation: combines the records of one key before they are repartitioned.
 //!
-//! A count needs only the number of records, not the records themselves. So when a stage aggregates re-keyed records,
-//! they are pre-aggregated before the repartition topic: one record there represents all records of a key in one
-//! commit.
+//! An aggregation needs only what its functions take from a record. So the task that writes the repartition topic evaluates
+//! them, and one record there represents all records of a key and window in one batch. `engine::output::combiner` holds
+//! them until then. The topic also has plain records: those of earlier releases, and those that cannot be combined.
 //!
-//! Earlier releases wrote each record unchanged, and such records are still read. Those releases reject a partial
-//! aggregate, because none of their formats matches its bytes, so they never count several records as one.
+//! After the mark, a partial aggregate has its version:
+//!
+//! * Version 1, which the generated code of earlier releases writes: a fingerprint, and the stored accumulator.
+//! * Version 2: the ids of the stage and of each function, the number of records, and an accumulator for each function.
+//!   Earlier releases cannot decode it, and stop.
 
-use topology_codec::{Cursor, Decode, Encode};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use super::local_time::LocalTime;
+use super::window::{TimeWindows, WindowGrid};
+use crate::engine::output::{Combinable, Group, Output};
+use crate::record::error::HandlerError;
 use crate::record::partial_aggregate::MARK;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
 
-/// An accumulator that can be merged with another. Generated code implements it.
+/// A stored accumulator that arrives as a partial aggregate of version 1. Generated code implements it.
 pub trait Total: Encode + Decode + Send + Sync + 'static {
     /// The fingerprint of its definition, which differs between incompatible encodings.
     const FORM: u32;
 
     /// Merges another accumulator into this one.
     fn merge(&mut self, other: Self);
-
-    /// Decodes an accumulator with another fingerprint, if that fingerprint differs only in the [order](function_order)
-    /// of the functions.
-    fn decode_reordered(_form: u32, _cursor: &mut Cursor<'_>) -> Option<Self> {
-        None
-    }
 }
 
-/// Finds the permutation of `functions` that has the fingerprint `form`. A fingerprint is the FNV-1a hash of `stage`
-/// followed by one line for each function.
-pub fn function_order(form: u32, stage: &str, functions: &[&str]) -> Option<Vec<usize>> {
-    let hash = |hash: u32, text: &str| {
-        text.bytes().fold(hash, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
-    };
-    let mut prefixes = vec![(hash(0x811c_9dc5, stage), Vec::new())];
-    while let Some((prefix, order)) = prefixes.pop() {
-        if order.len() == functions.len() && prefix == form {
-            return Some(order);
-        }
-        let unused = functions.iter().enumerate().filter(|(position, _)| !order.contains(position));
-        prefixes.extend(
-            unused.map(|(position, line)| (hash(hash(prefix, "\n"), line), [&order[..], &[position]].concat())),
-        );
-    }
-    None
+/// The accumulators in a partial aggregate, one for each function. Generated code implements it.
+pub trait PartialFunctions: Encode + Default + Send + Sync + 'static {
+    /// The id of the stage and its windows.
+    const STAGE: u32;
+    /// For each function in the order of the encoding, its id followed by its ids under the earlier names of its field.
+    const FUNCTIONS: &'static [&'static [u32]];
+
+    /// Adds the accumulators of later records.
+    fn merge(&mut self, later: Self);
+
+    /// Decodes the accumulator of the function at a position of [`FUNCTIONS`](Self::FUNCTIONS).
+    fn decode_function(&mut self, position: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError>;
 }
 
 /// A value in a repartition topic that may hold partial aggregates.
@@ -54,171 +54,220 @@ pub enum Subtotal<V, T> {
     Of(T),
 }
 
-pub(crate) fn write(total: &impl Total, out: &mut Vec<u8>) {
-    out.extend_from_slice(&MARK);
-    out.extend_from_slice(&form_of(total).to_be_bytes());
+/// The partial aggregate of one or more records.
+#[derive(Clone, Debug)]
+pub struct Partial<P> {
+    /// The number of records.
+    pub records: i64,
+    /// The accumulators.
+    pub functions: P,
+}
+
+/// Which records of a key are combined.
+#[derive(Clone, Copy, Debug)]
+pub enum Grouping {
+    /// All of them.
+    Key,
+    /// Those of the same tumbling window.
+    Tumbling {
+        /// The size of the windows, in milliseconds.
+        size: i64,
+        /// The offset of their starts, in milliseconds.
+        offset: i64,
+    },
+    /// None of them. Each record is still reduced to what the functions take from it.
+    Record,
+}
+
+impl Grouping {
+    /// The end of the group of a record with this event time, if it has a group.
+    #[inline]
+    fn end(self, time: i64) -> Option<i64> {
+        match self {
+            Self::Key => Some(i64::MAX),
+            Self::Tumbling { size, offset } => {
+                let windows = TimeWindows { size, every: size, grace: 0 };
+                let grid = WindowGrid { windows, local: LocalTime { transitions: &[], shift: offset } };
+                grid.containing(time).next().map(|window| window.end.0)
+            }
+            Self::Record => None,
+        }
+    }
+}
+
+impl Output {
+    /// Writes a record to a repartition topic as a partial aggregate. `add` adds the record, with its event time, to empty
+    /// accumulators. `stage` is the number under which the aggregation [counts](Self::count) its records.
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Self::send).
+    #[inline]
+    pub fn combine<K: Format, V: Format, P: PartialFunctions>(
+        &mut self,
+        topic: &Topic<K, V>,
+        (key, value): (&K::Borrowed, &V::Borrowed),
+        (stage, grouping): (usize, Grouping),
+        add: impl FnOnce(&mut P, i64),
+    ) -> Result<(), HandlerError> {
+        let (time, mut functions) = (self.time(), P::default());
+        // Kafka replaces a timestamp of 0. A record whose argument panics must fail in the aggregation, as a plain record does.
+        if self.writes_plain_records()
+            || time <= 0
+            || catch_unwind(AssertUnwindSafe(|| add(&mut functions, time))).is_err()
+        {
+            return self.send(topic, key, value);
+        }
+        let partial = Subtotal::Of(Partial { records: 1, functions });
+        self.stage(&topic.with_partials::<P>(), key, &partial)?;
+        if self.unstage_if_large() {
+            return self.send(topic, key, value);
+        }
+        if let (Some(window_end), Subtotal::Of(partial)) = (grouping.end(time), partial) {
+            self.hold(Group { window_end, stage: Some(stage) }, partial);
+        }
+        Ok(())
+    }
+
+    /// Writes a record to a repartition topic whose reader needs only the last record of each key, by event time. `stage` is
+    /// as in [`combine`](Self::combine).
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Self::send).
+    #[inline]
+    pub fn send_latest<K: Format, V: Format>(
+        &mut self,
+        topic: &Topic<K, V>,
+        (key, value): (&K::Borrowed, &V::Borrowed),
+        stage: usize,
+    ) -> Result<(), HandlerError> {
+        self.send(topic, key, value)?;
+        if self.time() > 0 {
+            self.hold(Group { window_end: i64::MAX, stage: Some(stage) }, Latest);
+        }
+        Ok(())
+    }
+
+    /// Writes a partial aggregate of version 1. The partial aggregates of one key in a batch are combined into one record.
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Self::send).
+    pub fn subtotal<K: Format, V: Format, T: Total>(
+        &mut self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+        total: T,
+    ) -> Result<(), HandlerError> {
+        let total = Subtotal::Of(total);
+        self.stage(&topic.with_subtotals::<T>(), key, &total)?;
+        if let Subtotal::Of(total) = total {
+            self.hold(Group { window_end: i64::MAX, stage: None }, Version1(total));
+        }
+        Ok(())
+    }
+}
+
+/// A plain record that replaces the earlier ones of its key.
+struct Latest;
+
+impl Combinable for Latest {
+    const REPLACES: bool = true;
+
+    fn merge(&mut self, _: Self) {}
+
+    fn write(&self, _: &mut Vec<u8>) {}
+}
+
+struct Version1<T>(T);
+
+impl<T: Total> Combinable for Version1<T> {
+    fn merge(&mut self, later: Self) {
+        self.0.merge(later.0);
+    }
+
+    fn write(&self, out: &mut Vec<u8>) {
+        write_total(&self.0, out);
+    }
+}
+
+pub(crate) fn write_total<T: Total>(total: &T, out: &mut Vec<u8>) {
+    write_head(1, T::FORM, out);
     total.encode(out);
 }
 
-fn form_of<T: Total>(_: &T) -> u32 {
-    T::FORM
+/// Decodes a partial aggregate of version 1; `None` if the bytes are not one with the fingerprint of `T`.
+pub(crate) fn read_total<T: Total>(bytes: &[u8]) -> Option<T> {
+    let mut cursor = read_head(1, T::FORM, bytes)?;
+    T::decode(&mut cursor).ok().filter(|_| cursor.finish().is_ok())
 }
 
-/// Decodes a partial aggregate; `None` if the bytes are not a partial aggregate of the functions of `T`.
-pub(crate) fn read<T: Total>(bytes: &[u8]) -> Option<T> {
-    let (form, body) = bytes.strip_prefix(&MARK)?.split_first_chunk()?;
-    let (form, mut cursor) = (u32::from_be_bytes(*form), Cursor::new(body));
-    let total = if form == T::FORM { T::decode(&mut cursor).ok()? } else { T::decode_reordered(form, &mut cursor)? };
-    cursor.finish().is_ok().then_some(total)
+impl<P: PartialFunctions> Combinable for Partial<P> {
+    const PREFIX_LENGTH: usize = MARK.len() + 1 + size_of::<u32>() * (1 + P::FUNCTIONS.len());
+
+    #[inline]
+    fn merge(&mut self, later: Self) {
+        self.records += later.records;
+        self.functions.merge(later.functions);
+    }
+
+    #[inline]
+    fn write(&self, out: &mut Vec<u8>) {
+        write_head(2, P::STAGE, out);
+        i64::try_from(P::FUNCTIONS.len()).unwrap_or_default().encode(out);
+        P::FUNCTIONS.iter().for_each(|ids| out.extend_from_slice(&ids[0].to_be_bytes()));
+        self.records.encode(out);
+        self.functions.encode(out);
+    }
 }
 
-/// Merges two encoded partial aggregates into `out`. Returns whether both could be decoded.
-pub(crate) fn join<T: Total>(earlier: &[u8], later: &[u8], out: &mut Vec<u8>) -> bool {
-    let (Some(mut total), Some(other)) = (read::<T>(earlier), read::<T>(later)) else { return false };
-    total.merge(other);
-    write(&total, out);
-    true
+/// Decodes a partial aggregate of version 2; `None` unless the bytes are one with the functions of `P`, in any order.
+pub(crate) fn read<P: PartialFunctions>(bytes: &[u8]) -> Option<Partial<P>> {
+    let mut cursor = read_head(2, P::STAGE, bytes)?;
+    let count = usize::try_from(cursor.long().ok()?).ok().filter(|count| *count == P::FUNCTIONS.len())?;
+    let (ids, body) = cursor.rest().split_at_checked(count * size_of::<u32>())?;
+    let ids = ids.as_chunks().0.iter().copied().map(u32::from_be_bytes);
+    let is_in_order = ids.clone().eq(P::FUNCTIONS.iter().map(|own| own[0]));
+    let positions = if is_in_order { Vec::new() } else { positions(ids, P::FUNCTIONS)? };
+    let mut cursor = Cursor::new(body);
+    let mut partial = Partial { records: cursor.long().ok()?, functions: P::default() };
+    for index in 0..count {
+        partial.functions.decode_function(positions.get(index).copied().unwrap_or(index), &mut cursor).ok()?;
+    }
+    cursor.finish().is_ok().then_some(partial)
+}
+
+/// The position of each id among `functions`, if each has one of its own. A field's name takes precedence over an alias.
+fn positions(ids: impl Iterator<Item = u32>, functions: &[&[u32]]) -> Option<Vec<usize>> {
+    let mut positions = Vec::new();
+    for id in ids {
+        let named = functions.iter().position(|own| own[0] == id);
+        let position = named.or_else(|| functions.iter().position(|own| own.contains(&id)));
+        positions.push(position.filter(|position| !positions.contains(position))?);
+    }
+    Some(positions)
+}
+
+#[inline]
+fn write_head(version: u8, id: u32, out: &mut Vec<u8>) {
+    out.extend_from_slice(&MARK);
+    out.push(version);
+    out.extend_from_slice(&id.to_be_bytes());
+}
+
+#[inline]
+fn read_head(version: u8, id: u32, bytes: &[u8]) -> Option<Cursor<'_>> {
+    Some(Cursor::new(bytes.strip_prefix(&MARK)?.strip_prefix(&[version])?.strip_prefix(&id.to_be_bytes())?))
+}
+
+/// The failure of a partial aggregate that no stage can merge. It stops the service, whatever its `on_error`.
+pub(crate) fn unmergeable() -> HandlerError {
+    HandlerError::fatal(
+        "no stage can merge it, because it was written for other aggregate functions, windows or late records. Run the \
+         flow that wrote it with TOPOLOGY_REPARTITION_FORMAT=plain until this topic has no lag, and then deploy the edit",
+    )
 }
 
 #[cfg(test)]
-mod tests {
-    use topology_codec::DecodeError;
-
-    use super::*;
-    use crate::engine::output::Output;
-    use crate::processor::Processor;
-    use crate::record::error::HandlerError;
-    use crate::schema::format::{Format, Int, Long, Utf8};
-    use crate::schema::topic::Topic;
-    use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
-    use crate::service::context::ServiceInfo;
-    use crate::streams::operator::aggregate::Count;
-    use crate::streams::operator::table::Table;
-    use crate::streams::state::store::Store;
-    use crate::streams::sub_topology::{State, SubTopology};
-    use crate::testing::{Harness, Outcome};
-
-    const INFO: ServiceInfo = ServiceInfo { topology: "texts", name: "words" };
-    const LINES: Topic<Utf8, Utf8> = Topic::new("lines");
-    const BY_WORD: Topic<Utf8, Utf8> = Topic::new("texts-words-by-word-repartition");
-    const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
-
-    /// The count of a word. `FORM` varies its fingerprint.
-    #[derive(Clone, Debug, Default, PartialEq)]
-    struct Words<const FORM: u32>(Count);
-
-    impl<const FORM: u32> Encode for Words<FORM> {
-        fn encode(&self, out: &mut Vec<u8>) {
-            self.0.encode(out);
-        }
-    }
-
-    impl<const FORM: u32> Decode for Words<FORM> {
-        fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-            Count::decode(cursor).map(Self)
-        }
-    }
-
-    impl<const FORM: u32> Total for Words<FORM> {
-        const FORM: u32 = FORM;
-
-        fn merge(&mut self, other: Self) {
-            self.0.merge(other.0);
-        }
-    }
-
-    fn one<const FORM: u32>() -> Words<FORM> {
-        let mut words = Words::default();
-        words.0.add();
-        words
-    }
-
-    struct Kept(Table<Utf8, Words<1>>);
-
-    impl State for Kept {
-        fn new() -> Self {
-            Self(Table::new(1))
-        }
-
-        fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-            visit("texts-words-counts-changelog", &mut self.0);
-        }
-    }
-
-    fn split<const FORM: u32>(_: &str, line: &str, output: &mut Output) -> Result<(), HandlerError> {
-        line.split(' ').try_for_each(|word| output.subtotal(&BY_WORD, word, one::<FORM>()))
-    }
-
-    fn count(
-        word: &str,
-        partial: &Subtotal<String, Words<1>>,
-        state: &mut Kept,
-        output: &mut Output,
-    ) -> Result<(), HandlerError> {
-        let (words, time) = match partial {
-            Subtotal::One(_) => state.0.update(word, output.time(), |words| words.0.add()),
-            Subtotal::Of(other) => state.0.update(word, output.time(), |words| Total::merge(words, other.clone())),
-        };
-        output.at(time, |output| output.update(&COUNTS, word, &words.0.value()))
-    }
-
-    /// A processor whose first sub-topology writes partial aggregates with this fingerprint.
-    fn counter<const FORM: u32>() -> Harness {
-        let part = SubTopology::<Kept>::new().input(BY_WORD.with_subtotals::<Words<1>>(), count);
-        Harness::from(
-            Processor::new(INFO, "texts-words").flow(LINES, split::<FORM>).part(part).sink(COUNTS).repartition(BY_WORD),
-        )
-    }
-
-    fn counts(harness: &mut Harness) -> Vec<(String, i64)> {
-        harness.written(&COUNTS).into_iter().map(|record| (record.key, record.value)).collect()
-    }
-
-    #[test]
-    fn subtotals_combine_with_the_records_of_an_earlier_release() {
-        let mut harness = counter::<1>();
-        assert_eq!(harness.send(&LINES, "", "a b a"), Outcome::Done);
-        assert_eq!(harness.send_bytes(&BY_WORD, Some(b"a"), Some(b"a")), Outcome::Done);
-        let expected = [("a", 1), ("b", 1), ("a", 2), ("a", 3)];
-        assert_eq!(counts(&mut harness), expected.map(|(word, count)| (word.to_owned(), count)));
-    }
-
-    #[test]
-    fn partial_aggregates_of_a_removed_stage_are_skipped() {
-        let mut harness = counter::<2>();
-        assert_eq!(harness.send(&LINES, "", "a"), Outcome::Done);
-        assert_eq!(counts(&mut harness), []);
-    }
-
-    #[test]
-    fn the_fingerprint_of_a_partial_aggregate_shows_the_order_of_its_functions() {
-        let order = |functions: &[&str]| function_order(0x3cfb_8783, "subtotal sums", functions);
-        assert_eq!(order(&["count", "max", "sum"]), Some(vec![2, 0, 1]));
-        assert_eq!((order(&["count", "min", "sum"]), order(&["sum", "count"])), (None, None));
-    }
-
-    #[test]
-    fn subtotals_merge() {
-        let [mut first, mut both] = [Vec::new(), Vec::new()];
-        write(&one::<1>(), &mut first);
-        assert!(join::<Words<1>>(&first, &first, &mut both));
-        assert_eq!(read::<Words<1>>(&both).map(|words| words.0.value()), Some(2));
-        assert!(read::<Words<2>>(&both).is_none() && !join::<Words<2>>(&first, &first, &mut both));
-    }
-
-    /// Checks each format in which a release without partial aggregates may read the topic.
-    #[test]
-    fn earlier_releases_do_not_mistake_a_subtotal_for_a_record() {
-        fn refuses<F: Format>(bytes: &[u8]) -> bool {
-            let schemas = TopicSchemas::of(Topic::<F, F>::new("t"));
-            F::decode(Some(bytes), &schemas.value).is_err()
-        }
-        let mut bytes = Vec::new();
-        write(&Words::<0>::default(), &mut bytes);
-        // Even without a body, a partial aggregate is longer than any number.
-        bytes.truncate(MARK.len() + size_of::<u32>());
-        assert!(refuses::<Utf8>(&bytes) && refuses::<Int>(&bytes) && refuses::<Long>(&bytes));
-        let framed = SideSchemas::new("t-value".to_owned(), &[], &[]).read_frame(&bytes, |_, _| Ok(()));
-        assert!(matches!(framed, Err(Undecodable::NotFramed(_))));
-    }
-}
+mod tests;

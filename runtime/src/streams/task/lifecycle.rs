@@ -97,6 +97,7 @@ impl Lifecycle for StreamTask {
 
     fn open(&self, task_state: &mut StreamTaskState, partition: i32, mut inputs: Vec<RecordQueue>) -> RecordQueue {
         let topics: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
+        task_state.output.enable_holding();
         task_state.checkpoint.align(&topics, &mut inputs);
         task_state.tracker = Tracker::new(&self.plan, &self.resources, partition);
         task_state.tracker.restore(&mut task_state.stores);
@@ -159,6 +160,7 @@ impl Lifecycle for StreamTask {
             memory.latest(self.sub_topology, partition, |_| task_state.latest);
         }
         let Some(producer) = &self.resources.engine.producer else { return Ok(()) };
+        task_state.output.release(acks).await.map_err(ServiceError::Lost)?;
         task_state.tracker.before_flush(&mut task_state.stores.state);
         let mut changes = ChangelogBuffer::default();
         if let Changelogs::Cluster(_) = self.resources.changelogs {

@@ -90,6 +90,7 @@ impl Lifecycle for Forwarding {
     }
 
     fn open(&self, task_state: &mut ForwardingState, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {
+        task_state.output.enable_holding();
         let tracker = task_state.tracker.insert(Tracker::new(&self.plan, &self.resources, partition));
         RecordQueue::Sequenced(Box::new(Sequencer::new(inputs, tracker, false)))
     }
@@ -103,6 +104,7 @@ impl Lifecycle for Forwarding {
     }
 
     async fn flush(&self, task_state: &mut ForwardingState, _: i32, acks: &mut AckTracker) -> Result<(), ServiceError> {
+        task_state.output.release(acks).await.map_err(ServiceError::Lost)?;
         let (Some(tracker), Some(producer)) = (&mut task_state.tracker, &self.source.resources.producer) else {
             return Ok(());
         };

@@ -299,6 +299,7 @@ impl Tracker {
             let stamp = &mut self.outputs[index].next;
             stamp.watermark = stamp.watermark.max(watermark);
             stamp.time = stamp.time.max(time(&plan.upstream)).max(stamp.watermark);
+            output.note_progress(stamp.time);
             let latest = output.stamp(first, plan.topic, |out| stamp.write(out));
             if let Some(latest) = latest.filter(|_| plan.is_timed) {
                 self.horizon.check(latest)?;

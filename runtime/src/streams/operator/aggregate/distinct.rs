@@ -9,7 +9,7 @@ use std::mem::take;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::collection::{Collection, Owner, encoded, read_element, read_spilled, write_spilled};
-use super::{Number, hash};
+use super::{Number, PartialDistinct, hash};
 use crate::record::nullable::Nullable;
 use crate::streams::state::elements::ElementStore;
 
@@ -62,6 +62,16 @@ impl CountDistinct {
         self.merged.extend(other.table.into_iter().chain(other.merged));
         self.hashes.extend(other.hashes);
         self.hashes.sort_unstable();
+        self.hashes.dedup();
+    }
+
+    /// Adds the values of a partial aggregate.
+    pub fn add_partial(&mut self, partial: &PartialDistinct) {
+        if partial.is_nullable() {
+            self.add_nullable(Nullable::Optional(None::<()>));
+        }
+        self.hashes.extend(partial.hashes());
+        self.hashes.sort();
         self.hashes.dedup();
     }
 

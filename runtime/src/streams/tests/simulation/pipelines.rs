@@ -4,13 +4,14 @@
 //! nothing. Otherwise the dropped records must explain every difference, and the metrics must count them.
 //!
 //! * `graph`, `input`: the flow and the records of a seed.
-//! * `engine`: builds the flow as generated code would.
+//! * `engine`: builds the flow as generated code would. `partial`: its partial aggregates.
 //! * `losses`: which differences a dropped record explains.
 
 mod engine;
 mod graph;
 mod input;
 mod losses;
+mod partial;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -157,6 +158,21 @@ fn any_pipeline_on_disk_equals_its_batch_reference_under_any_schedule() {
 fn any_pipeline_beyond_the_limits_counts_all_its_losses() {
     with_seeds(FLOWS, |seed| {
         let outcome = simulate(seed, Limits::Exceeded, |_| {});
+        outcome.assert_results();
+        outcome.assert_counters();
+    });
+}
+
+#[test]
+fn partial_aggregates_of_tumbling_windows_lose_only_the_late_records() {
+    let edit = |pipeline: &mut Pipeline| {
+        (pipeline.side, pipeline.chain) = (None, None);
+        pipeline.levels = vec![Vec::new(), vec![super::batch::Operator::Window { size: 300, every: 300 }]];
+    };
+    with_seeds(FLOWS / 4, |seed| {
+        let limits = if seed % 2 == 0 { Limits::Respected } else { Limits::Exceeded };
+        let outcome = simulate(seed, limits, edit);
+        assert!(limits == Limits::Exceeded || !outcome.has_drops());
         outcome.assert_results();
         outcome.assert_counters();
     });

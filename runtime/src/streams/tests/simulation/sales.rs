@@ -91,6 +91,49 @@ fn repartitioned_records_are_counted_once() {
     });
 }
 
+impl PartialFunctions for Revenue {
+    const STAGE: u32 = 1;
+    const FUNCTIONS: &'static [&'static [u32]] = &[&[1]];
+
+    fn merge(&mut self, later: Self) {
+        Total::merge(self, later);
+    }
+
+    fn decode_function(&mut self, _: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
+        Decode::decode(cursor).map(|revenue| *self = revenue)
+    }
+}
+
+/// Combines each sale for two keys in a stateless task. A sale of 3 fails afterwards, and is skipped.
+fn spread(key: &str, value: &i64, output: &mut Output) -> Result<(), HandlerError> {
+    for key in [key, "all"] {
+        output.combine(&BY_SIZE, (key, value), (0, Grouping::Key), |kept: &mut Revenue, _| kept.total.add(*value))?;
+    }
+    if *value == 3 { Err(HandlerError::reject("it is 3")) } else { Ok(()) }
+}
+
+#[test]
+fn partial_aggregates_of_a_stateless_task_have_each_successful_record_once() {
+    with_seeds(SEEDS, |seed| {
+        let service = || {
+            let sizes = SubTopology::new().input(BY_SIZE.with_partials::<Revenue>(), |key, value, state, output| {
+                let value = match value {
+                    Subtotal::One(value) => *value,
+                    Subtotal::Of(partial) => partial.functions.total.value(),
+                };
+                add_up(key, &Subtotal::One(value), state, output)
+            });
+            processor(sizes).flow(SALES, spread).sink(BY_SIZE).sink(SIZES)
+        };
+        let committed = Simulation::new(seed, service, &[SALES.name(), BY_SIZE.name()]).run(&[SIZES.name()]);
+        let mut expected = BTreeMap::new();
+        for (_, shop, value) in input().iter().map(read).filter(|(.., value)| *value != 3) {
+            [shop, "all".to_owned()].into_iter().for_each(|key| *expected.entry(key).or_default() += value);
+        }
+        assert_eq!(totals(&mut outputs(committed), &SIZES), expected);
+    });
+}
+
 #[test]
 fn a_seed_gives_the_same_run_again() {
     let service = || processor(SubTopology::new().input(SALES, sale)).sink(TOTALS).sink(MINUTES);

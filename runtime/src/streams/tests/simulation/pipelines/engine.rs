@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use super::graph::{NAMES, Pipeline, Side, rekeyed};
 use super::input::is_closing;
+use super::partial::{Listed, grouping};
 use crate::DropReason;
 use crate::streams::tests::simulation::batch::{Operator, ZONE, row};
 use crate::streams::tests::simulation::event::{Event, mixed};
@@ -251,6 +252,21 @@ impl<const L: usize> Level<L> {
         level.enter(0, &event, output)
     }
 
+    /// Receives a record, or a partial aggregate.
+    fn combined(
+        key: &str,
+        value: &Subtotal<i64, Partial<Listed>>,
+        level: &mut Self,
+        output: &mut Output,
+    ) -> Result<(), HandlerError> {
+        let records = match value {
+            Subtotal::One(value) => return Self::main(key, value, level, output),
+            Subtotal::Of(partial) => &partial.functions.0,
+        };
+        assert_eq!(records.iter().map(|(time, _)| *time).max(), Some(output.time()));
+        records.iter().try_for_each(|(time, value)| output.at(*time, |output| Self::main(key, value, level, output)))
+    }
+
     fn side(key: &str, value: &i64, level: &mut Self, output: &mut Output) -> Result<(), HandlerError> {
         let (time, index) = (output.time(), level.0.side_stage(L).unwrap_or_default());
         match &mut level.1[index] {
@@ -278,7 +294,7 @@ impl<const L: usize> Level<L> {
     }
 
     fn part(pipeline: &Pipeline) -> SubTopology<Self> {
-        let mut part = SubTopology::new().input(pipeline.input(L), Self::main);
+        let mut part = SubTopology::new().input(pipeline.input(L).with_partials::<Listed>(), Self::combined);
         if pipeline.side_stage(L).is_some() {
             part = part.input(pipeline.side_input(), Self::side);
         }
@@ -355,7 +371,13 @@ fn forward<const TO_SIDE: bool>(key: &str, value: &i64, output: &mut Output) -> 
         output.send(&CHAINED, key, value)
     } else {
         let key = rekeyed(&Event { time: 0, key: key.to_owned(), value: *value }).key;
-        output.send(if TO_SIDE { &SIDE_REPARTITION } else { &INPUTS[1] }, &key, value)
+        let reader = PIPELINE.with_borrow(|pipeline| pipeline.has_watermarks.then(|| pipeline.levels[1][0]));
+        match reader.filter(|_| !TO_SIDE).and_then(grouping) {
+            Some(grouping) => output.combine(&INPUTS[1], (&key, value), (0, grouping), |listed: &mut Listed, time| {
+                listed.0.push((time, *value));
+            }),
+            None => output.send(if TO_SIDE { &SIDE_REPARTITION } else { &INPUTS[1] }, &key, value),
+        }
     }
 }
 

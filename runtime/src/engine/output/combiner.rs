@@ -1,0 +1,275 @@
+//! Holds the partial aggregates of a task until its batch closes, and combines those of one key and window.
+//!
+//! A step stages a partial aggregate of one record like any other output. Only when the step has succeeded does it move
+//! into the map, so a failed record leaves no trace there. A combined record takes the place of its last part: it has that
+//! part's headers and stamp, and is written in that order. Any other record for the topic is written after all held ones.
+
+use std::any::Any;
+use std::collections::VecDeque;
+use std::hash::BuildHasher as _;
+use std::ops::Range;
+
+use hashbrown::{DefaultHashBuilder, HashTable};
+use topology_codec::{Cursor, encode};
+
+use crate::client::producer::{AckTracker, Producer};
+use crate::librdkafka::{Header, Outgoing};
+use crate::record::error::SendError;
+
+/// The memory from which the held records are written, although their batch is still open.
+const MAX_MEMORY: usize = 8 << 20;
+/// The number of records from which a map shows whether their keys repeat.
+const SAMPLE: usize = 2000;
+/// After records whose keys hardly repeated, this many times as many are not held.
+const PAUSE_FACTOR: usize = 16;
+
+/// The value of a record that can be combined with later ones.
+pub(crate) trait Combinable: Send + Sync + 'static {
+    /// Whether a record replaces an earlier one that has no later timestamp. Its value is then held as bytes.
+    const REPLACES: bool = false;
+    /// The length of the part of the encoding that does not grow.
+    const PREFIX_LENGTH: usize = 0;
+
+    fn merge(&mut self, later: Self);
+
+    fn write(&self, out: &mut Vec<u8>);
+}
+
+/// The values of a combiner, without their type.
+trait Values: Any + Send + Sync {
+    /// Moves the next staged value into an entry, or into a new one.
+    fn absorb(&mut self, entry: Option<usize>);
+
+    fn write(&self, entry: usize, out: &mut Vec<u8>);
+
+    fn discard_staged(&mut self);
+
+    fn discard_held(&mut self);
+}
+
+struct TypedValues<T> {
+    staged: VecDeque<T>,
+    /// Indexed like the entries.
+    held: Vec<T>,
+}
+
+impl<T: Combinable> Values for TypedValues<T> {
+    #[inline]
+    fn absorb(&mut self, entry: Option<usize>) {
+        let value = self.staged.pop_front().expect("a value is staged with each record that is held");
+        match entry {
+            Some(entry) => self.held[entry].merge(value),
+            None => self.held.push(value),
+        }
+    }
+
+    fn write(&self, entry: usize, out: &mut Vec<u8>) {
+        self.held[entry].write(out);
+    }
+
+    fn discard_staged(&mut self) {
+        self.staged.clear();
+    }
+
+    fn discard_held(&mut self) {
+        reset(&mut self.held);
+    }
+}
+
+/// The held records of one topic.
+pub(super) struct Combiner {
+    pub(super) topic: usize,
+    values: Box<dyn Values>,
+    replaces: bool,
+    prefix_length: usize,
+    entry_size: usize,
+    /// The largest record that is held. A combined value has at most twice this size.
+    pub(super) limit: usize,
+    entries: Vec<Entry>,
+    /// The entries that accept more records.
+    open: HashTable<usize>,
+    hasher: DefaultHashBuilder,
+    bytes: Vec<u8>,
+    scratch: Vec<u8>,
+    /// The number of records in the entries, and the sum of the entries' sizes.
+    records: usize,
+    sizes: usize,
+    /// How many more records are not held.
+    pause: usize,
+}
+
+struct Entry {
+    hash: u64,
+    key: Range<usize>,
+    window_end: i64,
+    /// The latest timestamp of its records.
+    timestamp: Option<i64>,
+    /// The number of its last record.
+    sequence: usize,
+    /// The space in `bytes` for the headers of its last record, and for a value that is held as bytes.
+    last: Range<usize>,
+    /// An upper bound on the size of its encoded value.
+    size: usize,
+}
+
+impl Combiner {
+    pub(super) fn new<T: Combinable>(topic: usize, limit: usize) -> Self {
+        Self {
+            topic,
+            values: Box::new(TypedValues::<T> { staged: VecDeque::new(), held: Vec::new() }),
+            replaces: T::REPLACES,
+            prefix_length: T::PREFIX_LENGTH,
+            entry_size: size_of::<Entry>() + size_of::<T>(),
+            limit,
+            entries: Vec::new(),
+            open: HashTable::new(),
+            hasher: DefaultHashBuilder::default(),
+            bytes: Vec::new(),
+            scratch: Vec::new(),
+            records: 0,
+            sizes: 0,
+            pause: 0,
+        }
+    }
+
+    /// Takes the value of a staged record. Returns whether the record can be held.
+    #[inline]
+    pub(super) fn stage<T: Combinable>(&mut self, value: T) -> bool {
+        if self.pause > 0 {
+            self.pause -= 1;
+            return false;
+        }
+        let values: &mut dyn Any = &mut *self.values;
+        values.downcast_mut::<TypedValues<T>>().map(|values| values.staged.push_back(value)).is_some()
+    }
+
+    pub(super) fn discard_staged(&mut self) {
+        self.values.discard_staged();
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.entries.len() * self.entry_size + self.bytes.len() + self.sizes > MAX_MEMORY
+    }
+
+    /// Holds the next staged record, whose window ends at `window_end`. Returns whether it was combined with an earlier
+    /// record.
+    pub(super) fn absorb(&mut self, record: &Outgoing<'_>, window_end: i64, is_alone: bool) -> bool {
+        let (key, value) = (record.key.unwrap_or_default(), record.value.unwrap_or_default());
+        let size = if self.replaces { 0 } else { value.len().saturating_sub(self.prefix_length) };
+        let hash = self.hasher.hash_one((key, window_end));
+        let found = self.find((hash, key, window_end), (record.timestamp, size), is_alone);
+        self.values.absorb(found);
+        let index = found.unwrap_or_else(|| self.insert((hash, key, window_end), is_alone));
+        self.scratch.clear();
+        encode::bytes(if self.replaces { value } else { &[] }, &mut self.scratch);
+        for (name, value) in record.headers {
+            encode::boolean(true, &mut self.scratch);
+            encode::bytes(name, &mut self.scratch);
+            encode::boolean(value.is_some(), &mut self.scratch);
+            encode::bytes(value.unwrap_or_default(), &mut self.scratch);
+        }
+        encode::boolean(false, &mut self.scratch);
+        let entry = &mut self.entries[index];
+        if let Some(space) = self.bytes[entry.last.clone()].get_mut(..self.scratch.len()) {
+            space.copy_from_slice(&self.scratch);
+        } else {
+            entry.last = append(&mut self.bytes, &self.scratch);
+        }
+        (entry.timestamp, entry.sequence) = (entry.timestamp.max(record.timestamp), self.records);
+        (entry.size, self.sizes, self.records) = (entry.size + size, self.sizes + size, self.records + 1);
+        found.is_some()
+    }
+
+    /// The open entry of a key and window. It is closed if it cannot take a record with this timestamp and size.
+    fn find(
+        &mut self,
+        (hash, key, end): (u64, &[u8], i64),
+        (timestamp, size): (Option<i64>, usize),
+        is_alone: bool,
+    ) -> Option<usize> {
+        let is_same = |entry: &Entry| entry.window_end == end && self.bytes[entry.key.clone()] == *key;
+        let slot = self.open.find_entry(hash, |index| is_same(&self.entries[*index])).ok()?;
+        let index = *slot.get();
+        let entry = &mut self.entries[index];
+        let mut accepts = !is_alone && (!self.replaces || timestamp >= entry.timestamp);
+        if entry.size + size > 2 * self.limit {
+            self.scratch.clear();
+            self.values.write(index, &mut self.scratch);
+            (self.sizes, entry.size) = (self.sizes - entry.size + self.scratch.len(), self.scratch.len());
+            accepts &= entry.size <= self.limit;
+        }
+        if !accepts {
+            slot.remove();
+        }
+        accepts.then_some(index)
+    }
+
+    fn insert(&mut self, (hash, key, window_end): (u64, &[u8], i64), is_alone: bool) -> usize {
+        let (index, key) = (self.entries.len(), append(&mut self.bytes, key));
+        self.entries.push(Entry { hash, key, window_end, timestamp: None, sequence: 0, last: 0..0, size: 0 });
+        if !is_alone {
+            self.open.insert_unique(hash, index, |index| self.entries[*index].hash);
+        }
+        index
+    }
+
+    /// Writes the held records.
+    pub(super) async fn release(&mut self, producer: &Producer, acks: &mut AckTracker) -> Result<(), SendError> {
+        let mut order: Vec<(usize, usize)> = self.entries.iter().map(|entry| entry.sequence).zip(0..).collect();
+        order.sort_unstable();
+        let mut headers = Vec::new();
+        for (_, index) in order {
+            let entry = &self.entries[index];
+            let value = read_last(&self.bytes[entry.last.clone()], &mut headers).expect("`absorb` has encoded it");
+            self.scratch.clear();
+            self.values.write(index, &mut self.scratch);
+            let record = Outgoing {
+                topic: self.topic,
+                key: Some(&self.bytes[entry.key.clone()]),
+                value: Some(if self.replaces { value } else { &self.scratch }),
+                timestamp: entry.timestamp,
+                headers: &headers,
+                ..Outgoing::default()
+            };
+            producer.write_for(&record, acks).await?;
+        }
+        if self.records >= SAMPLE && self.entries.len() * 10 > self.records * 9 {
+            self.pause = self.records * PAUSE_FACTOR;
+        }
+        self.open.clear();
+        self.open.shrink_to(2 * self.entries.len(), |_| 0);
+        reset(&mut self.entries);
+        reset(&mut self.bytes);
+        self.values.discard_held();
+        (self.records, self.sizes) = (0, 0);
+        Ok(())
+    }
+}
+
+/// Reads the headers of an entry, and returns the value that it holds as bytes.
+fn read_last<'b>(bytes: &'b [u8], headers: &mut Vec<Header<'b>>) -> Option<&'b [u8]> {
+    let mut cursor = Cursor::new(bytes);
+    let value = cursor.byte_slice().ok()?;
+    headers.clear();
+    while cursor.boolean().ok()? {
+        let (name, has_value) = (cursor.byte_slice().ok()?, cursor.boolean().ok()?);
+        headers.push((name, has_value.then_some(cursor.byte_slice().ok()?)));
+    }
+    Some(value)
+}
+
+fn append(bytes: &mut Vec<u8>, more: &[u8]) -> Range<usize> {
+    bytes.extend_from_slice(more);
+    bytes.len() - more.len()..bytes.len()
+}
+
+/// Empties a vector, and retains the capacity for a similar batch.
+fn reset<T>(items: &mut Vec<T>) {
+    let used = items.len();
+    items.clear();
+    items.shrink_to(2 * used);
+}

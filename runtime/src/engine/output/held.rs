@@ -1,0 +1,170 @@
+//! Decides which staged records a task holds in its [combiners](super::combiner), and when it writes them.
+
+use super::combiner::{Combinable, Combiner};
+use super::{Output, STAMP, Staged};
+use crate::client::producer::{AckTracker, Producer};
+use crate::engine::RawRecord;
+use crate::librdkafka::Outgoing;
+use crate::record::error::SendError;
+use crate::record::time;
+
+/// The largest record that is held, unless its topic has a low limit.
+const MAX_HELD_BYTES: usize = 128 << 10;
+/// A record whose timestamp is more than this many milliseconds in the future is combined with no other. A combined record has
+/// the latest timestamp of its parts, so one such record could get them all refused.
+const MAX_COMBINED_SKEW_MS: i64 = 60_000;
+
+#[derive(Default)]
+pub(super) struct HeldRecords {
+    /// Whether the task writes the held records when its batch closes.
+    is_enabled: bool,
+    combiners: Vec<Combiner>,
+    /// The latest event time in the task's stamps.
+    progress: i64,
+    /// A recent reading of the wall clock, plus `MAX_COMBINED_SKEW_MS`.
+    skew_limit: i64,
+}
+
+/// How a staged record is combined.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Group {
+    /// Only records of the same window are combined. It is `i64::MAX` without windows.
+    pub(crate) window_end: i64,
+    /// The stage that would have counted the record.
+    pub(crate) stage: Option<usize>,
+}
+
+impl HeldRecords {
+    #[inline]
+    pub(super) fn discard_staged(&mut self) {
+        self.combiners.iter_mut().for_each(Combiner::discard_staged);
+    }
+}
+
+impl Output {
+    /// Lets records be held. The task must then call [`release`](Self::release) before each commit.
+    pub(crate) fn enable_holding(&mut self) {
+        self.held.is_enabled = self.producer.as_ref().is_some_and(|producer| producer.shared.is_transactional);
+    }
+
+    /// Notes the event time of a stamp.
+    #[inline]
+    pub(crate) fn note_progress(&mut self, time: i64) {
+        self.held.progress = self.held.progress.max(time);
+    }
+
+    /// Whether the service must write only the records that earlier releases read.
+    #[inline]
+    pub(crate) fn writes_plain_records(&self) -> bool {
+        self.producer.is_none()
+    }
+
+    /// Removes the last staged record if it is too large to be held. Returns whether it did.
+    #[inline]
+    pub(crate) fn unstage_if_large(&mut self) -> bool {
+        let Some(producer) = &self.producer else { return false };
+        self.records.pop_if(|last| size(last, &self.bytes) > limit(producer, last.topic)).is_some()
+    }
+
+    /// Holds the last staged record once its step has succeeded, if that is possible. `value` is its value.
+    #[inline]
+    pub(crate) fn hold<T: Combinable>(&mut self, group: Group, value: T) {
+        let (Some(producer), Some(last), true) = (&self.producer, self.records.last_mut(), self.held.is_enabled) else {
+            return;
+        };
+        let combiners = &mut self.held.combiners;
+        let combiner = match combiners.iter().position(|combiner| combiner.topic == last.topic) {
+            Some(index) => &mut combiners[index],
+            None => combiners.push_mut(Combiner::new::<T>(last.topic, limit(producer, last.topic))),
+        };
+        last.group = (last.key.of(&self.bytes).is_some() && combiner.stage(value)).then_some(group);
+    }
+
+    #[inline]
+    pub(super) fn has_combiners(&self) -> bool {
+        !self.held.combiners.is_empty()
+    }
+
+    /// Writes the held records that must precede the step's output, or that use too much memory. A step's records for one topic
+    /// are all held, or none of them.
+    pub(super) async fn make_room(
+        &mut self,
+        raw: Option<&RawRecord<'_>>,
+        acks: &mut AckTracker,
+    ) -> Result<(), SendError> {
+        let Some(producer) = &self.producer else { return Ok(()) };
+        let headers = raw.map(RawRecord::headers).unwrap_or_default();
+        let inherited = Outgoing { headers: &headers, ..Outgoing::default() }.bytes();
+        for combiner in &mut self.held.combiners {
+            let (topic, limit) = (combiner.topic, combiner.limit);
+            // A record for a topic that may refuse it is probed, and the probe would not apply to a combined record.
+            let can_be_held = |staged: &Staged| {
+                staged.group.is_some() && size(staged, &self.bytes) + inherited <= limit && !producer.watches(topic)
+            };
+            let holds_all = self.records.iter().filter(|staged| staged.topic == topic).all(can_be_held);
+            if !holds_all {
+                self.records.iter_mut().filter(|staged| staged.topic == topic).for_each(|staged| staged.group = None);
+            }
+            if !combiner.is_empty() && (!holds_all || combiner.is_full()) {
+                Box::pin(combiner.release(producer, acks)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves the records of a step that has succeeded into the combiners.
+    pub(super) fn absorb(&mut self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) {
+        let inherited = raw.map(|raw| self.inherited(raw)).unwrap_or_default();
+        let HeldRecords { combiners, progress, skew_limit, .. } = &mut self.held;
+        for staged in &self.records {
+            let combiner = combiners.iter_mut().find(|combiner| combiner.topic == staged.topic);
+            let (Some(group), Some(combiner)) = (staged.group, combiner) else { continue };
+            let stamp = staged.stamp.clone().map(|range| (STAMP.as_bytes(), self.bytes.get(range)));
+            let all: Vec<_> = inherited.iter().copied().chain(stamp.filter(|_| !inherited.is_empty())).collect();
+            let record = Outgoing {
+                topic: staged.topic,
+                key: staged.key.of(&self.bytes),
+                value: staged.value.of(&self.bytes),
+                timestamp: staged.timestamp.or_else(|| raw?.timestamp),
+                headers: if inherited.is_empty() { stamp.as_slice() } else { &all },
+                ..Outgoing::default()
+            };
+            #[cfg(feature = "opentelemetry")]
+            let (span, mut headers) = (self.producer.as_ref().map(|it| it.create_span(&record)), Vec::new());
+            #[cfg(feature = "opentelemetry")]
+            let record = match &span {
+                Some(span) => span.inject(&record, &mut headers),
+                None => record,
+            };
+            if record.timestamp > Some(*skew_limit) {
+                *skew_limit = time::now() + MAX_COMBINED_SKEW_MS;
+            }
+            // A record that follows the end of its window may be late, and must not make the earlier ones late too.
+            let is_alone = group.window_end <= *progress || record.timestamp > Some(*skew_limit);
+            if combiner.absorb(&record, group.window_end, is_alone) {
+                group.stage.into_iter().for_each(|stage| self.stages.count(stage));
+            }
+            acks.may_combine = true;
+        }
+    }
+
+    /// Writes all held records.
+    pub(crate) async fn release(&mut self, acks: &mut AckTracker) -> Result<(), SendError> {
+        let Some(producer) = &self.producer else { return Ok(()) };
+        for combiner in &mut self.held.combiners {
+            combiner.release(producer, acks).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The largest record that is held for a topic. With a value of twice this size, a record is still within the topic's limit.
+#[inline]
+fn limit(producer: &Producer, topic: usize) -> usize {
+    (producer.declared_size(topic) / 4).min(MAX_HELD_BYTES)
+}
+
+#[inline]
+fn size(staged: &Staged, bytes: &[u8]) -> usize {
+    [staged.key, staged.value].into_iter().map(|span| span.of(bytes).map_or(0, <[u8]>::len)).sum()
+}

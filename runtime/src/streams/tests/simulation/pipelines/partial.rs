@@ -1,0 +1,36 @@
+//! A partial aggregate that lists its records, so that a late one can be reported record by record.
+
+use crate::streams::tests::simulation::batch::Operator;
+use crate::streams::tests::simulation::*;
+
+/// The time and the value of each record.
+#[derive(Debug, Default)]
+pub(super) struct Listed(pub(super) Vec<(i64, i64)>);
+
+impl Encode for Listed {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.0.encode(out);
+    }
+}
+
+impl PartialFunctions for Listed {
+    const STAGE: u32 = 1;
+    const FUNCTIONS: &'static [&'static [u32]] = &[&[1]];
+
+    fn merge(&mut self, later: Self) {
+        self.0.extend(later.0);
+    }
+
+    fn decode_function(&mut self, _: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
+        Decode::decode(cursor).map(|records| self.0 = records)
+    }
+}
+
+/// How a stateless task combines the records for an operator, if it does.
+pub(super) fn grouping(operator: Operator) -> Option<Grouping> {
+    match operator {
+        Operator::Window { size, every } if size == every => Some(Grouping::Tumbling { size, offset: 0 }),
+        Operator::Session(_) => Some(Grouping::Record),
+        _ => None,
+    }
+}
