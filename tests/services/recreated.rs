@@ -13,6 +13,16 @@ use crate::process::Service;
 const ABORTED: &str = "an input topic was recreated";
 const STARTED_OVER: &str = "the topic was deleted and recreated";
 
+/// A cluster that keeps working without one of its brokers.
+fn three_brokers() -> Cluster {
+    let mut builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
+    for topics in ["default", "offsets.topic", "transaction.state.log"] {
+        builder = builder.config(&format!("{topics}.replication.factor"), "2");
+    }
+    let builder = builder.config("min.insync.replicas", "1").config("transaction.state.log.min.isr", "1");
+    builder.start().expect("a cluster starts")
+}
+
 /// Writes `count` orders with the values `PREFIX-NUMBER`.
 fn write(cluster: &dyn Servers, prefix: &str, count: usize) -> Vec<String> {
     let values: Vec<String> = (0..count).map(|number| format!("{prefix}-{number}")).collect();
@@ -115,11 +125,42 @@ pub(crate) fn concurrent_handlers_start_over_in_an_empty_topic() {
     assert_eq!(consumer.stop().matches("handled new-").count(), 30);
 }
 
+/// The transactional clients ask the first broker for topic ids unless they name another, and it misses each recreation.
+pub(crate) fn a_broker_with_stale_metadata_confirms_no_transaction() {
+    let cluster = three_brokers();
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
+    let (&first, _) = cluster.addresses().first_key_value().expect("the cluster has brokers");
+    let (_, current) = cluster.addresses().last_key_value().expect("the cluster has brokers");
+    // An isolation moves the leaders away, so that later ones give the transactional clients no reason to refresh.
+    let isolated = cluster.broker(first);
+    isolated.isolate().expect("a broker can be isolated");
+    let copier = Service::start("copier once", current, &[]);
+    let mut expected = write(current, "old", 5);
+    wait_for_copies(current, &copier, &expected);
+    for round in 1.. {
+        isolated.rejoin().expect("the broker can rejoin");
+        // Each of the two clients learns in a transaction that the broker is back.
+        for _ in 0..4 {
+            expected.extend(write(current, &format!("single-{}", expected.len()), 1));
+            wait_for_copies(current, &copier, &expected);
+        }
+        isolated.isolate().expect("a broker can be isolated");
+        recreate(current, 1);
+        expected.extend(write(current, &format!("round-{round}"), 10 * round));
+        wait_for_copies(current, &copier, &expected);
+        if copier.output().contains(ABORTED) {
+            break;
+        }
+        assert!(round < 30, "no transaction has read the new topic at the old offset: {}", copier.output());
+    }
+    admin::wait_caught_up(current, "copiers", "orders");
+    copier.stop();
+    assert_eq!(admin::committed_values(current, "copies"), expected);
+}
+
 /// The second member of a group gets its metadata only from an isolated broker at first, and so sees only the old id.
 pub(crate) fn a_broker_with_stale_metadata_causes_no_record_to_be_read_again() {
-    let builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
-    let builder = builder.config("default.replication.factor", "2").config("offsets.topic.replication.factor", "2");
-    let cluster = builder.config("min.insync.replicas", "1").start().expect("a cluster starts");
+    let cluster = three_brokers();
     admin::create(&cluster, "orders", 2, &[]);
     let (&isolated, stale) = cluster.addresses().first_key_value().expect("the cluster has brokers");
     let (_, current) = cluster.addresses().last_key_value().expect("the cluster has brokers");
