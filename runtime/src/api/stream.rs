@@ -29,7 +29,7 @@ pub use crate::streams::operator::retraction;
 pub use crate::streams::operator::retraction::{WindowResults, in_window};
 pub use crate::streams::operator::sessions::{SessionWindows, Sessions};
 pub use crate::streams::operator::sliding::{Sliding, SlidingWindows};
-pub use crate::streams::operator::stream_join::{Join, JoinWindow, Joined, StreamJoin};
+pub use crate::streams::operator::stream_join::{Join, JoinWindow, Joined, Partner, StreamJoin};
 pub use crate::streams::operator::suppress::{Emitted, SuppressBuffer, SuppressConfig};
 pub use crate::streams::operator::table;
 pub use crate::streams::operator::table::Table;

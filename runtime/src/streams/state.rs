@@ -4,6 +4,7 @@
 //! * [`key`], [`whole`]: the encoding of keys and events in stores. [`clock`]: the stream time of a store.
 //! * [`keyed`]: one value for each key, built on [`key_value`].
 //! * [`time_indexed`]: several values for each key, built on [`interner`] and [`ordered`].
+//! * [`join_buffer`]: the encoded records that wait in a stream-stream join.
 //! * [`elements`]: an ordered store for the large collections of accumulators.
 //! * [`disk`]: on-disk storage for state that exceeds the caches. [`local`]: the on-disk stores of one task.
 //! * [`small_key`], [`tag`]: the representation of keys in indexes.
@@ -21,6 +22,7 @@ pub(crate) mod entry;
 pub(crate) mod evolution;
 pub(crate) mod identity;
 pub(crate) mod interner;
+pub(crate) mod join_buffer;
 pub mod key;
 pub(crate) mod key_value;
 pub(crate) mod keyed;

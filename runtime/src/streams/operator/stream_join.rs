@@ -39,17 +39,21 @@
 //! # let _ = (order, payment, StreamJoin::<Utf8, String, i64>::new(1, within, Join::Left));
 //! ```
 
+mod side;
+mod store;
+
 use std::fmt;
 use std::marker::PhantomData;
+use std::sync::Arc;
 use std::vec::IntoIter;
 
 use topology_codec::{Decode, Encode};
 
 use super::table::written;
-use crate::streams::state::disk::Disk;
-use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
-use crate::streams::state::time_indexed::TimeIndexedStore;
+use crate::streams::state::clock::Clock;
+use crate::streams::state::key::Key;
+use side::Side;
+use store::ChangelogWriter;
 
 /// The join window: how far apart the event times of two records may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,19 +90,26 @@ pub struct Joined<K, L, R> {
     pub time: i64,
 }
 
+/// A buffered record that matches the record in flight.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Partner<T> {
+    /// The buffered record; `None` if the record in flight is late, and is emitted without a match.
+    pub row: Option<Arc<T>>,
+    /// The later of their event times.
+    pub time: i64,
+}
+
 /// The records of both sides that are buffered for a join.
 pub struct StreamJoin<K, L, R> {
     within: JoinWindow,
-    join: Join,
     left: Side<L>,
     right: Side<R>,
+    clock: Clock,
+    changelog: ChangelogWriter,
     was_late: bool,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
-
-/// The records of one stream, sorted by time and sequence number, each with whether it has been matched.
-type Side<T> = TimeIndexedStore<(i64, u32), (bool, T)>;
 
 /// The first sequence number of right records. It keeps the keys of both sides distinct in their shared changelog.
 const RIGHT: u32 = 1 << 31;
@@ -111,78 +122,82 @@ where
 {
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, within: JoinWindow, join: Join) -> Self {
-        let (left, right) = (
-            TimeIndexedStore::new(fingerprint, |(time, _), _| time),
-            TimeIndexedStore::new(fingerprint, |(time, _), _| time),
-        );
-        Self { within, join, left, right, was_late: false, key: Vec::new(), keys: PhantomData }
+        Self {
+            within,
+            left: Side::new(0, join != Join::Inner),
+            right: Side::new(RIGHT, join == Join::Outer),
+            clock: Clock::default(),
+            changelog: ChangelogWriter::new(fingerprint),
+            was_late: false,
+            key: Vec::new(),
+            keys: PhantomData,
+        }
     }
 
     /// Processes a left record. Returns the unmatched records whose windows have closed, then its own matches.
+    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
     pub fn left(&mut self, key: &K::Borrowed, time: i64, value: L) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
-        let (JoinWindow { before, after, .. }, emits_unmatched) = (self.within, self.join != Join::Inner);
-        let (is_closed, earliest) = (time < self.left_open(), time.saturating_sub(before).max(self.right_open()));
-        self.was_late = is_closed;
-        let key = written::<K>(&mut self.key, key);
-        let others = find_matches(&mut self.right, key, (earliest, time.saturating_add(after)));
-        let is_unmatched = others.is_empty();
-        let pair = |right, time| Some(Joined { key: K::read(key)?, left: Some(value.clone()), right, time });
-        pairs.extend(others.into_iter().filter_map(|(right, at)| pair(Some(right), time.max(at))));
-        if is_closed && is_unmatched && emits_unmatched {
-            pairs.extend(pair(None, time));
-        }
-        if !is_closed {
-            buffer_record(&mut self.left, key, (time, 0), (!is_unmatched, value));
-        }
+        pairs.extend(self.join_left(key, time, &value).into_iter().filter_map(|Partner { row, time }| {
+            let (left, right) = (Some(value.clone()), row.map(Arc::unwrap_or_clone));
+            Some(Joined { key: K::read(&self.key)?, left, right, time })
+        }));
         pairs.into_iter()
     }
 
     /// Processes a right record. Returns the unmatched records whose windows have closed, then its own matches.
+    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
     pub fn right(&mut self, key: &K::Borrowed, time: i64, value: R) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
-        let (JoinWindow { before, after, .. }, emits_unmatched) = (self.within, self.join == Join::Outer);
-        let (is_closed, earliest) = (time < self.right_open(), time.saturating_sub(after).max(self.left_open()));
-        self.was_late = is_closed;
-        let key = written::<K>(&mut self.key, key);
-        let others = find_matches(&mut self.left, key, (earliest, time.saturating_add(before)));
-        let is_unmatched = others.is_empty();
-        let pair = |left, time| Some(Joined { key: K::read(key)?, left, right: Some(value.clone()), time });
-        pairs.extend(others.into_iter().filter_map(|(left, at)| pair(Some(left), time.max(at))));
-        if is_closed && is_unmatched && emits_unmatched {
-            pairs.extend(pair(None, time));
-        }
-        if !is_closed {
-            buffer_record(&mut self.right, key, (time, RIGHT), (!is_unmatched, value));
-        }
+        pairs.extend(self.join_right(key, time, &value).into_iter().filter_map(|Partner { row, time }| {
+            let (left, right) = (row.map(Arc::unwrap_or_clone), Some(value.clone()));
+            Some(Joined { key: K::read(&self.key)?, left, right, time })
+        }));
         pairs.into_iter()
+    }
+
+    /// As [`left`](Self::left), without copying records. Returns only the record's own matches, so a left or outer join
+    /// must call [`over`](Self::over) first.
+    pub fn join_left(&mut self, key: &K::Borrowed, time: i64, value: &L) -> Vec<Partner<R>> {
+        self.clock.observe(time);
+        let earliest = time.saturating_sub(self.within.before).max(self.right_open());
+        self.was_late = time < self.left_open();
+        let key = written::<K>(&mut self.key, key);
+        let mut partners = self.right.partners(key, time, earliest..=time.saturating_add(self.within.after));
+        if !self.was_late {
+            self.left.push(key, time, value, !partners.is_empty());
+        } else if partners.is_empty() && self.left.emits_unmatched {
+            partners.push(Partner { row: None, time });
+        }
+        partners
+    }
+
+    /// As [`join_left`](Self::join_left), for a right record.
+    pub fn join_right(&mut self, key: &K::Borrowed, time: i64, value: &R) -> Vec<Partner<L>> {
+        self.clock.observe(time);
+        let earliest = time.saturating_sub(self.within.after).max(self.left_open());
+        self.was_late = time < self.right_open();
+        let key = written::<K>(&mut self.key, key);
+        let mut partners = self.left.partners(key, time, earliest..=time.saturating_add(self.within.before));
+        if !self.was_late {
+            self.right.push(key, time, value, !partners.is_empty());
+        } else if partners.is_empty() && self.right.emits_unmatched {
+            partners.push(Partner { row: None, time });
+        }
+        partners
     }
 
     /// Advances the stream time. Returns the unmatched records whose windows have closed, if the join type emits them, the earliest
     /// first.
     pub fn over(&mut self, time: i64) -> Vec<Joined<K::Value, L, R>> {
-        self.left.pass(time);
-        self.right.pass(time);
-        let (left_open, right_open) = (self.left_open(), self.right_open());
-        let mut pairs = Vec::new();
-        while self.join != Join::Inner
-            && let Some(due) = self.left.next_due(left_open)
-        {
-            if let (false, left) = due.value
-                && let Some(key) = K::read(due.key)
-            {
-                pairs.push(Joined { key, left: Some(left.clone()), right: None, time: due.time });
-            }
-        }
-        while self.join == Join::Outer
-            && let Some(due) = self.right.next_due(right_open)
-        {
-            if let (false, right) = due.value
-                && let Some(key) = K::read(due.key)
-            {
-                pairs.push(Joined { key, left: None, right: Some(right.clone()), time: due.time });
-            }
-        }
+        self.clock.observe(time);
+        let (left_open, right_open, mut pairs) = (self.left_open(), self.right_open(), Vec::new());
+        self.left.each_unmatched(left_open, |key, left, time| {
+            pairs.extend(K::read(key).map(|key| Joined { key, left: Some(left), right: None, time }));
+        });
+        self.right.each_unmatched(right_open, |key, right, time| {
+            pairs.extend(K::read(key).map(|key| Joined { key, left: None, right: Some(right), time }));
+        });
         pairs.sort_by_key(|pair| pair.time);
         pairs
     }
@@ -194,157 +209,28 @@ where
 
     /// Whether join partners of a record with this event time may have expired. It is unknown whether any existed.
     pub fn has_expired(&self, time: i64) -> bool {
-        time < self.left.now().saturating_sub(self.within.grace)
+        time < self.clock.now().saturating_sub(self.within.grace)
     }
 
     /// A lower bound on the times of the buffered left records.
     pub fn earliest_left(&self) -> i64 {
-        self.left.first_due(i64::MIN).unwrap_or(i64::MAX)
-    }
-
-    /// The watermark at which the first unmatched record is emitted, given the earliest record time of each side.
-    fn first_due(&self, left: Option<i64>, right: Option<i64>) -> Option<i64> {
-        let JoinWindow { before, after, grace } = self.within;
-        let left = left.filter(|_| self.join != Join::Inner).map(|time| time.saturating_add(after));
-        let right = right.filter(|_| self.join == Join::Outer).map(|time| time.saturating_add(before));
-        Some(left.into_iter().chain(right).min()?.saturating_add(grace).saturating_add(1))
+        self.left.buffer.first_time().unwrap_or(i64::MAX)
     }
 
     /// The earliest time of a left record that can still be matched.
     fn left_open(&self) -> i64 {
-        self.left.now().saturating_sub(self.within.grace).saturating_sub(self.within.after)
+        self.clock.now().saturating_sub(self.within.grace).saturating_sub(self.within.after)
     }
 
     fn right_open(&self) -> i64 {
-        self.right.now().saturating_sub(self.within.grace).saturating_sub(self.within.before)
-    }
-}
-
-/// The buffered records of a key in a time range. Marks them as matched.
-fn find_matches<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): (i64, i64)) -> Vec<(T, i64)> {
-    let mut alone = Vec::new();
-    let matches = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(sort_key, (is_matched, value), time)| {
-        if !is_matched {
-            alone.push(sort_key);
-        }
-        (value.clone(), time)
-    });
-    let matches = matches.collect();
-    for sort_key in alone {
-        let (_, value) = side.get(key, sort_key).expect("the record was found above").0.clone();
-        side.replace(key, sort_key, sort_key.0, Some((true, value)));
-    }
-    matches
-}
-
-/// Buffers a record after those with the same time.
-fn buffer_record<T: Encode + Decode + Clone>(
-    side: &mut Side<T>,
-    key: &[u8],
-    (time, first): (i64, u32),
-    value: (bool, T),
-) {
-    let last = side.last(key, (time, 0)..=(time, u32::MAX));
-    let number = last.map_or(first, |((_, number), ..)| number + 1);
-    side.replace(key, (time, number), time, Some(value));
-}
-
-impl<K, L, R> Store for StreamJoin<K, L, R>
-where
-    K: Key,
-    L: Encode + Decode + Clone + Send + Sync,
-    R: Encode + Decode + Clone + Send + Sync,
-{
-    fn keep(&mut self) {
-        let (left_open, right_open) = (self.left_open(), self.right_open());
-        while self.join == Join::Inner && self.left.next_due(left_open).is_some() {}
-        while self.join != Join::Outer && self.right.next_due(right_open).is_some() {}
-        self.left.keep();
-        self.right.keep();
-    }
-
-    fn undo(&mut self) {
-        self.left.undo();
-        self.right.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.left.changes(sink);
-        self.right.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.left.uncommitted(sink);
-        self.right.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.left.all(sink);
-        self.right.all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        let number = key.last_chunk().copied().map(u32::from_be_bytes).ok_or(IncompatibleState)?;
-        self.left.restore_clock(time);
-        self.right.restore_clock(time);
-        if number < RIGHT { self.left.restore(key, value, time) } else { self.right.restore(key, value, time) }
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.left.advance(watermark);
-        self.right.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.left.reset_clock(watermark);
-        self.right.reset_clock(watermark);
-    }
-
-    fn due(&self) -> Option<i64> {
-        self.first_due(self.left.first_due(i64::MIN), self.right.first_due(i64::MIN))
-    }
-
-    fn pending(&self) -> Option<i64> {
-        let left = (self.join != Join::Inner).then(|| self.left.first_due_of(|(is_matched, _)| !is_matched));
-        let right = (self.join == Join::Outer).then(|| self.right.first_due_of(|(is_matched, _)| !is_matched));
-        self.first_due(left.flatten(), right.flatten())
-    }
-
-    fn now(&self) -> Option<i64> {
-        Some(self.left.now())
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.left.limit(entries).min(self.right.limit(entries))
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.left.attach_shared(disk.section(b"left"), 2)?;
-        self.right.attach_shared(disk.section(b"right"), 2)
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>() + size_of::<u32>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.left.checkpoint();
-        self.right.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.left.len() + self.right.len()
+        self.clock.now().saturating_sub(self.within.grace).saturating_sub(self.within.before)
     }
 }
 
 impl<K, L, R> fmt::Debug for StreamJoin<K, L, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = f.debug_struct("StreamJoin");
-        fields.field("left", &self.left).field("right", &self.right).finish_non_exhaustive()
+        fields.field("left", &self.left.buffer.len()).field("right", &self.right.buffer.len()).finish_non_exhaustive()
     }
 }
 
@@ -352,6 +238,8 @@ impl<K, L, R> fmt::Debug for StreamJoin<K, L, R> {
 mod tests {
     use super::*;
     use crate::schema::format::Utf8;
+    use crate::streams::state::disk::tests::{commit, restore};
+    use crate::streams::state::store::Store;
 
     type Letters = StreamJoin<Utf8, String, String>;
 
@@ -430,5 +318,41 @@ mod tests {
         assert_eq!(left(&mut pairs, "a", 84, "x"), found(&[("ax-", 84)]));
         assert_eq!(left(&mut pairs, "a", 85, "x"), []);
         assert_eq!(pairs.len(), 2);
+    }
+
+    #[test]
+    fn an_inner_join_logs_a_row_once_and_only_if_it_outlives_its_commit() {
+        let (mut pairs, mut log) =
+            (Letters::new(1, JoinWindow { before: 0, after: 100, grace: 0 }, Join::Inner), Vec::new());
+        pairs.advance(5);
+        left(&mut pairs, "a", 5, "x");
+        commit(&mut pairs, &mut log);
+        assert_eq!(right(&mut pairs, "a", 6, "y"), found(&[("axy", 6)]));
+        pairs.advance(7);
+        pairs.keep();
+        commit(&mut pairs, &mut log);
+        assert_eq!((log.len(), pairs.len()), (1, 1));
+    }
+
+    #[test]
+    fn the_changelog_has_format_1() {
+        let record = |key: &[u8], value: &[u8]| (key.to_vec(), Some(value.to_vec()), 9);
+        let records = [
+            record(b"a\0\0\0\0\0\0\0\x09\0\0\0\0", b"\0\0\0\x01\0\0\x02x"),
+            record(b"b\0\0\0\0\0\0\0\x07\x80\0\0\0", b"\0\0\0\x01\x04\0\x02y"),
+        ];
+        let (mut pairs, mut log) = (Letters::new(1, WITHIN, Join::Outer), Vec::new());
+        left(&mut pairs, "a", 9, "x");
+        right(&mut pairs, "b", 7, "y");
+        commit(&mut pairs, &mut log);
+        assert_eq!(log, records);
+
+        // A row that is matched while the join is an inner join is not emitted alone after another change of its kind.
+        let (mut inner, mut outer) = (Letters::new(1, WITHIN, Join::Inner), Letters::new(1, WITHIN, Join::Outer));
+        restore(&mut inner, &log);
+        assert_eq!(right(&mut inner, "a", 9, "z"), found(&[("axz", 9)]));
+        commit(&mut inner, &mut log);
+        restore(&mut outer, &log);
+        assert_eq!(text(outer.over(100).into_iter()), found(&[("b-y", 7)]));
     }
 }

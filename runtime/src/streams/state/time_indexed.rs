@@ -1,4 +1,4 @@
-//! A store with several values per key: sessions, versions, or the records buffered for a join.
+//! A store with several values per key: sessions, sliding windows or versions.
 //!
 //! Each value has a sort key, which orders it within its key, and a due time. An index of the due times finds expired
 //! values without a scan. The store's clock is its stream time. Like
@@ -20,10 +20,9 @@ use std::fmt;
 use topology_codec::{Decode, Encode};
 
 use super::clock::Clock;
-use super::disk::Disk;
 use super::interner::{KeyId, KeyInterner};
 use super::ordered::OrderedEntries;
-use super::store::{IncompatibleState, StateFingerprint, UNLIMITED};
+use super::store::{StateFingerprint, UNLIMITED};
 use backing::Backing;
 pub(crate) use sort_key::SortKey;
 pub(crate) use store::undated;
@@ -115,16 +114,6 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             key: Vec::new(),
             value: Vec::new(),
         }
-    }
-
-    /// As [`Store::attach`](super::store::Store::attach), for one of `sharers` stores that share a cache budget.
-    pub(crate) fn attach_shared(&mut self, disk: Disk, sharers: usize) -> Result<(), IncompatibleState> {
-        let (len, time): (i64, i64) = disk.summary(self.fingerprint)?.unwrap_or((0, i64::MIN));
-        self.len = len.try_into().map_err(|_| IncompatibleState)?;
-        self.restore_clock(time);
-        // A restore from the changelog would check the type of the values.
-        let first = self.backing.insert(Box::new(Backing::new(disk, sharers))).all().next();
-        first.map_or(Ok(()), |(.., record)| self.decode(&record).map(drop).ok_or(IncompatibleState))
     }
 
     pub(crate) fn fingerprint(&self) -> StateFingerprint {

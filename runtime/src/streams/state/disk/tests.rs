@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use super::budget::Budget;
 use super::checkpoint::LocalStore;
 use super::directory::StateDirectory;
+use super::{CHECKPOINT, Disk, Tree};
 use crate::stream::Store;
 use crate::streams::state::changelog_reader::LogExtent;
 use crate::streams::state::snapshot::ChangelogPosition;
@@ -36,6 +37,12 @@ impl TempDirectory {
 
     pub(crate) fn directory(&self) -> &StateDirectory {
         &self.1
+    }
+
+    /// A section of a new tree.
+    pub(crate) fn disk(&self) -> Disk {
+        let lease = self.1.lease("store").expect("the directory is writable");
+        Disk::of(&Tree::open(lease, &self.1.budget, (&[CHECKPOINT], |_: &[u8]| false)).expect("it is new"))
     }
 
     /// Opens a store whose changelog has `end` records. Also returns the changelog offset of its checkpoint.

@@ -27,9 +27,8 @@ pub(super) struct Backing<P> {
     /// The cursor of `next_between` in `index`.
     pub(super) position: Option<Item>,
     headers: HashMap<Box<[u8]>, Header<P>>,
-    /// The estimated size of the cache, and the number of stores that share its budget.
+    /// The estimated size of the cache.
     pub(super) cached_bytes: usize,
-    sharers: usize,
 }
 
 /// The sort keys that a key has on disk, or only their number.
@@ -43,13 +42,13 @@ enum Header<P> {
 pub(super) type Candidates<P> = Box<dyn DoubleEndedIterator<Item = (P, Option<Slice>)>>;
 
 impl<P: SortKey> Backing<P> {
-    pub(super) fn new(store: Disk, sharers: usize) -> Self {
+    pub(super) fn new(store: Disk) -> Self {
         let (entries, index) = (store.section(&[ENTRIES]), TimeIndex::on(&store));
-        Self { store, entries, index, position: None, headers: HashMap::new(), cached_bytes: 0, sharers }
+        Self { store, entries, index, position: None, headers: HashMap::new(), cached_bytes: 0 }
     }
 
     pub(super) fn is_cache_full(&self) -> bool {
-        self.cached_bytes > self.store.cache_limit() / self.sharers
+        self.cached_bytes > self.store.cache_limit()
     }
 
     pub(super) fn empty_cache(&mut self) {

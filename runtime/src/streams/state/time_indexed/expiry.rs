@@ -30,24 +30,6 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         first.map(|(due, ..)| *due)
     }
 
-    /// As [`first_due`](Self::first_due), for the values that match `is_wanted`.
-    pub(crate) fn first_due_of(&self, is_wanted: fn(&V) -> bool) -> Option<i64> {
-        const MAX_SEARCH: usize = 1000;
-        if let Some(backing) = &self.backing {
-            let matches = |full_key: &[u8]| {
-                split(full_key).is_some_and(|(key, sort_key)| self.has_matching(key, sort_key, is_wanted))
-            };
-            let mut all = backing.index.iter().enumerate();
-            return all.find(|(seen, (_, full_key))| *seen == MAX_SEARCH || matches(full_key)).map(|(_, (due, _))| due);
-        }
-        let value = |key_id: KeyId, sort_key: P| self.entries.get((key_id, sort_key))?.value.as_ref();
-        let mut all = self.order.iter().enumerate();
-        let first = all.find(|(seen, (_, key_id, sort_key))| {
-            *seen == MAX_SEARCH || value(*key_id, *sort_key).is_some_and(is_wanted)
-        });
-        first.map(|(_, (due, ..))| *due)
-    }
-
     /// Removes and returns the next value that is due before `horizon`.
     pub(crate) fn next_due(&mut self, horizon: i64) -> Option<Due<'_, P, V>> {
         while let Some((due, id, time)) = self.pop(|due| due < horizon) {

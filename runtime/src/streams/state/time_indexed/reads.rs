@@ -57,15 +57,6 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         all.into_iter().for_each(|(sort_key, (value, time))| visit(sort_key, value, time));
     }
 
-    /// Whether the entry has a value that `is_wanted` accepts. Does not cache the entry.
-    pub(super) fn has_matching(&self, key: &[u8], sort_key: P, is_wanted: fn(&V) -> bool) -> bool {
-        if let Some(entry) = self.cached(key, sort_key) {
-            return entry.value.as_ref().is_some_and(is_wanted);
-        }
-        let record = self.backing.as_ref().and_then(|backing| backing.get(key, sort_key));
-        record.and_then(|record| self.decode(&record)).is_some_and(|(value, _)| is_wanted(&value))
-    }
-
     /// Visits the key, the sort key and the timestamp of every value.
     pub(crate) fn each(&self, mut visit: impl FnMut(&[u8], P, i64)) {
         for (key_id, sort_key, entry) in self.entries.all().filter(|(.., entry)| entry.value.is_some()) {

@@ -2,7 +2,7 @@
 
 use topology_codec::{Cursor, Decode, Encode};
 
-use super::{Entry, KeyId, SortKey, TimeIndexedStore, UndoEntry, entry};
+use super::{Backing, Entry, KeyId, SortKey, TimeIndexedStore, UndoEntry, entry};
 use crate::streams::state::disk::{self, Disk};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
@@ -147,7 +147,12 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
     }
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.attach_shared(disk, 1)
+        let (len, time): (i64, i64) = disk.summary(self.fingerprint)?.unwrap_or((0, i64::MIN));
+        self.len = len.try_into().map_err(|_| IncompatibleState)?;
+        self.restore_clock(time);
+        // A restore from the changelog would check the type of the values.
+        let first = self.backing.insert(Box::new(Backing::new(disk))).all().next();
+        first.map_or(Ok(()), |(.., record)| self.decode(&record).map(drop).ok_or(IncompatibleState))
     }
 
     fn checkpoint(&mut self) {

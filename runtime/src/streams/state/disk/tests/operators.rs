@@ -190,7 +190,8 @@ fn sliding_windows_on_disk_equal_those_in_memory() {
 #[test]
 fn a_join_on_disk_equals_one_in_memory() {
     let apply = |join: &mut StreamJoin<Utf8, i64, i64>, key: &str, time, number| {
-        text(if number % 4 == 0 { join.left(key, time, number) } else { join.right(key, time, number) })
+        let pairs = if number % 4 == 0 { join.left(key, time, number) } else { join.right(key, time, number) };
+        [text(pairs), text(join.due()), text(join.pending())].concat()
     };
     compare("join", || StreamJoin::new(1, JoinWindow { before: 5, after: 15, grace: 40 }, Join::Outer), apply, no_rows);
 }

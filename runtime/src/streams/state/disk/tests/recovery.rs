@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use super::{TOPIC, TempDirectory, at, commit, files, rng};
 use crate::schema::format::Utf8;
-use crate::stream::{Deduplicate, Store, Table};
+use crate::stream::{Deduplicate, Join, JoinWindow, Store, StreamJoin, Table};
 use crate::streams::state::changelog_reader::LogExtent;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::checkpoint::LocalStore;
@@ -99,10 +99,12 @@ fn a_checkpoint_of_another_changelog_or_flow_is_not_used() {
             LocalStore::open(&folder.1, "store", Some(&other), &mut table).expect("it starts empty");
         assert_eq!((position, table.len(), table.get("1")), (None, 0, None));
     }
-    let others: [Box<dyn Store>; 3] = [
+    let others: [Box<dyn Store>; 4] = [
         Box::new(Table::<Utf8, i64>::new(2)),
         Box::new(Table::<Utf8, (i64, i64)>::new(1)),
         Box::new(Deduplicate::<Utf8>::new(1, 1)),
+        // As in the files of format 1 of a join, its sections are missing.
+        Box::new(StreamJoin::<Utf8, i64, i64>::new(1, JoinWindow { before: 0, after: 0, grace: 0 }, Join::Inner)),
     ];
     for mut other in others {
         drop(filled(&folder, 100));
