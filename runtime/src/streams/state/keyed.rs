@@ -254,10 +254,11 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         }
     }
 
-    /// Loads a key from the disk, unless it is cached.
+    /// Loads a key from the disk, unless it is cached, or all keys are.
     #[inline]
     fn fetch(&mut self, key: &[u8]) {
         if let Some(backing) = &mut self.backing
+            && backing.uncached > 0
             && !self.cache.has(key)
             && let Some(record) = backing.entries.get(&backing.entries.name(key))
         {
