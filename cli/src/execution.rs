@@ -39,6 +39,21 @@ pub(crate) fn confirm_and_apply(
     execution: &ExecutionArgs,
     terminal: Terminal,
 ) -> Result<ExitStatus, Failure> {
+    if confirm(work, target, confirmation, execution, terminal)? {
+        apply_and_report(work, execution, terminal)
+    } else {
+        Ok(ExitStatus::Clean)
+    }
+}
+
+/// Shows a plan, and returns whether to apply it.
+pub(crate) fn confirm(
+    work: &PlannedRun<'_>,
+    target: &Target,
+    confirmation: Confirmation,
+    execution: &ExecutionArgs,
+    terminal: Terminal,
+) -> Result<bool, Failure> {
     let (plan, invocation) = (work.plan, work.run.as_ref().map(|(invocation, _)| invocation));
     if execution.format == Format::Human {
         planning::show(plan, Format::Human, terminal);
@@ -63,8 +78,19 @@ pub(crate) fn confirm_and_apply(
         )?
     {
         terminal.report("nothing was changed");
-        return Ok(ExitStatus::Clean);
+        return Ok(false);
     }
+    Ok(true)
+}
+
+/// Applies a confirmed plan, and reports the result.
+pub(crate) fn apply_and_report(
+    work: &PlannedRun<'_>,
+    execution: &ExecutionArgs,
+    terminal: Terminal,
+) -> Result<ExitStatus, Failure> {
+    let plan = work.plan;
+    let is_release = work.run.as_ref().is_some_and(|(invocation, _)| invocation.purpose == Purpose::Release);
     let parallelism = Parallelism::new(usize::from(execution.parallelism));
     let report = interrupt::block_on(execute(work, parallelism, terminal));
     let report = report.map_err(|failure| copying::with_reassignment_hint(plan, failure))?;

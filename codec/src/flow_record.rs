@@ -12,6 +12,8 @@
 //! * `conflict`: compares a flow with earlier ones.
 //! * `repeat`: finds records that would reach a store twice.
 //! * `replaced`: marks the offsets from which a rollback would repeat records.
+//! * `refusal`: marks the offsets of a flow whose service cannot see its conflict.
+//! * `unrecorded`: makes a new path wait until the stores downstream have recorded it.
 //! * `history`: finds the earlier flows among the offsets and records of a cluster.
 //! * `search`: finds the last record in a changelog.
 
@@ -20,6 +22,8 @@ mod graph;
 mod conflict;
 mod repeat;
 mod replaced;
+mod refusal;
+mod unrecorded;
 mod history;
 mod search;
 
@@ -28,9 +32,11 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use conflict::Conflict;
 pub use graph::TopicGraph;
 pub use history::{Continuation, History};
+pub use refusal::Refusal;
 pub use repeat::Repeat;
 pub use replaced::{GroupInput, Replaced};
 pub use search::TailSearch;
+pub use unrecorded::Unrecorded;
 
 use crate::offset_metadata::PendingResults;
 #[cfg(feature = "admin")]
@@ -83,6 +89,8 @@ pub struct FlowRecord {
     pub former_links: BTreeSet<Link>,
     /// Those of its links that [repeat](Repeat) records unless their group starts after them.
     pub repeating_links: BTreeSet<Link>,
+    /// Whether a replay wrote the record while one of its links was [unrecorded](Unrecorded).
+    pub is_waiting: bool,
     /// The holders that were removed together with their sink, each with the time of the removal.
     pub removed_holders: BTreeMap<(String, String), i64>,
     /// The groups that were reset after the changelog was abandoned, and may therefore ignore this record.
@@ -120,6 +128,8 @@ impl FlowRecord {
         match conflict {
             Conflict::Repeated(repeat) => repeat.remedy(self),
             Conflict::Replaced(replaced) => replaced.remedy(self),
+            Conflict::Refused { topic, refusal } => refusal.remedy(self, topic),
+            Conflict::Unrecorded(unrecorded) => unrecorded.remedy(),
             _ => self.pending().remedy(),
         }
     }
@@ -130,6 +140,19 @@ impl FlowRecord {
         let replay =
             if self.changelogs.is_empty() { String::new() } else { format!(" and `topology replay {service}`") };
         format!("run `topology offsets reset {service} --topic {topic} --to latest`{replay} before the new flow starts")
+    }
+
+    /// The sinks that it derives from a topic on the cluster; `None` if that topic is not a source.
+    pub fn sinks_from(&self, name: &str) -> Option<BTreeSet<String>> {
+        let source = self.sources.iter().find(|source| self.is_named(name, source))?;
+        let outputs = self.own_links().filter(|link| link.input == *source).map(|link| &link.output);
+        Some(outputs.filter(|output| self.sinks.contains(*output)).cloned().collect())
+    }
+
+    /// Whether `name` on the cluster is a declared topic, which has no prefix if it is external.
+    fn is_named(&self, name: &str, topic: &str) -> bool {
+        let is_topic = |name: &str| name == topic || self.renames.get(name).is_some_and(|current| current == topic);
+        is_topic(name) || name.strip_prefix(&self.prefix).is_some_and(is_topic)
     }
 
     /// Whether `other` was recorded for the same manifest and environment.

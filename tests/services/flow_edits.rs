@@ -3,6 +3,7 @@
 //!
 //! No service is built here. A [`stand_in`] runs each processor with the flow record from its generated code.
 
+mod acls;
 mod leftovers;
 pub(crate) mod stand_in;
 
@@ -20,6 +21,7 @@ use topology_tests::poll;
 use crate::admin::{self, Servers as _};
 use crate::checkpoints;
 use crate::process::{ROLE, Service};
+pub(crate) use acls::{a_plan_without_read_refuses_only_a_path_with_records, apply_marks_the_conflicts_that_acls_hide};
 pub(crate) use leftovers::{
     a_refusal_names_the_deletion_of_a_leftover_changelog, a_replay_after_a_recreated_source_requires_confirmation,
     a_stage_whose_changelog_was_deleted_returns_with_empty_state, an_accepted_removal_outlives_the_offsets,
@@ -52,6 +54,8 @@ enum Remedy {
 struct Shop {
     folder: TempDir,
     cluster: Cluster,
+    /// Whether the services log in, and have only their derived ACLs.
+    has_acls: bool,
 }
 
 /// A processor with one stage, `middle`, between a source and a sink.
@@ -68,8 +72,12 @@ fn with((name, declaration): Declaration, lines: &str) -> Declaration {
 impl Shop {
     /// Deploys these processors, and lets each process a record.
     fn after(processors: &[Declaration]) -> Self {
+        Self::on(admin::cluster(), processors)
+    }
+
+    fn on(cluster: Cluster, processors: &[Declaration]) -> Self {
         let folder = tempfile::tempdir().expect("a temporary directory can be created");
-        let shop = Self { folder, cluster: admin::cluster() };
+        let shop = Self { folder, has_acls: !cluster.bootstrap_servers_of(acls::LISTENER).is_empty(), cluster };
         shop.git(&["init", "--quiet"]);
         shop.deploy(processors);
         shop
@@ -98,6 +106,7 @@ impl Shop {
         for (name, declaration) in processors {
             write!(manifest, "  {name}:\n{allow}{declaration}").ok();
         }
+        manifest.push_str(if self.has_acls { acls::ACCESS } else { "" });
         fs::write(self.folder.path().join("topology.yaml"), manifest).expect("the manifest is writable");
         if allow.is_empty() {
             self.run(&["generate"]).expect_code(0);
@@ -124,7 +133,11 @@ impl Shop {
     fn start(&self, name: &str, arguments: &[&str]) -> Service {
         let program = std::env::current_exe().expect("the test has an executable");
         let variables = [(ROLE, stand_in::ROLE), (stand_in::FLOW, &self.flow_record(name))];
-        Service::start_command(Command::new(program).args(arguments), &self.cluster, &variables)
+        let mut command = Command::new(program);
+        if self.has_acls {
+            return self.start_with_login(name, command.args(arguments), &variables);
+        }
+        Service::start_command(command.args(arguments), &self.cluster, &variables)
     }
 
     /// Writes one record for each of the first `keys` keys.
@@ -175,7 +188,7 @@ impl Shop {
         }
         self.declare(processors, ALLOW);
         self.run(&["apply", "--yes"]).expect_code(0);
-        self.expect_exit(name, &[reason, &command]);
+        self.expect_exit(name, &[if self.has_acls { "has marked its offsets" } else { reason }, &command]);
         match remedy {
             Remedy::Replay => {
                 let mut replay = self.start(name, &["admin", "replay"]);
@@ -188,7 +201,20 @@ impl Shop {
         }
         self.declare(processors, "");
         self.run(&["plan"]).expect_code(0);
+        if matches!(remedy, Remedy::Skip(_)) && name != "p" {
+            self.process_record_beside(name, "p");
+        } else {
+            self.process_record(name);
+        }
+    }
+
+    /// Like `process_record`, while a processor downstream is deployed too.
+    #[track_caller]
+    fn process_record_beside(&self, name: &str, downstream: &str) {
+        let downstream = self.start(downstream, &[]);
         self.process_record(name);
+        downstream.wait_ready();
+        downstream.stop();
     }
 
     /// Checks that a processor refuses to start, with these parts in its output.
@@ -297,6 +323,12 @@ pub(crate) fn an_upstream_processor_cannot_write_counted_records_again() {
     assert_eq!(shop.last_count(), 5);
     // A rollback would continue before the record that the new group has copied.
     shop.declare(&old, "");
+    // Only a reset removes the mark, whether or not the manifest has the group.
+    shop.run(&["offsets", "export", "q", "--file", "offsets.json"]).expect_code(0);
+    shop.run(&["offsets", "skip", "q", "a:0:1"]).expect_code(0);
+    shop.declare(&new, "");
+    shop.run(&["offsets", "import", "shop-q", "--file", "offsets.json"]).expect_code(0);
+    shop.declare(&old, "");
     shop.expect_refusal_on_cluster(&old, ("q", "group `fresh` has continued"), &Remedy::Skip("a"));
     shop.process_record("p");
     assert_eq!(shop.last_count(), 7);
@@ -311,7 +343,33 @@ pub(crate) fn a_count_that_starts_at_the_end_of_a_copy_needs_offsets() {
     assert_eq!(shop.last_count(), 2);
 }
 
-/// The count has no sink, and is never redeployed.
+pub(crate) fn a_new_path_waits_until_the_store_has_recorded_it() {
+    let [first, other, copy] = ["a", "b", "z"].map(|source| {
+        [processor("r", "b", COPY, "z"), processor("q", source, COPY, "y"), processor("p", "y", COUNT, "x")]
+    });
+    let shop = Shop::after(&first);
+    shop.declare(&other, "");
+    let writer = shop.start("q", &[]);
+    writer.wait_for("deploy `p` with the same manifest", 1);
+    let store = shop.start("p", &[]);
+    writer.wait_ready();
+    writer.stop();
+    store.stop();
+    shop.declare(&copy, "");
+    shop.expect_refusal_on_cluster(&copy, ("q", "repeats records of `b`"), &Remedy::Skip("z"));
+}
+
+pub(crate) fn a_sink_cannot_move_to_a_group_that_already_reads_its_source() {
+    let (copier, count) = (processor("r", "a", COPY, "y"), processor("p", "z", COUNT, "x"));
+    let shop = Shop::after(&[processor("q", "a", COPY, "z"), copier.clone(), count.clone()]);
+    let new = [with(copier, "      again: { from: all, sink: z }\n"), count];
+    shop.declare(&new, "");
+    shop.process_record("p");
+    shop.expect_refusal(&new, ("r", "where any lag repeats"), &Remedy::Skip("a"));
+    shop.run(&["plan"]).expect_code(0);
+}
+
+/// The count has no sink.
 pub(crate) fn an_upstream_processor_cannot_switch_back_and_forth_between_copies() {
     let count = (
         "p",
@@ -329,5 +387,5 @@ pub(crate) fn an_upstream_processor_cannot_switch_back_and_forth_between_copies(
     shop.declare(&new, "");
     shop.expect_exit("q", &["has continued its path from topic `a`"]);
     shop.run(&["offsets", "reset", "q", "--topic", "b", "--to", "+0"]).expect_code(0);
-    shop.process_record("q");
+    shop.process_record_beside("q", "p");
 }

@@ -171,6 +171,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_count_that_starts_at_the_end_of_a_copy_needs_offsets,
         an_upstream_processor_cannot_switch_back_and_forth_between_copies,
         a_refusal_names_the_deletion_of_a_leftover_changelog,
+        a_new_path_waits_until_the_store_has_recorded_it,
+        a_sink_cannot_move_to_a_group_that_already_reads_its_source,
+        apply_marks_the_conflicts_that_acls_hide,
+        a_plan_without_read_refuses_only_a_path_with_records,
     }
     evolution as "evolution::" {
         a_rolling_upgrade_converts_state_on_apache_kafka,

@@ -4,14 +4,14 @@ use std::path::Path;
 
 use operate::internal::invocation::invocation;
 use operate::internal::passwords;
-use operate::internal::plan::{self, PlanInputs};
+use operate::internal::plan::{self, PlanInputs, RefusalMarks};
 use operate::plan::PlanReport;
 use provision::claims::Deletion;
 use provision::{Plan, Purpose};
 
 use crate::args::{ApplyArgs, Global};
 use crate::command::Scope;
-use crate::execution::{Confirmation, PlannedRun, confirm_and_apply};
+use crate::execution::{Confirmation, PlannedRun, apply_and_report, confirm};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::{planning, target, unresponsive};
@@ -36,8 +36,9 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
             .delete
             .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: false }),
     };
-    let PlanReport { plan, desired, observed, .. } =
-        unresponsive::block_on(&connection, terminal, request.plan(&connection))?;
+    let report = unresponsive::block_on(&connection, terminal, request.plan(&connection))?;
+    let marks = RefusalMarks::of(&report);
+    let PlanReport { plan, desired, observed, .. } = report;
     plan::refuse_conflicts(topology, &plan)?;
     let plan = if let Some(saved) = &saved {
         plan::remaining_steps(saved, plan.placed_as(saved))?
@@ -57,7 +58,17 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
     let run = Some((invocation(topology, purpose), PlanInputs::Compare(&request, &desired)));
     let work = PlannedRun { plan: &plan, connection: &connection, run };
-    confirm_and_apply(&work, &target, confirmation, &args.execution, terminal)
+    if !confirm(&work, &target, confirmation, &args.execution, terminal)? {
+        return Ok(ExitStatus::Clean);
+    }
+    marks.commit(&connection)?;
+    let status = apply_and_report(&work, &args.execution, terminal);
+    marks.commit(&connection)?;
+    for processor in marks.processors() {
+        terminal
+            .step("Marked", &format!("the offsets of `{processor}`, which will not start until the remedy is applied"));
+    }
+    status
 }
 
 fn load(path: &Path) -> Result<Plan, Failure> {

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{FlowRecord, Repeat, Replaced, TopicGraph};
+use super::{FlowRecord, Refusal, Repeat, Replaced, TopicGraph, Unrecorded};
 use crate::offset_metadata::{PendingResults, RetiredChangelogs, rows_of};
 #[cfg(feature = "admin")]
 use crate::state_identity::StateIdentity;
@@ -29,6 +29,15 @@ pub enum Conflict {
     Repeated(Repeat),
     /// It would continue from offsets after which another path has delivered the records.
     Replaced(Replaced),
+    /// It must wait for another processor. A service does so instead of refusing to start.
+    Unrecorded(Unrecorded),
+    /// `apply` has found a conflict, and has marked its offsets.
+    Refused {
+        /// The source with the mark.
+        topic: String,
+        /// The kind of that conflict.
+        refusal: Refusal,
+    },
     /// This changelog belongs to a stage that was removed and has returned.
     Outdated(String),
     /// A store was removed, and the offsets have expired. Its changelog may have the only copy of some of them.
@@ -122,17 +131,22 @@ impl FlowRecord {
 }
 
 impl Conflict {
-    /// Whether the service refuses. It ignores `allow`, so it accepts a possible repeat that no command would clear.
-    pub fn stops_service(&self) -> bool {
-        !matches!(self, Self::Repeated(Repeat { is_certain: false, lacks_offsets: false, .. }))
-    }
-
     /// What the processor would do if it started, as a predicate.
     pub fn consequence(&self) -> &'static str {
-        if matches!(self, Self::Repeated(_) | Self::Replaced(_)) {
-            "would process records twice"
-        } else {
-            "would lose results"
+        match self.kind() {
+            Refusal::Loss => "would lose results",
+            Refusal::Repeat => "would process records twice",
+            Refusal::Unrecorded => "has a new path to a state store",
+        }
+    }
+
+    /// The kind of this conflict.
+    pub fn kind(&self) -> Refusal {
+        match self {
+            Self::Repeated(_) | Self::Replaced(_) => Refusal::Repeat,
+            Self::Unrecorded(_) => Refusal::Unrecorded,
+            Self::Refused { refusal, .. } => *refusal,
+            _ => Refusal::Loss,
         }
     }
 }
@@ -144,6 +158,11 @@ impl fmt::Display for Conflict {
             Self::TakenOver { group, reason } => write!(f, "it takes over a sink of group `{group}`, and {reason}"),
             Self::Repeated(repeat) => repeat.fmt(f),
             Self::Replaced(replaced) => replaced.fmt(f),
+            Self::Unrecorded(unrecorded) => unrecorded.fmt(f),
+            Self::Refused { topic, .. } => write!(
+                f,
+                "`topology apply` has found that in the changelogs of other flows, and has marked its offsets in `{topic}`"
+            ),
             Self::Outdated(changelog) => f.write_str(&RetiredChangelogs::reason(changelog)),
             Self::LostCheckpoint => f.write_str(
                 "the flow no longer has a state store of its last checkpoint, and the group's offsets have expired or were reset",

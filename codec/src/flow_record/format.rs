@@ -22,6 +22,7 @@ impl FlowRecord {
         ];
         lines.extend((!self.prefix.is_empty()).then(|| format!("prefix {}", self.prefix)));
         lines.extend((self.started != 0).then(|| format!("started {}", self.started)));
+        lines.extend(self.is_waiting.then(|| "waiting true".to_owned()));
         for (keyword, names) in [
             ("source", &self.sources),
             ("sink", &self.sinks),
@@ -92,6 +93,7 @@ impl FlowRecord {
             "start" => self.starts_at_end = rest == "latest",
             "prefix" => self.prefix = rest,
             "started" => self.started = rest.parse().ok()?,
+            "waiting" => self.is_waiting = rest == "true",
             "source" => self.sources.extend([rest]),
             "sink" => self.sinks.extend([rest]),
             "changelog" => self.changelogs.extend([rest]),

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord, GroupInput, Link, Repeat, Replaced, TopicGraph};
+use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord, GroupInput, Link, Refusal, Repeat, Replaced, TopicGraph};
 use crate::offset_metadata::{CHANGELOGS_LABEL, MAX_CHANGELOG_IDS, hash, ids_after, sinks};
 
 /// How long a record lists a holder that was removed together with its sink: 7 days, in milliseconds. A processor that
@@ -37,6 +37,13 @@ pub struct Continuation {
     pub new_sources: BTreeSet<String>,
 }
 
+impl History {
+    /// The offsets without [placeholders](Refusal::is_placeholder).
+    pub fn committed(&self) -> impl Iterator<Item = &(String, String)> {
+        self.offsets.iter().filter(|(_, metadata)| !Refusal::is_placeholder(metadata))
+    }
+}
+
 impl FlowRecord {
     /// The names of its changelogs on the cluster.
     pub fn changelogs_on_cluster(&self) -> impl Iterator<Item = String> {
@@ -56,15 +63,11 @@ impl FlowRecord {
         if self.own_record(history).is_none() && self.may_have_abandoned_stores(history) {
             return true;
         }
+        let Some(earlier) = self.predecessor(history) else { return true };
         let may_repeat = |own: &Link| {
-            let is_new = self.own_record(history).map_or_else(
-                || self.metadata_in(&own.input, history).is_empty(),
-                |record| !own.is_in(&self.with_current_names(record).links),
-            );
-            is_new && self.links.iter().any(|link| link.input == own.output)
+            self.links.iter().any(|link| link.input == own.output) && !self.has_run(own, &earlier, history)
         };
-        self.own_links().any(may_repeat)
-            || self.predecessor(history).is_none_or(|earlier| !self.sinks.is_subset(&earlier.sinks))
+        earlier.is_waiting || self.own_links().any(may_repeat) || !self.sinks.is_subset(&earlier.sinks)
     }
 
     /// Compares this flow with the flows that have run before.
@@ -77,8 +80,14 @@ impl FlowRecord {
                 others.insert(&other.group, Self { removed_holders, ..other.clone() });
             }
         }
-        let written = others.values().flat_map(|reader| self.written_repeats(reader, history)).collect();
-        let mut conflicts = self.conflicts(earlier.as_ref(), &Vec::from_iter(others.values()), written);
+        let (is_new, earlier) = (earlier.is_none(), earlier.unwrap_or_default());
+        let readers = others.values().filter(|reader| {
+            let declared = history.declared.get(&reader.group);
+            !reader.reset_groups.contains(&reader.group)
+                && declared.map_or(history.declared.is_empty(), |flow| !flow.stage_sources.is_empty())
+        });
+        let written = readers.clone().flat_map(|reader| self.written_repeats(reader, &earlier, history)).collect();
+        let mut conflicts = self.conflicts((!is_new).then_some(&earlier), &Vec::from_iter(others.values()), written);
         conflicts.retain_mut(|conflict| {
             let Conflict::Repeated(repeat) = conflict else { return true };
             let offsets = self.metadata_in(&repeat.topic, history);
@@ -91,7 +100,13 @@ impl FlowRecord {
             Some(Conflict::Replaced(Replaced { topic: topic.clone(), successor }))
         }));
         conflicts.extend(self.store_conflict(history));
-        let earlier = earlier.unwrap_or_default();
+        let unrecorded =
+            readers.flat_map(|reader| self.unrecorded_by(reader, |link| self.has_run(link, &earlier, history)));
+        conflicts.extend(unrecorded.map(Conflict::Unrecorded));
+        // A mark only stands in for the conflicts that cannot be seen.
+        if conflicts.is_empty() {
+            conflicts.extend(self.refusal(history));
+        }
         let with_paths = self.with_paths_of(&earlier);
         let (mut removed_holders, read) = (earlier.removed_holders, &earlier.sources | &earlier.former_sources);
         let held = earlier.holders.into_iter().filter(|(topic, _)| earlier.sinks.contains(topic));
@@ -100,12 +115,49 @@ impl FlowRecord {
         let record = Self {
             // The order of the flows must not depend on the clocks of their hosts.
             started: history.now.max(earlier.started.saturating_add(1)),
+            is_waiting: conflicts.iter().any(|conflict| conflict.kind() == Refusal::Unrecorded),
             former_sources: &read - &self.sources,
             removed_holders: unexpired(&removed_holders, history.now),
             ..with_paths
         };
         let new_sources = if self.own_record(history).is_some() { &self.sources - &read } else { BTreeSet::new() };
         Continuation { conflicts, record, new_sources }
+    }
+
+    /// The sources to [mark](Refusal), so that a service that reads only its own changelogs refuses these conflicts too.
+    pub fn marks(&self, conflicts: &[Conflict], history: &History) -> Vec<(String, Refusal)> {
+        if conflicts.is_empty() {
+            return Vec::new();
+        }
+        let records =
+            self.changelogs_on_cluster().filter_map(|name| Some((name.clone(), history.records.get(&name)?.clone())));
+        let own = History {
+            offsets: history.offsets.clone(),
+            records: records.collect(),
+            now: history.now,
+            ..History::default()
+        };
+        let (seen, earlier) = (self.continue_from(&own).conflicts, self.predecessor(history).unwrap_or_default());
+        let mut marks = Vec::new();
+        for conflict in conflicts.iter().filter(|conflict| !seen.contains(conflict)) {
+            let applies = |topic: &&String| match conflict {
+                Conflict::Repeated(repeat) => repeat.topic == **topic,
+                Conflict::Unrecorded(it) => it.link.input == **topic && !self.has_run(&it.link, &earlier, history),
+                _ => true,
+            };
+            let topics = self.sources.iter().filter(applies).filter(|topic| !self.has_chosen_offsets(topic, history));
+            marks.extend(topics.map(|topic| (topic.clone(), conflict.kind())));
+        }
+        marks
+    }
+
+    /// The first source whose offsets `apply` has marked.
+    fn refusal(&self, history: &History) -> Option<Conflict> {
+        history.offsets.iter().find_map(|(name, metadata)| {
+            let refusal = Refusal::of(metadata)?;
+            let topic = self.sources.iter().find(|topic| self.is_named(name, topic))?.clone();
+            Some(Conflict::Refused { topic, refusal })
+        })
     }
 
     /// The inputs that this flow has no offsets in, and from which it would feed a store of `reader`. Each comes with the
@@ -134,46 +186,45 @@ impl FlowRecord {
     }
 
     /// The repeats that this flow would write for `reader`, from where its group would start.
-    fn written_repeats(&self, reader: &Self, history: &History) -> Vec<Repeat> {
-        let declared = history.declared.get(&reader.group);
-        if reader.reset_groups.contains(&reader.group) || (declared.is_none() && !history.declared.is_empty()) {
-            return Vec::new();
-        }
+    fn written_repeats(&self, reader: &Self, earlier: &Self, history: &History) -> Vec<Repeat> {
         let own = self.own_record(history).map(|own| self.with_current_names(own)).unwrap_or_default();
         let known = self.with_current_names(reader);
         let is_ahead = |repeat: &mut Repeat| {
             let Some(link) = repeat.link.as_ref().filter(|link| !link.is_in(&own.links)) else { return false };
-            let offsets = self.metadata_in(&link.input, history);
-            if offsets.is_empty() {
+            if self.metadata_in(&link.input, history).is_empty() {
                 return true;
             }
-            // A tool has chosen the offsets.
-            if !offsets.iter().all(|metadata| describes_flow(metadata)) {
-                return false;
-            }
             repeat.is_certain &= own.former_sources.contains(&link.input);
-            // The offsets are those of the new link, unless the group has read the topic for another purpose.
-            let lists_output = |metadata: &&str| {
-                sinks::listed_in(metadata).is_some_and(|list| list.contains(&hash(link.output.as_bytes())))
-            };
-            let is_other_purpose = if link.shares_offsets_with(&known.links) {
-                !offsets.iter().any(lists_output)
-            } else {
-                link.shares_offsets_with(&known.former_links)
-            };
-            repeat.is_certain || (is_other_purpose && !link.is_in(&known.links))
+            // The group has read the topic for another purpose, or before this link was removed.
+            repeat.is_certain || !self.has_run(link, earlier, history) || link.is_in(&known.former_links)
         };
-        let mut found = self.repeats_for(reader, declared);
+        let mut found = self.repeats_for(reader, history.declared.get(&reader.group));
         found.retain_mut(is_ahead);
+        found.retain(|repeat| !self.has_chosen_offsets(&repeat.topic, history));
         found
     }
 
-    /// The metadata of the group's offsets in a declared topic, which has no prefix if it is external.
+    /// Whether the last flow of this group had the link.
+    fn has_run(&self, link: &Link, earlier: &Self, history: &History) -> bool {
+        let lists = self.metadata_in(&link.input, history).into_iter().filter_map(sinks::reached_in);
+        link.is_in(&earlier.links) || self.is_listed(&link.output, &Vec::from_iter(lists))
+    }
+
+    /// Whether one of these lists of sinks has a topic, under any of its names.
+    fn is_listed(&self, topic: &String, lists: &[Vec<u32>]) -> bool {
+        let earlier_names = self.renames.iter().filter(|(_, current)| *current == topic).map(|(earlier, _)| earlier);
+        earlier_names.chain([topic]).any(|name| lists.iter().any(|list| list.contains(&hash(name.as_bytes()))))
+    }
+
+    /// Whether a tool has set the offsets in a topic, and no flow has committed any since.
+    fn has_chosen_offsets(&self, topic: &str, history: &History) -> bool {
+        let offsets = self.metadata_in(topic, history);
+        !offsets.is_empty() && !offsets.into_iter().any(describes_flow)
+    }
+
+    /// The metadata of the group's offsets in a declared topic.
     fn metadata_in<'h>(&self, topic: &str, history: &'h History) -> Vec<&'h str> {
-        let is_topic = |name: &str| name == topic || self.renames.get(name).is_some_and(|current| current == topic);
-        let offsets = history.offsets.iter();
-        let offsets =
-            offsets.filter(|(name, _)| is_topic(name) || name.strip_prefix(&self.prefix).is_some_and(is_topic));
+        let offsets = history.committed().filter(|(name, _)| self.is_named(name, topic));
         offsets.map(|(_, metadata)| metadata.as_str()).collect()
     }
 
@@ -186,15 +237,10 @@ impl FlowRecord {
         if let Some(record) = self.own_record(history).or_else(abandoned) {
             return Some(self.with_current_names(record));
         }
-        let lists: Vec<Vec<u32>> =
-            history.offsets.iter().filter_map(|(_, metadata)| sinks::listed_in(metadata)).collect();
-        let is_listed = |name: &String| lists.iter().any(|list| list.contains(&hash(name.as_bytes())));
-        let was_written = |sink: &&String| {
-            let mut earlier_names = self.renames.iter().filter(|(_, current)| current == sink);
-            lists.is_empty() || is_listed(sink) || earlier_names.any(|(earlier, _)| is_listed(earlier))
-        };
+        let lists: Vec<Vec<u32>> = history.committed().filter_map(|(_, metadata)| sinks::listed_in(metadata)).collect();
+        let was_written = |sink: &&String| lists.is_empty() || self.is_listed(sink, &lists);
         let sinks = self.sinks.iter().filter(was_written).cloned().collect();
-        (!history.offsets.is_empty()).then(|| Self { sinks, ..Self::default() })
+        history.committed().next().map(|_| Self { sinks, ..Self::default() })
     }
 
     fn relevant<'h>(&self, history: &'h History) -> impl Iterator<Item = &'h Self> {
@@ -210,13 +256,13 @@ impl FlowRecord {
     /// Whether every offset, if there is any, was committed with a store that this flow lacks.
     fn may_have_abandoned_stores(&self, history: &History) -> bool {
         let own: Vec<u32> = self.changelogs_on_cluster().map(|name| hash(name.as_bytes())).collect();
-        history.offsets.iter().all(|(_, metadata)| changelogs_in(metadata).any(|listed| !own.contains(&listed)))
+        history.committed().all(|(_, metadata)| changelogs_in(metadata).any(|listed| !own.contains(&listed)))
     }
 
     /// Finds a store that has missed records, or a removed store whose checkpoint is needed.
     fn store_conflict(&self, history: &History) -> Option<Conflict> {
         let last = self.own_record(history)?;
-        let offsets = history.offsets.iter().map(|(_, metadata)| metadata);
+        let offsets = history.committed().map(|(_, metadata)| metadata);
         let offsets: Vec<&String> = offsets.filter(|metadata| describes_flow(metadata)).collect();
         let is_current = |name: &String| {
             let may_list = |metadata: &&String| {

@@ -26,7 +26,7 @@ pub struct Repeat {
     /// Whether the step reads old records in any case. Otherwise it starts at the end or at the offsets of another
     /// stage, and repeats records only if some processor has lag, which no check can rule out.
     pub is_certain: bool,
-    /// Whether the group of the step is known to have no offsets in the topic.
+    /// Whether the group of the step has no offsets in the topic, as far as that is known.
     pub lacks_offsets: bool,
     /// The inputs over which the same records have come before, and which their groups no longer read.
     pub replaces: BTreeSet<GroupInput>,
@@ -36,7 +36,8 @@ impl FlowRecord {
     /// The repeats in this flow's own stores.
     pub(super) fn repeats_since(&self, earlier: &Self) -> Vec<Repeat> {
         let mut found = earlier.repeats(&self.stage_sources, &self.links);
-        for Repeat { topic, is_certain, .. } in found.iter_mut().filter(|repeat| repeat.link.is_none()) {
+        for Repeat { topic, is_certain, lacks_offsets, .. } in found.iter_mut().filter(|repeat| repeat.link.is_none()) {
+            *lacks_offsets = !earlier.sources.contains(topic);
             // `start: latest` does not apply to a topic in which the group has offsets.
             *is_certain &=
                 earlier.former_sources.contains(topic) || !(self.starts_at_end || earlier.sources.contains(topic));
@@ -150,7 +151,8 @@ impl Repeat {
             "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds the state \
              from `{topic}`"
         );
-        if self.is_certain {
+        // `offsets reset` keeps the metadata of a stateful processor, so it resolves nothing in a topic that has offsets.
+        if self.is_certain || !self.lacks_offsets {
             format!("{replay}. `topology processors reset {service}` does so too, but repeats earlier results")
         } else {
             format!(

@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use super::FlowRecord;
+use super::{FlowRecord, refusal};
 use crate::offset_metadata::CHANGELOGS_LABEL;
 
 /// Precedes the topic and the group of the new path, at the end of the metadata. The number is the format version.
@@ -37,17 +37,17 @@ impl GroupInput {
 
     /// Marks metadata as replaced by this input. Metadata that no flow has committed stays as it is.
     pub fn mark(&self, metadata: &str) -> String {
-        let metadata = Self::unmark(metadata);
         if metadata.contains(CHANGELOGS_LABEL) {
-            format!("{metadata}{LABEL}{} {}", self.topic, self.group)
+            format!("{}{LABEL}{} {}", Self::unmark(metadata), self.topic, self.group)
         } else {
-            metadata
+            metadata.to_owned()
         }
     }
 
-    /// The metadata without a mark.
+    /// The metadata without this mark or a [refusal](super::Refusal).
     pub fn unmark(metadata: &str) -> String {
-        metadata.split_once(LABEL).map_or(metadata, |(other_parts, _)| other_parts).to_owned()
+        let parts = metadata.split_once(LABEL).or_else(|| metadata.split_once(refusal::LABEL));
+        parts.map_or(metadata, |(other_parts, _)| other_parts).to_owned()
     }
 }
 

@@ -25,6 +25,8 @@ fn metadata(flow: &FlowRecord) -> String {
     let mut metadata = format!("{CHANGELOGS_LABEL}{}", ids.concat());
     if ids.is_empty() {
         sinks::append(&mut metadata, &flow.sinks);
+        let first = flow.sources.first().and_then(|source| flow.sinks_from(source));
+        sinks::append_reached(&mut metadata, &first.unwrap_or_default());
     }
     metadata
 }
@@ -40,15 +42,18 @@ fn after(flows: &[&FlowRecord]) -> History {
     history
 }
 
-/// The first conflict, if each offset in the first source has this metadata.
+/// The first conflict that waiting does not resolve, if each offset in the first source has this metadata.
 fn conflict(flow: &FlowRecord, history: &History, offsets: &[&str]) -> Option<Conflict> {
     let offset = |metadata: &&str| (flow.sources.first().cloned().unwrap_or_default(), (*metadata).to_owned());
     let history = History { offsets: offsets.iter().map(offset).collect(), ..history.clone() };
     let mut own = history.clone();
     own.records.retain(|name, _| !flow.is_other_changelog(name));
-    let [found, without_others] = [&history, &own].map(|history| flow.continue_from(history).conflicts);
-    let certain = |conflicts: &[Conflict]| conflicts.iter().filter(|conflict| conflict.stops_service()).count();
-    assert!(flow.needs_other_changelogs(&own) || certain(&found) == certain(&without_others));
+    let [found, without_others] = [&history, &own].map(|history| {
+        let mut conflicts = flow.continue_from(history).conflicts;
+        conflicts.retain(|conflict| !matches!(conflict, Conflict::Unrecorded(_)));
+        conflicts
+    });
+    assert!(flow.needs_other_changelogs(&own) || found == without_others);
     found.into_iter().next()
 }
 
@@ -73,7 +78,7 @@ fn among(group: &str, links: &[&str]) -> FlowRecord {
 
 #[test]
 fn format_1_stays_readable() {
-    let text = "flow 1\ntopology shop\nservice p\ngroup g\nstart latest\nprefix dev-\nstarted 5\nsource a\nsink x\n\
+    let text = "flow 1\ntopology shop\nservice p\ngroup g\nstart latest\nprefix dev-\nstarted 5\nwaiting true\nsource a\nsink x\n\
                 changelog g-s-changelog\nformer-source b\nreset q\nholder x stage `s`\nstage s a\nformer-stage s b\nrenamed old a\n\
                 deletions -s-changelog {\"a b\":1}\nremoved-holder 3 y stage `t`\nlink a x latest g\n\
                 former-link b x earliest g\nrepeating-link a x latest g";
@@ -89,6 +94,12 @@ fn format_1_stays_readable() {
         (GroupInput { group: "g".to_owned(), topic: "b".to_owned() }, format!("{metadata} replaced1=b g"));
     assert_eq!((successor.mark(&marked), GroupInput::unmark(&marked)), (marked.clone(), metadata));
     assert_eq!(GroupInput::successor_in(&marked), Some(successor));
+    let mut metadata = " changelogs1= sinks1=e40c292ce70c2de5".to_owned();
+    sinks::append_reached(&mut metadata, &["a".to_owned()].into());
+    let refused = Refusal::Repeat.mark(&Refusal::Loss.mark(&metadata));
+    assert_eq!(refused, " changelogs1= sinks1=e40c292ce70c2de5 reached1=e40c292c refused1=repeat");
+    assert_eq!((Refusal::of(&refused), GroupInput::unmark(&refused)), (Some(Refusal::Repeat), metadata));
+    assert!(Refusal::is_placeholder(" refused1=loss") && !Refusal::is_placeholder(&refused));
 }
 
 #[test]
@@ -180,8 +191,33 @@ fn a_writer_that_continues_from_other_offsets_may_repeat_records() {
     let (history, writer) = (after(&[&among("p", &old)]), among("r", &moved));
     assert_eq!(repeats(&writer, &history, &[&metadata(&among("r", &old))]), Some(false));
     assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
-    let (history, returned) = (after(&[&among("p", &old), &among("p", &moved)]), among("q", &old));
-    assert_eq!(repeats(&returned, &history, &[&metadata(&returned)]), Some(false));
+    let (mut history, returned) = (after(&[&among("p", &old), &among("p", &moved)]), among("q", &old));
+    // The record of the store does not show that the link has run, and an idle partition does not hide the edit.
+    assert_eq!(repeats(&writer, &history, &[&metadata(&among("r", &old)), ""]), Some(false));
+    history.offsets.push(("a".to_owned(), metadata(&returned)));
+    assert!(matches!(&returned.continue_from(&history).conflicts[..], [Conflict::Repeated(_)]));
+}
+
+#[test]
+fn a_writer_cannot_swap_the_sources_of_its_sinks() {
+    let (old, new) = (["a b copy", "a y q", "b z q", "z x p"], ["a b copy", "a z q", "b y q", "z x p"]);
+    let (history, writer) = (after(&[&among("p", &old), &among("p", &new)]), among("q", &new));
+    assert_eq!(repeats(&writer, &history, &[&metadata(&among("q", &old))]), Some(false));
+    assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
+}
+
+#[test]
+fn a_stateful_writer_still_waits_after_a_replay() {
+    let lines = |source| {
+        format!("source {source};sink z;changelog q-s-changelog;link {source} z earliest q;link z x earliest p")
+    };
+    let (old, new) = (flow("q", &lines("a")), flow("q", &lines("b")));
+    let mut history = after(&[&among("p", &["a z q", "z x p"]), &old, &new]);
+    assert!(new.needs_other_changelogs(&history));
+    assert!(matches!(&new.continue_from(&history).conflicts[..], [Conflict::Unrecorded(_)]));
+    history.records.insert("p-n-changelog".to_owned(), among("p", &["b z q", "z x p"]));
+    let started = new.continue_from(&history);
+    assert!(started.conflicts.is_empty() && !started.record.is_waiting);
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Lists the sinks of a stateless processor in its offset metadata.
 //!
 //! Such a processor has no changelog for a [flow record](crate::flow_record). The list tells a later flow which of its
-//! sinks are new, so that only then does it search the changelogs of other processors.
+//! sinks are new, so that only then does it search the changelogs of other processors. If the topic of an
+//! offset reaches only some sinks, a second list has those, so that a new path between existing topics is noticed too.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -10,6 +11,10 @@ use super::{CHANGELOGS_LABEL, hash};
 
 /// Precedes the [`hash`] of each declared name, at the end of the metadata. The number is the version of the format.
 pub(super) const SINKS_LABEL: &str = " sinks1=";
+/// Precedes the second list.
+const REACHED_LABEL: &str = " reached1=";
+/// The second list is omitted from longer metadata, because brokers accept 4096 bytes by default.
+const MAX_LENGTH: usize = 3600;
 /// A longer list is omitted, because it would not fit beside the retired changelogs.
 const MAX_SINKS: usize = 50;
 
@@ -20,7 +25,18 @@ pub fn append(metadata: &mut String, sinks: &BTreeSet<String>) {
     }
     // `CHANGELOGS_LABEL` marks the end of the instance address, which is empty for a stateless processor.
     metadata.push_str(if metadata.contains(CHANGELOGS_LABEL) { "" } else { CHANGELOGS_LABEL });
-    metadata.push_str(SINKS_LABEL);
+    write_list(metadata, SINKS_LABEL, sinks);
+}
+
+/// Appends the sinks that the topic of the offset reaches, after the list of all sinks.
+pub fn append_reached(metadata: &mut String, reached: &BTreeSet<String>) {
+    if metadata.len() <= MAX_LENGTH && listed_in(metadata).is_some_and(|all| all.len() > reached.len()) {
+        write_list(metadata, REACHED_LABEL, reached);
+    }
+}
+
+fn write_list(metadata: &mut String, label: &str, sinks: &BTreeSet<String>) {
+    metadata.push_str(label);
     for sink in sinks {
         write!(metadata, "{:08x}", hash(sink.as_bytes())).ok();
     }
@@ -28,6 +44,15 @@ pub fn append(metadata: &mut String, sinks: &BTreeSet<String>) {
 
 /// The hashes in the list; `None` if the metadata has no list.
 pub(crate) fn listed_in(metadata: &str) -> Option<Vec<u32>> {
-    let list = metadata.split_once(SINKS_LABEL)?.1.split(' ').next()?;
+    list_after(SINKS_LABEL, metadata)
+}
+
+/// The hashes of the sinks that the topic of the offset reaches.
+pub(crate) fn reached_in(metadata: &str) -> Option<Vec<u32>> {
+    list_after(REACHED_LABEL, metadata).or_else(|| listed_in(metadata))
+}
+
+fn list_after(label: &str, metadata: &str) -> Option<Vec<u32>> {
+    let list = metadata.split_once(label)?.1.split(' ').next()?;
     Some((0..list.len() / 8).filter_map(|at| u32::from_str_radix(list.get(at * 8..(at + 1) * 8)?, 16).ok()).collect())
 }

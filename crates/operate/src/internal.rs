@@ -32,5 +32,5 @@ pub mod plan {
     pub use crate::plan::compare::{blocked, compare, declared, goal, schema_findings};
     pub use crate::plan::inputs::PlanInputs;
     pub use crate::plan::saved::remaining_steps;
-    pub use crate::plan::state::{refuse_conflicts, refuse_unreadable_state};
+    pub use crate::plan::state::{RefusalMarks, refuse_conflicts, refuse_unreadable_state};
 }

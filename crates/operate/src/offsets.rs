@@ -23,8 +23,8 @@ use crate::failure::Failure;
 use crate::pause::ChangeOptions;
 
 pub use self::backup::OffsetBackup;
+pub(crate) use self::change::{Intent, change, commit};
 pub use self::change::{OffsetChange, PartitionChange};
-pub(crate) use self::change::{change, commit};
 pub use self::listing::{GroupOffsets, OffsetListing, PartitionOffsets, list};
 pub(crate) use self::replaced::ReplacedPaths;
 pub use self::selection::Selection;
@@ -40,7 +40,7 @@ pub fn reset(
     to: Point,
     options: ChangeOptions<'_>,
 ) -> Result<OffsetChange, Failure> {
-    change(context, name, options, |group| selection.resolve(context, group, to))
+    change(context, (name, Intent::Reset), options, |group| selection.resolve(context, group, to))
 }
 
 /// Skips a record, which must be the group's next one. Does nothing if the group is already past the record.
@@ -50,7 +50,7 @@ pub fn skip(
     record: &Place,
     options: ChangeOptions<'_>,
 ) -> Result<OffsetChange, Failure> {
-    change(context, name, options, |group| after(context, group, record))
+    change(context, (name, Intent::Move), options, |group| after(context, group, record))
 }
 
 fn after(context: &ClusterContext, group: &Group, record: &Place) -> Result<Offsets, Failure> {

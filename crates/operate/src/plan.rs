@@ -77,6 +77,7 @@ pub struct PlanReport {
     pub desired: Desired,
     /// The state of the cluster and the registry.
     pub observed: Observed,
+    marks: state::RefusalMarks,
 }
 
 impl<'a> PlanRequest<'a> {

@@ -54,7 +54,7 @@ pub fn rewind(
     from: Point,
     options: ChangeOptions<'_>,
 ) -> Result<OffsetChange, Failure> {
-    offsets::change(context, name, options, |group| {
+    offsets::change(context, (name, offsets::Intent::Move), options, |group| {
         let mut offsets = selection.resolve(context, group, from)?;
         offsets.retain(|partition, offset| *offset < group.positions[partition].next());
         Ok(offsets)

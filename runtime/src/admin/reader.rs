@@ -11,6 +11,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 use tokio::time::timeout;
+use topology_codec::flow_record::Refusal;
 
 use super::driver::error;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
@@ -128,9 +129,12 @@ impl MergingReader {
         let offsets = self.client.committed_offsets(partitions, REQUEST_TIMEOUT)?;
         // A failed offset fetch must not be mistaken for a missing commit.
         offsets.elements().iter().try_for_each(TopicPartitionListElem::error)?;
-        let committed = |topic, partition| match offsets.find_partition(topic, partition)?.offset() {
-            Offset::Offset(offset) => Some(offset),
-            _ => None,
+        let committed = |topic, partition| {
+            let found = offsets.find_partition(topic, partition)?;
+            match found.offset() {
+                Offset::Offset(offset) if !Refusal::is_placeholder(found.metadata()) => Some(offset),
+                _ => None,
+            }
         };
         let resume_offset = |topic, partition| {
             let recovered = recovered.iter().find(|offset| offset.topic == topic && offset.partition == partition);

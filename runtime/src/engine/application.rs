@@ -239,8 +239,8 @@ impl<R: Clone> Application<R> {
         metadata: &str,
         service: &Service,
     ) -> Result<Membership, ServiceError> {
-        let sinks = self.flow.as_ref().filter(|flow| flow.changelogs.is_empty()).map(|flow| flow.sinks.clone());
-        let offset_metadata = Arc::new(OffsetMetadata::new(metadata).with_sinks(sinks));
+        let inputs = self.inputs.iter().map(|schemas| schemas.topic);
+        let offset_metadata = Arc::new(OffsetMetadata::new(metadata).with_sinks(self.flow.as_ref(), inputs));
         let begin = |producer| {
             block_in_place(|| Transactions::begin(producer, service.shutdown(), Arc::clone(&offset_metadata)))
         };

@@ -46,7 +46,7 @@ impl FlowCheck {
         Self { declared, inputs, add_identities, checked: OnceLock::new() }
     }
 
-    /// Fails if the flow must not start. The inputs and the changelogs must exist.
+    /// Fails if the flow must not start, and waits while it has an unrecorded path. The inputs and the changelogs must exist.
     pub(crate) async fn admit(self: &Arc<Self>, service: &Service, group: &str) -> Result<(), ServiceError> {
         let config = for_bulk_reads(config::consumer_config(service, group));
         service.set_waiting_quietly(Need::Topics, "comparing the flow with the earlier flows");
@@ -58,8 +58,15 @@ impl FlowCheck {
             };
             let result = tokio::task::spawn_blocking(run).await;
             match result.map_err(ServiceError::client)? {
-                Ok(conflicts) if conflicts.is_empty() => break,
-                Ok(conflicts) => return Err(self.refusal(&conflicts)),
+                Ok(conflicts) => {
+                    let (unrecorded, refused): (Vec<_>, Vec<_>) = conflicts.into_iter().partition(is_unrecorded);
+                    if !refused.is_empty() {
+                        return Err(self.refusal(&refused));
+                    }
+                    let Some(path) = unrecorded.first() else { break };
+                    let remedy = self.declared.remedy(path);
+                    service.set_waiting(Need::Topics, &format!("waiting to start, because {path}; {remedy}"));
+                }
                 Err(error) => service.set_waiting(Need::Topics, &format!("waiting to read the earlier flows: {error}")),
             }
             service.pause(backoff.pause()).await;
@@ -71,26 +78,32 @@ impl FlowCheck {
     /// Why a replay must replace the state; `None` if the flow can continue from it. Blocks.
     pub(crate) fn conflict(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Option<Conflict>> {
         // A replay writes the record together with state that includes only the current sources.
-        Ok(self.check(config, shutdown, |record| record.former_stage_sources.clear())?.into_iter().next())
+        let (conflicts, checked) = self.check(config, shutdown, |record| record.former_stage_sources.clear())?;
+        self.checked.set(checked).ok();
+        Ok(conflicts.into_iter().find(|conflict| !is_unrecorded(conflict)))
     }
 
     /// Why the flow must not start. Blocks.
     fn check_start(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Vec<Conflict>> {
-        Ok(self.check(config, shutdown, |_| {})?.into_iter().filter(Conflict::stops_service).collect())
+        let (conflicts, checked) = self.check(config, shutdown, |_| {})?;
+        if conflicts.is_empty() {
+            self.checked.set(checked).ok();
+        }
+        Ok(conflicts)
     }
 
-    /// Finds all conflicts, and retains the record to write, after `adjust` has changed it.
+    /// Finds all conflicts, and the record to write, after `adjust` has changed it.
     fn check(
         &self,
         config: &ClientConfig,
         shutdown: &Shutdown,
         adjust: fn(&mut FlowRecord),
-    ) -> KafkaResult<Vec<Conflict>> {
+    ) -> KafkaResult<(Vec<Conflict>, Checked)> {
         let (reader, mut flow) = (HistoryReader::new(config, shutdown)?, self.declared.clone());
         (self.add_identities)(&mut flow);
         let mut history = self.history(&flow, &reader, End::Stable)?;
         let mut continuation = flow.continue_from(&history);
-        if !continuation.conflicts.is_empty() {
+        if !continuation.conflicts.iter().all(is_unrecorded) {
             // An open transaction can hide the record of a replay that has just resolved the conflict.
             history = self.history(&flow, &reader, End::Written)?;
             continuation = flow.continue_from(&history);
@@ -100,8 +113,7 @@ impl FlowCheck {
         let recorded = flow.changelogs_on_cluster().filter_map(|changelog| history.records.get(&changelog));
         let last_changelogs =
             recorded.max_by_key(|last| last.started).map(|last| last.changelogs_on_cluster().collect());
-        self.checked.set(Checked { record: record.to_bytes(), new_sources, last_changelogs }).ok();
-        Ok(conflicts)
+        Ok((conflicts, Checked { record: record.to_bytes(), new_sources, last_changelogs }))
     }
 
     /// The value to record in the changelogs, once the flow has been checked.
@@ -139,11 +151,7 @@ impl FlowCheck {
             let mut others = reader.topics()?;
             others.retain(|topic| flow.is_other_changelog(topic));
             let records = reader.records(&others, End::Stable)?;
-            tracing::info!(
-                changelogs = records.len(),
-                "comparing the flow with those in other changelogs; only `plan` and `apply` check changelogs that ACLs hide from \
-                 this service"
-            );
+            tracing::debug!(changelogs = records.len(), "comparing the flow with those in other changelogs");
             history.records.extend(records);
         }
         Ok(history)
@@ -170,6 +178,10 @@ impl FlowCheck {
             ),
         }
     }
+}
+
+fn is_unrecorded(conflict: &Conflict) -> bool {
+    matches!(conflict, Conflict::Unrecorded(_))
 }
 
 impl fmt::Debug for FlowCheck {

@@ -2,9 +2,10 @@
 
 pub(crate) mod topic_id;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use topology_codec::flow_record::FlowRecord;
 use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs, sinks};
 
 use crate::librdkafka::TopicId;
@@ -19,6 +20,8 @@ pub(crate) struct OffsetMetadata {
     retired: Mutex<RetiredChangelogs>,
     /// The declared sinks, if the service is a stateless processor.
     sinks: Option<BTreeSet<String>>,
+    /// Those that each of its sources reaches.
+    reached: BTreeMap<&'static str, BTreeSet<String>>,
     pub(crate) topic_ids: TopicIdPart,
 }
 
@@ -27,8 +30,11 @@ impl OffsetMetadata {
         Self { own: own.to_owned(), ..Self::default() }
     }
 
-    pub(crate) fn with_sinks(self, sinks: Option<BTreeSet<String>>) -> Self {
-        Self { sinks, ..self }
+    /// Adds the sinks of a flow with these inputs, if it is stateless.
+    pub(crate) fn with_sinks(self, flow: Option<&FlowRecord>, inputs: impl Iterator<Item = &'static str>) -> Self {
+        let Some(flow) = flow.filter(|flow| flow.changelogs.is_empty()) else { return self };
+        let reached = inputs.filter_map(|topic| Some((topic, flow.sinks_from(topic)?))).collect();
+        Self { sinks: Some(flow.sinks.clone()), reached, ..self }
     }
 
     /// Whether the metadata describes this instance.
@@ -43,7 +49,11 @@ impl OffsetMetadata {
 
     /// The metadata of an offset in the topic with this name and id.
     pub(crate) fn of_offset(&self, topic_offset: (&str, i64), id: Option<TopicId>) -> String {
-        self.topic_ids.insert(self.text(), topic_offset, id)
+        let mut text = self.text();
+        if let Some(reached) = self.reached.get(topic_offset.0) {
+            sinks::append_reached(&mut text, reached);
+        }
+        self.topic_ids.insert(text, topic_offset, id)
     }
 
     /// The parts that all offsets have in common.

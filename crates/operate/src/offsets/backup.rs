@@ -6,7 +6,7 @@ use records::Point;
 use serde::{Deserialize, Serialize};
 
 use super::selection::out_of_range;
-use super::{OffsetChange, Offsets, Selection, change};
+use super::{Intent, OffsetChange, Offsets, Selection, change};
 use crate::context::{ClusterContext, Group, Owner};
 use crate::failure::Failure;
 use crate::pause::ChangeOptions;
@@ -72,7 +72,7 @@ impl OffsetBackup {
             self.offsets(&context.group(name)?)?;
         }
         for name in &names {
-            each(change(context, name, options, |group| self.offsets(group))?);
+            each(change(context, (name, Intent::Move), options, |group| self.offsets(group))?);
         }
         Ok(())
     }

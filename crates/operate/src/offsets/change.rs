@@ -45,6 +45,15 @@ pub struct PartitionChange {
     pub default_start: i64,
 }
 
+/// Why offsets are changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Intent {
+    /// `offsets reset`, which is the remedy for some edits of a flow.
+    Reset,
+    /// Any other command. It keeps the metadata of a processor, and so every refusal that depends on it.
+    Move,
+}
+
 impl OffsetChange {
     /// Describes the change from the committed offsets of `group` to `offsets`.
     pub(crate) fn new(group: &Group, offsets: &Offsets, options: ChangeOptions<'_>) -> Self {
@@ -70,7 +79,7 @@ impl OffsetChange {
 /// may have advanced in the meantime.
 pub(crate) fn change(
     context: &ClusterContext,
-    name: &str,
+    (name, intent): (&str, Intent),
     options: ChangeOptions<'_>,
     plan: impl Fn(&Group) -> Result<Offsets, Failure> + Sync,
 ) -> Result<OffsetChange, Failure> {
@@ -80,23 +89,28 @@ pub(crate) fn change(
     if options.dry_run {
         return Ok(OffsetChange::new(&group, &planned, options));
     }
-    let replaced = ReplacedPaths::find(context, &group, &planned)?;
-    if changed(&group, &planned).is_empty() && !replaced.is_rollback {
-        replaced.mark(context, options.observer);
+    // Any command that sets the first offsets in a topic starts a path.
+    let has_offsets =
+        |topic: &String| group.positions.iter().any(|((own, _), at)| own == topic && at.committed.is_some());
+    let mut starts = planned.clone();
+    starts.retain(|(topic, _), _| intent == Intent::Reset || !has_offsets(topic));
+    let replaced = ReplacedPaths::find(context, &group, &starts)?;
+    // Only a commit resolves a conflict, even if the offset stays the same.
+    let is_remedy = intent == Intent::Reset && replaced.has_conflict;
+    if changed(&group, &planned).is_empty() && !is_remedy {
         return Ok(OffsetChange::new(&group, &planned, options));
     }
     while_inactive(context, &group, options, || {
         let group = context.group(name)?;
         let offsets = plan(&group)?;
         let metadata = match context.service_of(&group.owner) {
+            Some(service) if intent == Intent::Move && service.processor().is_some() => str::to_owned,
             Some(_) if context.is_stateful(&group) => GroupInput::unmark,
             Some(_) => retire_all,
-            None => retired_changelogs,
+            None => of_undeclared_group,
         };
-        // Only a commit removes a mark, even from an offset that stays the same.
-        let committed = if replaced.is_rollback { offsets.clone() } else { changed(&group, &offsets) };
-        commit_with(metadata, context, &group, &committed)?;
-        replaced.mark(context, options.observer);
+        replaced.mark(context, options.observer)?;
+        commit_with(metadata, context, &group, &if is_remedy { offsets.clone() } else { changed(&group, &offsets) })?;
         Ok(OffsetChange::new(&group, &offsets, options))
     })
 }
@@ -113,8 +127,12 @@ fn retire_all(earlier: &str) -> String {
     retired.to_metadata("")
 }
 
-/// Keeps the list of retired changelogs as it is. A group that is not in the manifest may still use the others.
-fn retired_changelogs(earlier: &str) -> String {
+/// Keeps marked metadata, and else the list of retired changelogs. A group that is not in the manifest may still use the
+/// others.
+fn of_undeclared_group(earlier: &str) -> String {
+    if GroupInput::unmark(earlier) != earlier {
+        return earlier.to_owned();
+    }
     RetiredChangelogs::of(earlier).to_metadata("")
 }
 

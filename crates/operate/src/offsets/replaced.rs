@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use codec::flow_record::{FlowRecord, GroupInput};
+use codec::flow_record::{FlowRecord, GroupInput, Refusal, TopicGraph};
 use records::Partitions;
 use records::offsets::Commit;
 use topology::name::GroupId;
@@ -19,24 +19,25 @@ pub(crate) struct ReplacedPaths {
     prefix: String,
     /// The source that replaces each input.
     successors: BTreeMap<GroupInput, GroupInput>,
-    /// The changelogs that may record further paths.
+    /// The changelogs that may record further paths, if a source is new.
     unread: BTreeSet<String>,
-    /// Whether those offsets are marked themselves.
-    pub(super) is_rollback: bool,
+    /// Whether the processor may be refused because of its offsets in those sources.
+    pub(super) has_conflict: bool,
 }
 
 impl ReplacedPaths {
     /// Finds the paths in the flow records of other processors, and in the marks that a rollback has left behind.
     pub(crate) fn find(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<Self, Failure> {
-        let service = context.service_of(&group.owner).filter(|service| service.processor().is_some());
+        let service =
+            context.service_of(&group.owner).filter(|service| service.processor().is_some() && !offsets.is_empty());
         let Some((topology, service)) = context.topology().zip(service) else { return Ok(Self::default()) };
         let (flows, prefix) = (topology.flow_records(), topology.prefix());
         let Some(flow) = flows.get(&service.name) else { return Ok(Self::default()) };
         let flow = FlowRecord { prefix: prefix.to_owned(), ..flow.clone() };
+        let downstream = TopicGraph::downstream(&flow.links);
+        let fed = downstream.reachable(flow.sinks.iter().map(String::as_str));
         let is_related = |other: &&FlowRecord| {
-            other.group != flow.group
-                && !other.stage_sources.is_empty()
-                && flow.links.iter().any(|link| link.group == other.group)
+            other.group != flow.group && other.stage_sources.iter().any(|(_, topic)| fed.contains(topic.as_str()))
         };
         let of_readers = flows.values().filter(is_related).flat_map(|reader| &reader.changelogs);
         let mut changelogs: Vec<String> = of_readers.map(|name| format!("{prefix}{name}")).collect();
@@ -52,11 +53,17 @@ impl ReplacedPaths {
         for reader in last.records.values().filter(|reader| flow.shares_manifest_with(reader)) {
             repeats.extend(flow.repeats_for(reader, flows.values().find(|other| other.group == reader.group)));
         }
-        let mut paths = Self { prefix: prefix.to_owned(), unread: last.unread, ..Self::default() };
+        let mut paths = Self { prefix: prefix.to_owned(), ..Self::default() };
         for topic in flow.sources.iter().filter(|topic| offsets.keys().any(|(name, _)| is_named(name, prefix, topic))) {
             let own = committed.values().flatten().filter(|(name, _)| is_named(name, prefix, topic));
-            let marks: Vec<GroupInput> = own.filter_map(|(_, metadata)| GroupInput::successor_in(metadata)).collect();
-            paths.is_rollback |= !marks.is_empty();
+            let own: Vec<&str> = own.map(|(_, metadata)| metadata.as_str()).collect();
+            let marks: Vec<GroupInput> = own.iter().copied().filter_map(GroupInput::successor_in).collect();
+            let is_refused = own.iter().any(|metadata| Refusal::of(metadata).is_some());
+            paths.has_conflict |=
+                is_refused || !marks.is_empty() || repeats.iter().any(|repeat| repeat.topic == *topic);
+            if is_refused || own.is_empty() {
+                paths.unread.clone_from(&last.unread);
+            }
             let recorded = repeats.iter().filter(|repeat| repeat.topic == *topic).flat_map(|repeat| &repeat.replaces);
             let is_retired = |old: &&GroupInput| {
                 !flows.values().any(|other| other.group == old.group && other.sources.contains(&old.topic))
@@ -68,21 +75,27 @@ impl ReplacedPaths {
         Ok(paths)
     }
 
-    /// Marks the offsets of the paths. A failure is only a warning, because the new flow needs its offsets in any case.
-    pub(crate) fn mark(&self, context: &ClusterContext, observer: &dyn Observer) {
-        let warn = |reason: &str| {
-            let text = format!("{reason}, so the service may not refuse a rollback that repeats records");
-            observer.notify(Event::Warning(&text));
-        };
-        if let Some(changelog) = self.unread.first() {
-            warn(&format!("cannot read changelog `{changelog}`"));
-        }
+    /// Marks the offsets of the paths. Call it before the new offsets are committed, which let the new flow start.
+    pub(crate) fn mark(&self, context: &ClusterContext, observer: &dyn Observer) -> Result<(), Failure> {
         for (old, successor) in &self.successors {
-            if !matches!(self.mark_input(context, old, successor), Ok(Commit::Done)) {
-                let group = format!("{}{}", self.prefix, old.group);
-                warn(&format!("cannot mark the offsets of group `{group}`, which needs Read on it and no members"));
-            }
+            let group = format!("{}{}", self.prefix, old.group);
+            let reason = match self.mark_input(context, old, successor) {
+                Ok(Commit::Done) => continue,
+                Ok(Commit::Refused) => "it has members".to_owned(),
+                Err(failure) => failure.problem(),
+            };
+            return Err(Failure::environment(format!(
+                "cannot mark the offsets of group `{group}`, from which a rollback would repeat records: {reason}"
+            ))
+            .help("stop the old flow, and run the command again with Read on that group; no offset was moved"));
         }
+        if let Some(changelog) = self.unread.first() {
+            observer.notify(Event::Warning(&format!(
+                "cannot read changelog `{changelog}`. If this source replaces another path to that state, run the command \
+                 again with Read on it, so that the service refuses a rollback"
+            )));
+        }
+        Ok(())
     }
 
     fn mark_input(
@@ -93,8 +106,14 @@ impl ReplacedPaths {
     ) -> Result<Commit, Failure> {
         let Some(group) = GroupId::existing(&format!("{}{}", self.prefix, old.group)) else { return Ok(Commit::Done) };
         let partitions = context.group_status(&group)?.partitions.into_iter();
+        let committed = interrupt::block_on(async {
+            Ok(provision::status::offset_metadata(&context.connection, &[group.as_str()]).await?)
+        })?;
+        let is_unmarked = |topic: &String| {
+            committed.values().flatten().any(|(name, metadata)| name == topic && successor.mark(metadata) != *metadata)
+        };
         let offsets: Offsets = partitions
-            .filter(|one| is_named(&one.topic, &self.prefix, &old.topic))
+            .filter(|one| is_named(&one.topic, &self.prefix, &old.topic) && is_unmarked(&one.topic))
             .filter_map(|one| Some(((one.topic, one.partition), one.committed?)))
             .collect();
         if offsets.is_empty() {

@@ -39,8 +39,8 @@ pub async fn compare(
     desired: Desired,
     connection: &Connection,
 ) -> Result<PlanReport, Failure> {
-    let (plan, observed) = observe_and_plan(request, &desired, connection).await?;
-    Ok(PlanReport { plan, desired, observed })
+    let (plan, observed, marks) = observe_and_plan(request, &desired, connection).await?;
+    Ok(PlanReport { plan, desired, observed, marks })
 }
 
 /// Observes the cluster, plans for `desired`, and runs every check.
@@ -48,7 +48,7 @@ pub(super) async fn observe_and_plan(
     request: &PlanRequest<'_>,
     desired: &Desired,
     connection: &Connection,
-) -> Result<(Plan, Observed), provision::Error> {
+) -> Result<(Plan, Observed, state::RefusalMarks), provision::Error> {
     let PlanRequest { topology, environment, .. } = *request;
     let (observed, claims) = provision::observe_with_claims(connection, desired).await?;
     let (aligned, mismatches) = internal_partitions::aligned(topology, desired, &observed);
@@ -56,8 +56,11 @@ pub(super) async fn observe_and_plan(
     drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
     plan.notices.retain(|notice| !offers_declared_group(topology, notice));
+    let mut marks = state::RefusalMarks::default();
     if !plan.destroys {
-        plan.notices.extend(state::outdated(request, &observed, connection).await);
+        let notices;
+        (notices, marks) = state::outdated(request, &observed, connection).await;
+        plan.notices.extend(notices);
         plan.problems.extend(mismatches);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
@@ -71,7 +74,7 @@ pub(super) async fn observe_and_plan(
     }
     provision::measure(connection, &mut plan).await?;
     plan.target = Some(provision::Target::new(None, connection));
-    Ok((plan, observed))
+    Ok((plan, observed, marks))
 }
 
 /// Compares the schemas with their registered versions, and adds those versions to `sources`. Returns diagnostics for

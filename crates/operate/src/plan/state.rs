@@ -1,6 +1,7 @@
 //! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
 
 mod identity;
+mod marks;
 mod pending;
 mod recorded;
 
@@ -12,12 +13,17 @@ use records::Record;
 use topology::Topology;
 use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
 
+pub use self::marks::RefusalMarks;
 use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;
 use crate::plan::PlanRequest;
 
-/// A notice for each stage whose state is converted or must be rebuilt.
-pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, connection: &Connection) -> Vec<Notice> {
+/// A notice for each stage whose state is converted or must be rebuilt, and the marks that `apply` must commit.
+pub(super) async fn outdated(
+    request: &PlanRequest<'_>,
+    observed: &Observed,
+    connection: &Connection,
+) -> (Vec<Notice>, RefusalMarks) {
     let PlanRequest { topology, environment, .. } = *request;
     let stores = stores(topology);
     let (latest, denied) =
@@ -66,10 +72,10 @@ pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, con
                 .then_some(Notice::RetractionsMissing { processor, stage })
         }));
     }
-    notices
-        .extend(Box::pin(pending::conflicts(request, observed, denied.is_none().then_some(&latest), connection)).await);
-    notices.extend(denied);
-    notices
+    let (conflicts, marks) =
+        Box::pin(pending::conflicts(request, observed, denied.is_none().then_some(&latest), connection)).await;
+    notices.extend(conflicts.into_iter().chain(denied));
+    (notices, marks)
 }
 
 /// Fails if a processor would lose results or process records twice, unless the manifest allows that. `apply` checks this too: ACLs
@@ -144,6 +150,7 @@ fn conflict(notice: &Notice) -> Option<FlowConflict<'_>> {
         Notice::RecordsRepeated { processor, reason, remedy } => {
             ("would process records twice", processor, reason, remedy)
         }
+        Notice::PathNotRecorded { processor, reason, remedy } => ("must not start yet", processor, reason, remedy),
         _ => return None,
     };
     Some(FlowConflict { processor, consequence, reason, remedy })
@@ -176,7 +183,9 @@ fn notice(store: &Store<'_>) -> Notice {
 
 /// Fails before anything is changed if a new version of a service cannot read its state, so that the old version keeps running.
 pub fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
-    if let Some(FlowConflict { processor, consequence, remedy, .. }) = plan.notices.iter().find_map(conflict) {
+    // `up` restarts all processors together, and they share a login, so an upstream one waits by itself.
+    let mut notices = plan.notices.iter().filter(|notice| !matches!(notice, Notice::PathNotRecorded { .. }));
+    if let Some(FlowConflict { processor, consequence, remedy, .. }) = notices.find_map(conflict) {
         let message = format!("the new version of `{processor}` {consequence}; nothing was changed or restarted");
         return Err(Failure::findings(message).help(format!(
             "add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`. Then {remedy}"

@@ -70,13 +70,13 @@ impl<'a> ProcessorReset<'a> {
             failure.help("run the command again before the processor starts: its state and offsets are inconsistent")
         };
         while_inactive(context, &self.group, options, || {
+            let replaced = offsets::ReplacedPaths::find(context, &self.group, &self.start_offsets(&self.group)?)?;
+            replaced.mark(context, options.observer)?;
             let recreate = async { Ok(provision::recreate_topics(&context.connection, &desired, &self.topics).await) };
             interrupt::block_on(recreate)?.map_err(|error| incomplete(error.into()))?;
             let group = context.group(self.service.name.as_str()).map_err(incomplete)?;
             let offsets = self.start_offsets(&group).map_err(incomplete)?;
-            let replaced = offsets::ReplacedPaths::find(context, &group, &offsets).map_err(incomplete)?;
             offsets::commit(context, &group, &offsets).map_err(incomplete)?;
-            replaced.mark(context, options.observer);
             flow_records::note_reset(context, self.topology, self.service)?;
             Ok(self.report(&group, &offsets, options))
         })

@@ -173,6 +173,16 @@ pub enum Notice {
         /// What to do so that the processor can start.
         remedy: String,
     },
+    /// A processor has a new path to the state of another, which must be deployed first. ACLs keep the service from
+    /// waiting for that itself.
+    PathNotRecorded {
+        /// The processor.
+        processor: String,
+        /// Which path and state are affected.
+        reason: String,
+        /// What to do so that the processor can start.
+        remedy: String,
+    },
     /// The state of a processor has no identity, so an edit of its flow cannot be detected.
     StateIdentityNotChecked {
         /// The processor.
@@ -531,6 +541,9 @@ impl Display for Notice {
         }
         Notice::RecordsRepeated { processor, reason, remedy } => {
             format!("Processor {processor} would process records twice, because {reason}. Revert the edit, or {remedy}")
+        }
+        Notice::PathNotRecorded { processor, reason, remedy } => {
+            format!("Processor {processor} must not start yet, because {reason}. First {remedy}")
         }
         Notice::StateIdentityNotChecked { processor } => format!(
             "Not checked whether processor {processor} can continue with its state: no identity was found, as in state from an earlier \

@@ -57,7 +57,7 @@ fn explanation(service: &Service, conflict: &Conflict) -> (Location, &'static st
             let note = if repeat.is_certain {
                 "The topic is read from its earliest offset, so the service refuses to start."
             } else {
-                "The new path and the old one have separate offsets. The service cannot check that they match."
+                "The new path and the old one have separate offsets, so the service refuses to start."
             };
             match repeat.link {
                 Some(_) => (service.declared, "this processor would write the records again", note),
@@ -74,7 +74,7 @@ fn explanation(service: &Service, conflict: &Conflict) -> (Location, &'static st
             "this processor holds back the results",
             "It still feeds that topic through other processors, so the service refuses to start.",
         ),
-        Conflict::Stranded(_) | Conflict::Replaced(_) | Conflict::Outdated(_) | Conflict::LostCheckpoint => (
+        _ => (
             service.declared,
             "this flow has changed",
             "Their source offsets are already committed, so the service refuses to continue from them.",

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionListElem};
+use topology_codec::flow_record::Refusal;
 use topology_codec::offset_metadata::RetiredChangelogs;
 
 use crate::client::producer::AckTracker;
@@ -44,6 +45,7 @@ pub(crate) struct GroupOffset {
 impl GroupOffset {
     pub(crate) fn of(element: &TopicPartitionListElem<'_>, topic_ids: &TopicIdPart) -> Self {
         let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
+        let offset = offset.filter(|_| !Refusal::is_placeholder(element.metadata()));
         let (metadata, topic_id) = topic_ids.extract(element.metadata(), (element.topic(), offset.unwrap_or(-1)));
         Self { topic: element.topic().to_owned(), partition: element.partition(), offset, metadata, topic_id }
     }

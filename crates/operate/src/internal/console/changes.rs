@@ -111,7 +111,7 @@ impl Backend {
 
 /// Adds the schema warnings of each subject to the risks of its schema step. `topology plan` prints the same warnings
 /// with excerpts of the schema file.
-fn add_schema_warnings(PlanReport { plan, desired, observed }: &mut PlanReport) {
+fn add_schema_warnings(PlanReport { plan, desired, observed, .. }: &mut PlanReport) {
     for (subject, report) in provision::contracts::check(desired, observed) {
         let id = format!("subject/{subject}/schema");
         let Some(step) = plan.steps.iter_mut().find(|step| step.id == id) else { continue };

@@ -1,17 +1,21 @@
 //! Checks the flow of each processor against the metadata of its committed offsets and the flow records in changelogs,
 //! as the service does when it starts.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, FlowRecord, History};
+use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, FlowRecord, History, Refusal, TopicGraph};
 use codec::offset_metadata::{PendingResults, RetiredChangelogs, changelog_id};
 use provision::plan::Notice;
 use provision::{Connection, Observed};
+use records::{Cluster, Partitions};
+use tokio::task::block_in_place;
 use topology::Topology;
 use topology::compatibility::allows_stranded_results;
-use topology::ir::Service;
+use topology::ir::{self, Service};
 
+use super::marks::{GroupMarks, RefusalMarks};
 use crate::flow_records::{self, LastFlows};
 use crate::plan::PlanRequest;
 use crate::plan::sample::Sample;
@@ -21,13 +25,13 @@ type Offsets = BTreeSet<(String, String)>;
 
 /// A notice for each processor that would lose results, process records twice, or use an outdated changelog. If this
 /// principal cannot read the offsets, the check is left to the service. `latest` samples the declared changelogs,
-/// unless that was denied.
+/// unless that was denied. The marks are for the conflicts that a service cannot see.
 pub(super) async fn conflicts(
     request: &PlanRequest<'_>,
     observed: &Observed,
     latest: Option<&Sample>,
     connection: &Connection,
-) -> Vec<Notice> {
+) -> (Vec<Notice>, RefusalMarks) {
     let (topology, cluster) = (request.topology, crate::context::cluster(connection));
     let mut flows = topology.flow_records();
     let declared: BTreeSet<&str> = flows.values().flat_map(|flow| &flow.changelogs).map(String::as_str).collect();
@@ -46,13 +50,15 @@ pub(super) async fn conflicts(
     // Avoid a needless offset fetch, because the first one makes a cluster create its offsets topic.
     let is_unused = latest.is_none_or(Sample::is_empty) && records.is_empty() && unread.is_empty();
     if groups.is_empty() || (is_unused && others.is_empty()) {
-        return Vec::new();
+        return Default::default();
     }
     let committed = provision::status::offset_metadata(connection, &groups).await.unwrap_or_default();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_millis().try_into().unwrap_or(0));
     let declared = flows.values().map(|flow| (flow.group.clone(), flow.clone())).collect();
     let mut history = History { offsets: Vec::new(), declared, records, now };
-    let mut notices = Vec::new();
+    let (mut notices, mut marks) = (Vec::new(), RefusalMarks::default());
+    // On a cluster of `up`, services have full access.
+    let has_derived_acls = topology.access.is_some() && matches!(request.environment.cluster, ir::Cluster::External(_));
     for (service, processor) in topology.processors() {
         let Some(all_offsets) = committed.get(processor.reading.group.as_str()) else { continue };
         let own = topology.pending_results(service, processor);
@@ -66,60 +72,106 @@ pub(super) async fn conflicts(
         }));
         let Some(flow) = flows.remove(&service.name).filter(|_| !service.is_aggregate()) else { continue };
         let mut flow = FlowRecord { prefix: topology.prefix().to_owned(), ..flow };
-        // The group is new, or has dropped a source.
-        let may_replace = offsets.is_empty() || offsets.len() < all_offsets.len();
         history.offsets = offsets.into_iter().collect();
+        // The group is new, or has dropped a source.
+        let may_replace = history.committed().next().is_none() || history.offsets.len() < all_offsets.len();
         if flow.needs_other_changelogs(&history) {
             let last = flow_records::last(&cluster, std::mem::take(&mut others)).await;
             history.records.extend(last.records);
             unread.extend(last.unread);
             topology.add_identities(&mut flow, Some(request.environment));
         }
-        let is_allowed = || allows_stranded_results(topology, service);
-        if may_replace && !unread.is_empty() && !is_allowed() {
-            notices.extend(unchecked_path((topology, &flow), &history, &unread, &committed));
+        let mut conflicts = flow.continue_from(&history).conflicts;
+        conflicts.retain(|conflict| match conflict {
+            // A service that can read the other changelogs waits by itself.
+            Conflict::Unrecorded(_) => has_derived_acls,
+            _ => !is_stranded || conflict.kind() != Refusal::Loss,
+        });
+        notices.extend(conflicts.iter().map(|conflict| notice(&flow, conflict)));
+        let mut hidden = if has_derived_acls { flow.marks(&conflicts, &history) } else { Vec::new() };
+        let is_checked = || has_derived_acls || !allows_stranded_results(topology, service);
+        if may_replace && !unread.is_empty() && is_checked() {
+            let paths = unchecked_paths((topology, &flow), &history, &unread, (&committed, &cluster));
+            hidden.extend(paths.iter().filter(|_| has_derived_acls).map(|(input, _)| (input.clone(), Refusal::Repeat)));
+            notices.extend(paths.into_iter().map(|(_, notice)| notice));
         }
-        // If the service accepts a repeat, the `allow` entry is all that `up` needs for it.
-        let is_reported = |conflict: &&Conflict| match conflict {
-            Conflict::Repeated(_) | Conflict::Replaced(_) => conflict.stops_service() || !is_allowed(),
-            _ => !is_stranded,
-        };
-        let conflicts = flow.continue_from(&history).conflicts;
-        notices.extend(conflicts.iter().filter(is_reported).map(|conflict| notice(&flow, conflict)));
+        // A later entry of a map replaces an earlier one.
+        hidden.sort_by_key(|(_, refusal)| Reverse(*refusal));
+        let topics: BTreeMap<String, Refusal> =
+            hidden.into_iter().map(|(topic, refusal)| (topology.topic_on_cluster(&topic), refusal)).collect();
+        if !topics.is_empty() {
+            let is_marked = |topic: &String| {
+                history.offsets.iter().any(|(name, metadata)| name == topic && Refusal::of(metadata).is_some())
+            };
+            let (group, exist) = (processor.reading.group.clone(), topics.keys().all(is_marked));
+            marks.0.push(GroupMarks { processor: flow.service, group, topics, exist });
+        }
     }
     // A denied sample has its own notice, and the changelogs of other applications need none.
     let own = format!("{}{}-", topology.prefix(), topology.name.value);
     unread.retain(|topic| latest.is_some() && topic.starts_with(&own));
     notices.extend((!unread.is_empty()).then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(unread) }));
-    notices
+    (notices, marks)
 }
 
-/// Refuses a new path to a store that is in use, if none of its changelogs could be read. Derived ACLs hide them from the
-/// service too, so nothing else would check the path.
-fn unchecked_path(
+/// Refuses each input that starts a path to a store that is in use, if none of its changelogs could be read. Derived ACLs
+/// hide them from the service too, so nothing else would check the path.
+fn unchecked_paths(
     (topology, flow): (&Topology, &FlowRecord),
     history: &History,
     unread: &BTreeSet<String>,
-    committed: &BTreeMap<String, Offsets>,
-) -> Option<Notice> {
-    history.declared.values().filter(|reader| reader.group != flow.group).find_map(|reader| {
+    (committed, cluster): (&BTreeMap<String, Offsets>, &Cluster),
+) -> Vec<(String, Notice)> {
+    let upstream = TopicGraph::upstream(&flow.links);
+    // A repeat needs records on both paths.
+    let may_repeat = |input: &str, source: &str| {
+        let (origins, mut others) = (upstream.reachable([input]), upstream.reachable([source]));
+        others.retain(|topic| *topic == source || !origins.contains(topic));
+        [origins, others].iter().all(|topics| block_in_place(|| had_records(topology, topics, cluster)).unwrap_or(true))
+    };
+    let mut paths = BTreeMap::new();
+    for reader in history.declared.values().filter(|reader| reader.group != flow.group) {
         let changelogs = || reader.changelogs.iter().map(|name| format!("{}{name}", flow.prefix));
         let is_known = changelogs().any(|name| history.records.contains_key(&name));
-        let changelog = changelogs().find(|name| !is_known && unread.contains(name))?;
-        let offsets = committed.get(&topology.group_on_cluster(&reader.group))?;
+        let Some(changelog) = changelogs().find(|name| !is_known && unread.contains(name)) else { continue };
+        let Some(offsets) = committed.get(&topology.group_on_cluster(&reader.group)) else { continue };
         let is_read = |source: &str| offsets.iter().any(|(topic, _)| *topic == topology.topic_on_cluster(source));
-        let (input, _) = flow.unread_paths_to(reader, history).into_iter().find(|&(_, source)| is_read(source))?;
-        let (processor, store) = (flow.service.clone(), &reader.service);
-        let reason = format!(
-            "it starts to read `{input}`, whose records the state of `{store}` may already include. That cannot be checked without \
+        for (input, source) in flow.unread_paths_to(reader, history) {
+            if is_read(source) && may_repeat(input, source) {
+                paths.insert(input.to_owned(), unchecked_notice(flow, input, (&reader.service, &changelog)));
+            }
+        }
+    }
+    paths.into_iter().collect()
+}
+
+/// Whether anything was ever written to one of these declared topics.
+fn had_records(topology: &Topology, topics: &BTreeSet<&str>, cluster: &Cluster) -> Result<bool, records::Error> {
+    let (client, mut partitions) = (Partitions::connect(cluster, None)?, Vec::new());
+    for topic in topics.iter().map(|topic| topology.topic_on_cluster(topic)) {
+        // A missing topic may be about to get the records of its earlier name.
+        let Some(numbers) = client.of(&topic)? else {
+            if topology.topics.iter().any(|own| own.name.as_str() == topic && own.was.is_some()) {
+                return Ok(true);
+            }
+            continue;
+        };
+        partitions.extend(numbers.into_iter().map(|number| (topic.clone(), number)));
+    }
+    Ok(!partitions.is_empty() && client.bounds(&partitions)?.values().any(|bounds| bounds.end > 0))
+}
+
+fn unchecked_notice(flow: &FlowRecord, input: &str, (store, changelog): (&str, &str)) -> Notice {
+    let processor = flow.service.clone();
+    let reason = format!(
+        "it starts to read `{input}`, whose records the state of `{store}` may already include. That cannot be checked without \
              reading changelog `{changelog}`"
-        );
-        let remedy = format!(
-            "run `topology plan` as a principal with Read on that changelog, or choose the first offsets with \
+    );
+    let remedy = format!(
+        "run `topology plan` as a principal with Read on that changelog, or choose the first offsets with \
              `topology offsets reset {processor} --topic {input} --to POINT`"
-        );
-        Some(Notice::RecordsRepeated { processor, reason, remedy })
-    })
+    );
+    Notice::RecordsRepeated { processor, reason, remedy }
 }
 
 /// The flow records that are in the sample.
@@ -154,8 +206,9 @@ fn refusal(own: &PendingResults, (topic, metadata): (&str, &str), observed: &Obs
 
 fn notice(flow: &FlowRecord, conflict: &Conflict) -> Notice {
     let (processor, reason, remedy) = (flow.service.clone(), conflict.to_string(), flow.remedy(conflict));
-    match conflict {
-        Conflict::Repeated(_) | Conflict::Replaced(_) => Notice::RecordsRepeated { processor, reason, remedy },
-        _ => Notice::ResultsStranded { processor, reason, remedy },
+    match conflict.kind() {
+        Refusal::Loss => Notice::ResultsStranded { processor, reason, remedy },
+        Refusal::Repeat => Notice::RecordsRepeated { processor, reason, remedy },
+        Refusal::Unrecorded => Notice::PathNotRecorded { processor, reason, remedy },
     }
 }

@@ -1,0 +1,91 @@
+//! Leaves a [refusal](Refusal) in the offsets of each processor whose conflict derived ACLs hide from its service.
+
+use std::collections::BTreeMap;
+
+use codec::flow_record::Refusal;
+use provision::Connection;
+use records::Partitions;
+use records::offsets::Commit;
+use topology::name::GroupId;
+
+use crate::context::ClusterContext;
+use crate::failure::Failure;
+use crate::offsets::Offsets;
+use crate::plan::PlanReport;
+
+/// The marks that `apply` must commit.
+#[derive(Clone, Debug, Default)]
+pub struct RefusalMarks(pub(super) Vec<GroupMarks>);
+
+/// The marks of one processor.
+#[derive(Clone, Debug)]
+pub(super) struct GroupMarks {
+    pub(super) processor: String,
+    pub(super) group: GroupId,
+    /// The kind of conflict for each source, by its name on the cluster.
+    pub(super) topics: BTreeMap<String, Refusal>,
+    /// Whether an earlier run has committed them all.
+    pub(super) exist: bool,
+}
+
+impl RefusalMarks {
+    /// The marks for the conflicts of a plan.
+    pub fn of(report: &PlanReport) -> Self {
+        report.marks.clone()
+    }
+
+    /// The processors that the marks stop.
+    pub fn processors(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|marks| marks.processor.as_str())
+    }
+
+    /// Commits the marks in the topics that exist. Call it before a plan grants ACLs, and again once it has created topics.
+    pub fn commit(&self, connection: &Connection) -> Result<(), Failure> {
+        if self.0.is_empty() {
+            return Ok(());
+        }
+        let context = ClusterContext::connect(connection.clone())?;
+        for marks @ GroupMarks { processor, group, .. } in &self.0 {
+            let reason = match marks.commit(&context) {
+                Ok(Commit::Done) => continue,
+                // The old flow may run again, because it does not read a new source.
+                Ok(Commit::Refused) if marks.exist => continue,
+                Ok(Commit::Refused) => "it has members".to_owned(),
+                Err(failure) => failure.problem(),
+            };
+            return Err(Failure::environment(format!("cannot mark the offsets of group `{group}`: {reason}")).help(format!(
+                "its ACLs hide the conflict from `{processor}`, so only that mark keeps the new flow from starting without the \
+                 remedy. Stop `{processor}`, and run `topology apply` again with Read on that group and its sources"
+            )));
+        }
+        Ok(())
+    }
+}
+
+impl GroupMarks {
+    fn commit(&self, context: &ClusterContext) -> Result<Commit, Failure> {
+        let status = context.group_status(&self.group)?;
+        if !status.consumers.is_empty() {
+            return Ok(Commit::Refused);
+        }
+        let client = Partitions::connect(&context.cluster, Some(self.group.as_str()))?;
+        for (topic, refusal) in &self.topics {
+            let Some(numbers) = client.of(topic)? else { continue };
+            let own = status.partitions.iter().filter(|one| one.topic == *topic);
+            let offsets: Offsets =
+                own.filter_map(|one| Some(((topic.clone(), one.partition), one.committed?))).collect();
+            let commit = if offsets.is_empty() {
+                let partitions: Vec<_> = numbers.into_iter().map(|number| (topic.clone(), number)).collect();
+                let starts: Offsets =
+                    client.bounds(&partitions)?.into_iter().map(|(id, bounds)| (id, bounds.first)).collect();
+                client.commit_replacing_metadata(&starts, |_| refusal.placeholder())?
+            } else {
+                client.commit_replacing_metadata(&offsets, |metadata| refusal.mark(metadata))?
+            };
+            if commit == Commit::Refused {
+                return Ok(commit);
+            }
+        }
+        Ok(Commit::Done)
+    }
+}
