@@ -7,7 +7,7 @@
 use std::error::Error;
 use std::fmt;
 
-use crate::{DecodeError, Record, from_bytes};
+use crate::{DecodeError, Record, from_bytes, view};
 
 /// The format of a schema, which determines how its records are encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -84,6 +84,12 @@ pub trait Event: Sized + Send + Sync + 'static {
 
     /// Decodes all of `bytes` with the schema at the index `contract`.
     fn read(contract: usize, bytes: &[u8]) -> Result<Self, ReadError>;
+
+    /// As [`read`](Self::read), but replaces `self` and may reuse its memory. After an error, some fields may still have
+    /// their earlier values.
+    fn read_into(&mut self, contract: usize, bytes: &[u8]) -> Result<(), ReadError> {
+        Self::read(contract, bytes).map(|value| *self = value)
+    }
 }
 
 impl<T: Record> Event for T {
@@ -95,6 +101,11 @@ impl<T: Record> Event for T {
 
     fn read(_: usize, bytes: &[u8]) -> Result<Self, ReadError> {
         from_bytes(bytes).map_err(ReadError::Avro)
+    }
+
+    #[inline]
+    fn read_into(&mut self, _: usize, bytes: &[u8]) -> Result<(), ReadError> {
+        view::whole(bytes, |cursor| self.decode_into(cursor))
     }
 }
 

@@ -108,6 +108,12 @@ pub trait Record: Encode + Decode + Send + Sync + 'static {
     /// The schema as it is registered: [`Self::SCHEMA`], unless the manifest registers the types of other files as
     /// schema references.
     const CONTRACT: Contract = Contract::avro(Self::NAME, Self::SCHEMA);
+
+    /// As [`Decode::decode`], but replaces `self` and reuses the memory of its strings and bytes. After an error, some
+    /// fields still have their earlier values.
+    fn decode_into(&mut self, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
+        Self::decode(cursor).map(|value| *self = value)
+    }
 }
 
 /// Decodes a record. Trailing bytes are an error.

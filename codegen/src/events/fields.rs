@@ -32,8 +32,7 @@ pub(super) fn decode_body(scope: &Scope<'_>, id: TypeId, fields: &[Field], targe
     let variables = variables(rust_fields);
     let mut body = DecodeBody { target, statements: Vec::new(), members: Vec::new() };
     let mut at = 0;
-    for run in rust_fields.chunk_by(|a, b| is_string(a) && is_string(b)).flat_map(|run| run.chunks(MAX_BATCHED_STRINGS))
-    {
+    for run in runs(rust_fields) {
         if run.len() > 1 {
             body.strings(run, &variables[at..at + run.len()]);
         } else {
@@ -50,6 +49,49 @@ pub(super) fn decode_body(scope: &Scope<'_>, id: TypeId, fields: &[Field], targe
     let body = quote!(#(#statements)* Ok(Self { #(#members),* }));
     let is_body_of_closure = scope.types().traits().is_recursive(id);
     if is_body_of_closure && !statements.is_empty() { quote!({ #body }) } else { body }
+}
+
+/// The method that decodes into an existing record, if that has strings or bytes whose memory it can reuse.
+pub(super) fn decode_into(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> Option<TokenStream> {
+    let rust_fields = scope.types().fields(id);
+    let is_reusable = |field: &RustField| is_string(field) || field.rust_type == RustType::Bytes;
+    if !rust_fields.iter().any(is_reusable) || scope.types().traits().is_recursive(id) {
+        return None;
+    }
+    let (variables, mut at) = (variables(rust_fields), 0);
+    let statements = runs(rust_fields).map(|run| {
+        let (field, variables) = (&fields[at], &variables[at..at + run.len()]);
+        at += run.len();
+        let names: Vec<Ident> = run.iter().map(|field| ident(&field.ident)).collect();
+        let name = &names[0];
+        match &run[0].rust_type {
+            _ if run.len() > 1 => {
+                quote!(let [#(#variables),*] = cursor.strs()?; #(#variables.clone_into(&mut self.#names);)*)
+            }
+            RustType::Unit => TokenStream::new(),
+            RustType::String => quote!(cursor.str()?.clone_into(&mut self.#name);),
+            RustType::Bytes => quote!(cursor.byte_slice()?.clone_into(&mut self.#name);),
+            rust_type => {
+                let value = scope.read(rust_type, &format!("{}.{}", scope.named(id).name, field.name));
+                quote!(self.#name = #value;)
+            }
+        }
+    });
+    let statements: Vec<TokenStream> = statements.collect();
+    Some(quote! {
+        fn decode_into(
+            &mut self,
+            cursor: &mut ::topology_codec::Cursor<'_>,
+        ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+            #(#statements)*
+            Ok(())
+        }
+    })
+}
+
+/// The fields that are decoded in one call: consecutive strings, or else a single field.
+fn runs(fields: &[RustField]) -> impl Iterator<Item = &[RustField]> {
+    fields.chunk_by(|a, b| is_string(a) && is_string(b)).flat_map(|run| run.chunks(MAX_BATCHED_STRINGS))
 }
 
 /// Inlines the functions of a small record into loops over lists, where a call would cost as much as the body. A small

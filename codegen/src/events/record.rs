@@ -24,7 +24,7 @@ pub(super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> Tok
     let defaults = (!defaults.is_empty()).then(|| quote!(#[cfg(feature = "serde")] impl #name { #(#defaults)* }));
     let constructor = constructor::definition(scope, id, fields);
     let codec = codec(scope, id, fields);
-    let record = scope.source.roots.contains(&id).then(|| record(scope, id));
+    let record = scope.source.roots.contains(&id).then(|| record(scope, id, fields));
     let view = view::record(scope, id, fields);
     quote! {
         #doc
@@ -90,20 +90,21 @@ fn unused_unless(is_used: bool, name: &str) -> TokenStream {
     if is_used { quote!(#name) } else { quote!(_) }
 }
 
-fn record(scope: &Scope<'_>, id: TypeId) -> TokenStream {
+fn record(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
     let name = ident(&scope.types().path(id).ident);
     let full_name = scope.named(id).name.to_string();
     let schema = text_literal(&scope.source.avro.self_contained(&Type::Named(id)));
     let fingerprint = hexadecimal(scope.source.avro.fingerprint(&Type::Named(id)));
     let contract = scope.source.contracts.get(&id);
     let contract = contract.map(|contract| quote!(const CONTRACT: ::topology_codec::Contract = #contract;));
-    let viewable = viewable(scope, id);
+    let (decode_into, viewable) = (fields::decode_into(scope, id, fields), viewable(scope, id));
     quote! {
         impl ::topology_codec::Record for #name {
             const NAME: &'static str = #full_name;
             const SCHEMA: &'static str = #schema;
             const FINGERPRINT: u64 = #fingerprint;
             #contract
+            #decode_into
         }
 
         #viewable

@@ -56,6 +56,7 @@ where
     collect_names(&schema, &mut names);
     let writer = apache_avro::writer::datum::GenericDatumWriter::builder(&schema).build().expect("a writer");
     let reader = apache_avro::reader::datum::GenericDatumReader::builder(&schema).build().expect("a reader");
+    let mut reused: Option<T> = None;
     for seed in 0..ROUNDS {
         let mut random = Random { state: seed + 1, names: &names, size: 40 };
         let original = random.value(&schema);
@@ -65,7 +66,8 @@ where
         assert_eq!(through_view::<T>(&bytes).as_ref(), Some(&back), "the view of {} with seed {seed}", T::NAME);
         let read = reader.read_value(&mut &back[..]).unwrap_or_else(|error| panic!("{}: {error}", T::NAME));
         assert_eq!(read, original, "{} with seed {seed}", T::NAME);
-        survives_corruption::<T>(&bytes, &mut random);
+        let reused = reused.get_or_insert_with(|| from_bytes(&bytes).expect("it was just decoded"));
+        survives_corruption::<T>(&bytes, reused, &mut random);
         let json = serde_json::to_string(&ours).unwrap_or_else(|error| panic!("{}: {error}", T::NAME));
         let back: T = serde_json::from_str(&json).unwrap_or_else(|error| panic!("{}: {error} in {json}", T::NAME));
         assert_eq!(back, ours, "{json}");
@@ -74,12 +76,21 @@ where
     println!("{}: {ROUNDS} values exchanged", T::NAME);
 }
 
-/// Corrupt bytes must give an error or another value, never a panic, and the view must agree with the owned value.
-fn survives_corruption<T: Record + Viewable>(bytes: &[u8], random: &mut Random<'_>) {
-    let survives = |bytes: &[u8]| {
+/// Corrupt bytes must give an error or another value, never a panic, and the view must agree with the owned value. So must
+/// `reused`, which holds the result of earlier calls, and its errors.
+fn survives_corruption<T: Record + Viewable>(bytes: &[u8], reused: &mut T, random: &mut Random<'_>) {
+    let mut survives = |bytes: &[u8]| {
+        let again = reused.read_into(0, bytes).map(|()| to_bytes(&*reused));
+        assert_eq!(
+            format!("{again:?}"),
+            format!("{:?}", T::read(0, bytes).map(|value| to_bytes(&value))),
+            "{}",
+            T::NAME
+        );
         let ours = from_bytes::<T>(bytes).ok().map(|value| to_bytes(&value));
         assert_eq!(through_view::<T>(bytes), ours, "{} in {bytes:?}", T::NAME);
     };
+    survives(bytes);
     for end in 0..bytes.len().min(64) {
         survives(&bytes[..end]);
     }
