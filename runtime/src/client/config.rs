@@ -59,8 +59,9 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
         // Fetch again soon after an empty or failed fetch: the default of 500 ms would become the latency of an idle
         // topic.
         .set("fetch.error.backoff.ms", "100")
-        // Check a full prefetch queue again soon: the default of 1 s would stall the consumer under load.
-        .set("fetch.queue.backoff.ms", "20")
+        // Check a full prefetch queue again soon, because a task can drain it in a millisecond. A longer pause limits the
+        // throughput, and a larger queue would cost memory for every partition. The default is 1 s.
+        .set("fetch.queue.backoff.ms", "2")
         // Each partition has its own prefetch queue, so these limits apply per partition. librdkafka's defaults
         // (100,000 records, 64 MiB and a fetch size of 1 MiB) assume one shared queue. A queued 100-byte record takes
         // 500 bytes. A record above the limit is still fetched, on its own.

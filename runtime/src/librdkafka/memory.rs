@@ -9,6 +9,10 @@ use rdkafka::bindings;
 /// The number of arenas that all threads share. A service has a dozen threads, and freed memory stays in its arena.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const ARENAS: i32 = 4;
+/// Without a memory budget, an arena keeps this many free bytes, and serves blocks up to this size. The buffers of every fetch and
+/// transaction would otherwise be returned to the system, and each of their pages faulted in again.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+const RETAINED_BYTES: i32 = 16 << 20;
 /// With a memory budget, blocks of at least this size are allocated with `mmap`. This is glibc's initial threshold.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const LARGE_BLOCK: i32 = 128 << 10;
@@ -16,24 +20,38 @@ const LARGE_BLOCK: i32 = 128 << 10;
 /// Whether the service runs as its own process, so that it may configure the allocator.
 static OWNS_ALLOCATOR: AtomicBool = AtomicBool::new(false);
 
-/// Limits the number of arenas, unless `MALLOC_ARENA_MAX` is set. Under load, a processor then uses a tenth less memory
-/// and no more time.
+/// Limits the number of arenas, and lets them keep freed memory. With few arenas, a processor under load uses a tenth less
+/// memory and no more time.
 pub(crate) fn share_arenas() {
     OWNS_ALLOCATOR.store(true, Ordering::Relaxed);
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    if std::env::var_os("MALLOC_ARENA_MAX").is_none() {
-        // SAFETY: the call sets an integer under the allocator's own lock.
-        unsafe { libc::mallopt(libc::M_ARENA_MAX, ARENAS) };
+    {
+        configure(libc::M_ARENA_MAX, "MALLOC_ARENA_MAX", ARENAS);
+        set_thresholds(RETAINED_BYTES);
     }
 }
 
-/// Makes glibc return large blocks to the system when they are freed. By default it raises its `mmap` threshold to the
-/// largest freed block, and batch buffers then fragment its arenas. Has no effect in an embedded service.
+/// Makes glibc return large blocks to the system when they are freed, because batch buffers fragment its arenas. Has no
+/// effect in an embedded service.
 pub(crate) fn return_large_blocks() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    if OWNS_ALLOCATOR.load(Ordering::Relaxed) && std::env::var_os("MALLOC_MMAP_THRESHOLD_").is_none() {
+    if OWNS_ALLOCATOR.load(Ordering::Relaxed) {
+        set_thresholds(LARGE_BLOCK);
+    }
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn set_thresholds(bytes: i32) {
+    configure(libc::M_MMAP_THRESHOLD, "MALLOC_MMAP_THRESHOLD_", bytes);
+    configure(libc::M_TRIM_THRESHOLD, "MALLOC_TRIM_THRESHOLD_", bytes);
+}
+
+/// Sets a parameter of the allocator, unless its environment variable is set.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn configure(parameter: c_int, variable: &str, value: c_int) {
+    if std::env::var_os(variable).is_none() {
         // SAFETY: the call sets an integer under the allocator's own lock.
-        unsafe { libc::mallopt(libc::M_MMAP_THRESHOLD, LARGE_BLOCK) };
+        unsafe { libc::mallopt(parameter, value) };
     }
 }
 
