@@ -39,7 +39,7 @@ pub(crate) mod transactions;
 pub(crate) mod watermark;
 pub(crate) mod worker;
 
-pub(crate) use failure::Failure;
+pub(crate) use failure::{Attempt, Failure};
 pub(crate) use raw::RawRecord;
 pub(crate) use route::Route;
 pub(crate) use task::{EngineTask, Task};

@@ -33,6 +33,7 @@ use topology_codec::flow_record::FlowRecord;
 
 use crate::engine::application::{Application, common_settings};
 use crate::engine::enrich::Bounds;
+use crate::engine::failure::Failure;
 use crate::engine::failure_router::FailureTopics;
 use crate::engine::policy::{OnError, Start};
 use crate::engine::stateless::RecordFn;
@@ -94,7 +95,9 @@ impl Processor {
     /// The function must not block. A panic is not retried, because the same input would panic again.
     #[must_use]
     pub fn source<K: Format, V: Format>(mut self, topic: Topic<K, V>, flow: Flow<K, V>) -> Self {
-        self.pass(topic, move |raw, schemas, output| Ok(flow(&raw.decode(&topic, schemas)?, output)));
+        self.pass(topic, move |raw, schemas, output| {
+            flow(&raw.decode(&topic, schemas)?, output).map_err(Failure::of_handler)
+        });
         self
     }
 

@@ -1,6 +1,7 @@
 //! Serialization: formats, topics, schema ids and schema evolution.
 //!
 //! * [`mod@format`]: how keys and values are encoded. [`topic`]: a topic's name and formats.
+//! * [`spare`]: decoded values whose memory is reused.
 //! * [`prefix`]: the names of topics, groups and subjects on the cluster.
 //! * [`topic_schemas`]: the schema ids of one topic. [`registry`]: the schema registry client.
 //! * [`resolution`]: reads Avro data of another writer schema. [`protobuf`]: message indexes.
@@ -10,5 +11,6 @@ pub(crate) mod prefix;
 pub(crate) mod protobuf;
 pub(crate) mod registry;
 pub(crate) mod resolution;
+mod spare;
 pub mod topic;
 pub(crate) mod topic_schemas;

@@ -78,7 +78,7 @@ pub(crate) fn scribe(info: ServiceInfo) -> ExitCode {
         "stateful" => lenient().part(SubTopology::<Texts>::new().input(NOTES, append)).run(),
         "stateful, strict" => strict.part(SubTopology::<Texts>::new().input(NOTES, append)).run(),
         "at least once" => copying(lenient()).run(),
-        "exactly once" => copying(lenient()).exactly_once().run(),
+        "exactly once" | "exactly once, backlog" => copying(lenient()).exactly_once().run(),
         "exactly once, strict" => copying(strict).exactly_once().run(),
         "batches" => batching().run(),
         "batches, exactly once" => batching().exactly_once().run(),
@@ -94,22 +94,30 @@ pub(crate) fn refusals_fail_only_their_records_on_apache_kafka() {
 
 pub(crate) fn a_refused_timestamp_fails_only_its_record(cluster: &dyn Servers) {
     refused_timestamps(cluster, &["stateful", "exactly once", "batches, exactly once", "at least once", "batches"]);
+    refused_timestamps(cluster, &["exactly once, backlog"]);
 }
 
 fn refused_timestamps(cluster: &dyn Servers, kinds: &[&str]) {
     let bad = [(3, -72 * HOUR), (140, -48 * HOUR), (141, 2 * HOUR), (290, -25 * HOUR)];
-    let note = |number: i64| {
-        let shift = bad.iter().find(|(offset, _)| *offset == number).map_or(0, |(_, shift)| *shift);
-        (format!("k{}", number % 3), format!("{number:03}"), shift)
-    };
-    let good: Vec<_> = (0..300).map(note).filter(|(.., shift)| *shift == 0).collect();
     for kind in kinds.iter().copied() {
+        // During a backlog, a flow releases its input records before their output is written.
+        let (count, bad) = if kind.ends_with("backlog") { (15_000, &bad[..2]) } else { (300, &bad[..]) };
+        let note = |number: i64| {
+            let shift = bad.iter().find(|(offset, _)| *offset == number).map_or(0, |(_, shift)| *shift);
+            (format!("k{}", number % 3), format!("{number:03}"), shift)
+        };
+        let good: Vec<_> = (0..count).map(note).filter(|(.., shift)| *shift == 0).collect();
         create_topics(cluster, &TIMESTAMP_LIMITS);
-        write(cluster, (0..300).map(note));
+        write(cluster, (0..count).map(note));
         let scribe = Service::start("scribe", cluster, &[(KIND, kind)]);
         admin::wait_caught_up(cluster, GROUP, NOTES.name());
         let log = scribe.stop();
-        assert_eq!(dead_letter_offsets(cluster), bad.map(|(offset, _)| offset), "{kind}: {log}");
+        assert_eq!(
+            dead_letter_offsets(cluster),
+            Vec::from_iter(bad.iter().map(|(offset, _)| *offset)),
+            "{kind}: {log}"
+        );
+        assert!(count == 300 || log.contains("rolling back to the last commit"), "{kind}: {log}");
         let (mut written, mut lengths) = (admin::committed_values(cluster, LENGTHS.name()), BTreeMap::new());
         let output = |(key, note, _): &(String, String, i64)| {
             let length = lengths.entry(key.clone()).or_insert(0);

@@ -281,6 +281,7 @@ impl Producer {
     }
 
     /// Appends the encoded key and value to `out`. Returns the topic's index and the spans of the key and the value.
+    #[inline]
     pub(crate) fn encode<K: Format, V: Format>(
         &self,
         topic: &Topic<K, V>,
@@ -300,6 +301,15 @@ impl Producer {
     ///
     /// A transactional producer buffers the record for the next transaction instead.
     pub(crate) async fn write_for(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> Result<(), SendError> {
+        while !self.try_write_for(record, acks)? {
+            self.shared.client.queue_space().await;
+        }
+        Ok(())
+    }
+
+    /// As [`write_for`](Self::write_for), but returns `false` if the client's queue is full.
+    #[inline]
+    pub(crate) fn try_write_for(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> Result<bool, SendError> {
         if record.bytes() > self.max_record_size() {
             return Err(self.shared.client.immediate_error(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
         }
@@ -309,14 +319,16 @@ impl Producer {
         };
         if self.shared.is_transactional {
             acks.buffer_record(record);
-            return Ok(());
+            return Ok(true);
         }
         let receipt = acks.count(self.shared.client.ack_registry());
-        let written = self.write(record, Receipt::Number(receipt)).await;
-        if written.is_err() {
-            acks.uncount();
+        match self.try_write(record, Receipt::Number(receipt)) {
+            Ok(Ok(())) => Ok(true),
+            unwritten => {
+                acks.uncount();
+                unwritten.map(|_| false)
+            }
         }
-        written
     }
 
     pub(crate) fn max_record_size(&self) -> usize {
@@ -441,6 +453,7 @@ impl fmt::Debug for Producer {
 pub(crate) struct Span(Option<(usize, usize)>);
 
 impl Span {
+    #[inline]
     pub(crate) fn copied(out: &mut Vec<u8>, bytes: Option<&[u8]>) -> Self {
         Self::written(out, |out| match bytes {
             None => Presence::Null,
@@ -451,6 +464,7 @@ impl Span {
         })
     }
 
+    #[inline]
     pub(crate) fn written(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Presence) -> Self {
         let start = out.len();
         match write(out) {
@@ -459,6 +473,7 @@ impl Span {
         }
     }
 
+    #[inline]
     pub(crate) fn of(self, buffer: &[u8]) -> Option<&[u8]> {
         self.0.and_then(|(start, end)| buffer.get(start..end))
     }

@@ -119,6 +119,7 @@ impl EnrichConfig {
         })))
     }
 
+    #[inline]
     fn expose_headers(&self, raw: &RawRecord<'_>) {
         if self.has_headers {
             header::set_current(raw);
@@ -146,18 +147,30 @@ impl Enrichment {
         }
     }
 
-    /// Prepares a record's results and headers. Its stages must run next, without an intervening `.await`.
+    /// Whether this attempt must [`wait`](Self::wait) before its stages run. Call it once for each attempt.
     #[inline]
+    pub(crate) fn needs_calls(&mut self) -> bool {
+        !self.enrich_config.enrichers.is_empty() && !std::mem::take(&mut self.is_retained)
+    }
+
+    /// Prepares a record's results and headers.
+    #[cfg(feature = "streams")]
     pub(crate) async fn take(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
-        if !self.enrich_config.enrichers.is_empty() && !std::mem::take(&mut self.is_retained) {
+        if self.needs_calls() {
             Box::pin(self.wait(raw, schemas)).await?;
         }
-        self.enrich_config.expose_headers(raw);
+        self.expose_headers(raw);
         Ok(())
     }
 
+    /// Lets the stages read a record's headers. They must run next, without an intervening `.await`.
+    #[inline]
+    pub(crate) fn expose_headers(&self, raw: &RawRecord<'_>) {
+        self.enrich_config.expose_headers(raw);
+    }
+
     /// Waits for the results of a record. A retried record makes its calls again.
-    async fn wait(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
+    pub(crate) async fn wait(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
         self.results.clear();
         self.results.resize_with(self.enrich_config.enrichers.len(), || None);
         for (number, enricher) in self.enrich_config.of(schemas.topic) {

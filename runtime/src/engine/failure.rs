@@ -48,7 +48,23 @@ pub(crate) enum Failure {
     Undelivered(SendError),
 }
 
+/// The result of a step that every record takes. It fits into a register, whereas a `Failure` would be copied by every caller.
+pub(crate) type Attempt = Result<(), Box<Failure>>;
+
+impl From<Box<Self>> for Failure {
+    #[cold]
+    fn from(failure: Box<Self>) -> Self {
+        *failure
+    }
+}
+
 impl Failure {
+    /// The failure of an [`Attempt`] in which application code has returned `error`.
+    #[cold]
+    pub(crate) fn of_handler(error: HandlerError) -> Box<Self> {
+        Box::new(Self::Handler(error))
+    }
+
     /// Whether a retry of the same record can succeed.
     pub(crate) fn is_retryable(&self) -> bool {
         match self {

@@ -39,6 +39,7 @@ impl LatencySampler {
     }
 
     /// Counts an attempt. Returns the current time if it ended the sample.
+    #[inline]
     pub(super) fn record_attempt(&mut self, metrics: &ConsumedTopic) -> Option<Instant> {
         self.tries += 1;
         (self.tries >= self.length).then(|| self.finish(metrics))

@@ -99,6 +99,16 @@ impl RecordQueue {
         false
     }
 
+    /// Whether an input has a backlog.
+    pub(crate) fn is_behind(&self) -> bool {
+        match self {
+            Self::Fetched(queue) => queue.is_behind(),
+            Self::Stored(stored) => stored.end().is_none(),
+            Self::Sequenced(sequencer) => sequencer.is_behind(),
+            _ => false,
+        }
+    }
+
     /// For each input, the offset to commit once all taken records are processed.
     pub(crate) fn positions(&self) -> Vec<Option<i64>> {
         match self {

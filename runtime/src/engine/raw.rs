@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use super::Attempt;
 use super::failure::{Failure, Side};
 use super::queue::merged::Sequenced;
 use crate::librdkafka::{self, Fetched, Header};
+use crate::record::error::HandlerError;
 use crate::record::message::{Headers, Message};
 use crate::record::owned::OwnedRecord;
 use crate::schema::format::Format;
@@ -35,6 +37,7 @@ enum RawHeaders<'a> {
 }
 
 impl<'a> RawRecord<'a> {
+    #[inline]
     pub(crate) fn fetched(record: Fetched<'a>) -> Self {
         Self {
             input: 0,
@@ -65,6 +68,9 @@ impl<'a> RawRecord<'a> {
     }
 
     pub(crate) fn headers(&self) -> Vec<Header<'a>> {
+        if self.lacks_headers() {
+            return Vec::new();
+        }
         let mut headers: Vec<Header<'a>> = match self.headers {
             RawHeaders::Fetched(headers) => headers.iter().collect(),
             RawHeaders::Given(headers) => {
@@ -73,6 +79,12 @@ impl<'a> RawRecord<'a> {
         };
         headers.truncate(headers.len().saturating_sub(self.hidden_headers));
         headers
+    }
+
+    /// Whether the record is known to have no headers, without a look at them.
+    #[inline]
+    fn lacks_headers(&self) -> bool {
+        matches!(self.headers, RawHeaders::Fetched(headers) if headers.is_empty())
     }
 
     /// The same record without the last `count` headers.
@@ -109,17 +121,17 @@ impl<'a> RawRecord<'a> {
 
     /// Decodes the key and the value, and passes them to `take` by reference. Strings and bytes are not copied.
     #[inline]
-    pub(crate) fn lend<K: Format, V: Format, R>(
+    pub(crate) fn lend<K: Format, V: Format>(
         &self,
         _: &Topic<K, V>,
         schemas: &TopicSchemas,
-        take: impl FnOnce(&K::Borrowed, &V::Borrowed) -> R,
-    ) -> Result<R, Failure> {
+        take: impl FnOnce(&K::Borrowed, &V::Borrowed) -> Result<(), HandlerError>,
+    ) -> Attempt {
         let lent = K::lend(self.key, &schemas.key, |key| {
-            let value = V::lend(self.value, &schemas.value, |value| take(key, value));
-            value.map_err(|cause| failure(Side::Value, &schemas.value, cause))
+            let value = V::lend(self.value, &schemas.value, |value| take(key, value).map_err(Failure::of_handler));
+            value.unwrap_or_else(|cause| Err(Box::new(failure(Side::Value, &schemas.value, *cause))))
         });
-        lent.map_err(|cause| failure(Side::Key, &schemas.key, cause))?
+        lent.unwrap_or_else(|cause| Err(Box::new(failure(Side::Key, &schemas.key, *cause))))
     }
 
     #[inline]
@@ -143,7 +155,7 @@ impl<'a> RawRecord<'a> {
 
     /// The headers in the form that handlers see.
     pub(crate) fn decoded_headers(&self) -> Headers {
-        if matches!(self.headers, RawHeaders::Fetched(headers) if headers.is_empty()) {
+        if self.lacks_headers() {
             return Headers::default();
         }
         let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();

@@ -3,6 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::application::TaskResources;
+use super::failure::Attempt;
 use super::output::Output;
 use super::queue::{RecordQueue, Records};
 use super::task::{Lifecycle, Punctuation, Requests};
@@ -14,19 +15,13 @@ use crate::service::ServiceError;
 use crate::service::context::Context;
 use crate::service::panics;
 
-/// Decodes a record and passes it to the flow. The inner result is the flow's.
+/// Decodes a record and passes it to the flow.
 pub(crate) trait RecordFn:
-    Fn(&RawRecord<'_>, &TopicSchemas, &mut Output) -> Result<Result<(), HandlerError>, Failure> + Send + Sync + 'static
+    Fn(&RawRecord<'_>, &TopicSchemas, &mut Output) -> Attempt + Send + Sync + 'static
 {
 }
 
-impl<F> RecordFn for F where
-    F: Fn(&RawRecord<'_>, &TopicSchemas, &mut Output) -> Result<Result<(), HandlerError>, Failure>
-        + Send
-        + Sync
-        + 'static
-{
-}
+impl<F> RecordFn for F where F: Fn(&RawRecord<'_>, &TopicSchemas, &mut Output) -> Attempt + Send + Sync + 'static {}
 
 /// A stateless sub-topology. It is not generic, so that its worker is compiled once, in this crate.
 pub(crate) struct StatelessTask {
@@ -36,16 +31,14 @@ pub(crate) struct StatelessTask {
 }
 
 impl StatelessTask {
-    /// Passes a record through the stages. The caller writes their output.
+    /// Passes a record through the stages, once its `enrich` calls have ended. The caller writes their output.
     #[inline]
-    pub(crate) async fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Result<(), Failure> {
-        output.enrichment.take(raw, &self.schemas).await?;
+    pub(crate) fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Attempt {
+        output.enrichment.expose_headers(raw);
         output.begin(raw);
         let pass = || self.resources.settings().scope(|| (self.pass)(raw, &self.schemas, output));
-        match catch_unwind(AssertUnwindSafe(pass)) {
-            Ok(passed) => passed?.map_err(Failure::Handler),
-            Err(payload) => Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))),
-        }
+        catch_unwind(AssertUnwindSafe(pass))
+            .unwrap_or_else(|payload| Err(Failure::of_handler(HandlerError::reject(panics::message(&*payload)))))
     }
 }
 
@@ -86,6 +79,7 @@ impl Task for StatelessTask {
         output.enrichment.look_ahead(records, |_| &self.schemas);
     }
 
+    #[inline]
     async fn process(
         &self,
         raw: &RawRecord<'_>,
@@ -93,8 +87,13 @@ impl Task for StatelessTask {
         output: &mut Output,
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
-        self.apply(raw, output).await?;
-        output.write(Some(raw), acks).await?;
+        if output.enrichment.needs_calls() {
+            Box::pin(output.enrichment.wait(raw, &self.schemas)).await?;
+        }
+        self.apply(raw, output)?;
+        if output.needs_write() {
+            output.write(Some(raw), acks).await?;
+        }
         output.count_drops(&self.resources.metrics);
         Ok(())
     }

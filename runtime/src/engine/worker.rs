@@ -11,6 +11,7 @@
 //! * [`commit`]: submitting batches, and advancing the offset.
 //! * [`batch`]: records that wait together for the acknowledgement of their output.
 //! * [`backpressure`]: the limits on what is in flight.
+//! * [`backlog`]: larger batches while a flow is far behind.
 //! * [`retry`]: retries after a failed attempt.
 //! * [`on_error`]: stopping, skipping or dead-lettering after the last attempt.
 //! * [`idle`]: advancing time while the input is idle.
@@ -26,6 +27,7 @@ mod on_error;
 mod idle;
 mod rollback;
 mod backpressure;
+mod backlog;
 mod batch;
 mod batch_handler;
 #[cfg(feature = "opentelemetry")]
@@ -48,14 +50,15 @@ use super::queue::RecordQueue;
 use crate::client::producer::MAX_RECORDS;
 use crate::service::context::Context;
 use crate::service::readiness::Stall;
+use backlog::Backlog;
 use batch::PendingBatch;
 use idle::IdleTimer;
 
-/// The maximum number of records that are taken from the queue at once.
+/// The maximum number of records that are taken from the queue at once. During a backlog, it is `MAX_RECORDS`.
 const MAX_POLL_RECORDS: usize = 256;
-/// A batch of `BACKLOG` records indicates a backlog. It stays open for the next fetch, up to `LINGER` after its start,
-/// so that a key that changes in both fetches is written once.
-const BACKLOG: usize = 1000;
+/// A batch of `BUSY` records stays open for the next fetch, up to `LINGER` after its start, so that a key that changes in both
+/// fetches is written once.
+const BUSY: usize = 1000;
 const LINGER: Duration = Duration::from_millis(80);
 
 const _: () = assert!(MAX_POLL_RECORDS <= MAX_RECORDS, "a tracker can distinguish all records of a batch");
@@ -84,6 +87,7 @@ pub(crate) struct Worker<H: EngineTask> {
     /// Notified when all output of a batch is acknowledged or has failed.
     settled: Arc<Notify>,
     latency: LatencySampler,
+    backlog: Backlog,
     /// `None` if stream time advances only with records.
     idle_timer: Option<IdleTimer>,
     /// Whether a batch could not be submitted or written, so that some processed records will not be committed.
@@ -140,6 +144,7 @@ impl<H: EngineTask> Worker<H> {
             has_skipped_record: false,
             settled,
             latency: LatencySampler::new(),
+            backlog: Backlog::NONE,
             idle_timer,
             has_failed: false,
             outage: None,
@@ -193,7 +198,8 @@ impl<H: EngineTask> Worker<H> {
         self.settle().await?;
         let has_room = self.has_room();
         if has_room {
-            let records = self.record_queue.take(MAX_POLL_RECORDS);
+            self.backlog.update(!self.task.may_wait() && self.record_queue.is_behind());
+            let records = self.record_queue.take(if self.backlog.exists() { MAX_RECORDS } else { MAX_POLL_RECORDS });
             self.check_topic_ids()?;
             self.check_sequencer()?;
             if records.len() > 0 {
@@ -201,7 +207,8 @@ impl<H: EngineTask> Worker<H> {
             }
             self.outage = None;
         }
-        let lingers = self.open.as_ref().filter(|batch| batch.count >= BACKLOG).map(|batch| batch.started + LINGER);
+        let linger = if self.backlog.exists() { self.backlog.batch_time() } else { LINGER };
+        let lingers = self.open.as_ref().filter(|batch| batch.count >= BUSY).map(|batch| batch.started + linger);
         let lingers = lingers.filter(|until| has_room && *until > Instant::now());
         if let Some(batch) = self.open.take_if(|_| lingers.is_none()) {
             return self.close(batch).await;

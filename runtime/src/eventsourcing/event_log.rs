@@ -185,7 +185,8 @@ impl EventReplay for Replayed {
         let Self { state, input, output, settings, .. } = self;
         output.begin(raw);
         output.command(raw);
-        let happened = catch_unwind(AssertUnwindSafe(|| settings.scope(|| input.apply(raw, state, output))));
+        let apply = || settings.scope(|| input.apply(raw, state, output)).map_err(Failure::from);
+        let happened = catch_unwind(AssertUnwindSafe(apply));
         let happened =
             happened.unwrap_or_else(|payload| Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))));
         state.each(&mut |_, store| if happened.is_ok() { store.keep() } else { store.undo() });

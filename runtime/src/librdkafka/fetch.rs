@@ -107,12 +107,17 @@ impl PartitionQueue {
 
     /// The log start offset in the last fetch response.
     pub(crate) fn cached_log_start(&self) -> Option<i64> {
+        self.cached_watermarks().map(|(low, _)| low).filter(|low| *low >= 0)
+    }
+
+    /// The log start offset and the high watermark in the last fetch response. Each is negative if it is unknown.
+    pub(crate) fn cached_watermarks(&self) -> Option<(i64, i64)> {
         let (topic, mut low, mut high) = (self.topic.as_ptr(), -1, -1);
         // SAFETY: the client and the name are alive, and the two numbers are only written during the call.
         let code = unsafe {
             bindings::rd_kafka_get_watermark_offsets(self.handle, topic, self.partition, &raw mut low, &raw mut high)
         };
-        (code == NO_ERROR && low >= 0).then_some(low)
+        (code == NO_ERROR).then_some((low, high))
     }
 
     /// The log start offset that the leader reports now. Blocks.
@@ -190,6 +195,7 @@ impl Batch {
         });
     }
 
+    #[inline]
     fn headers(&self) -> &[Headers<'_>] {
         let unpack = |fetched: Fetched<'_>| match fetched.error() {
             // SAFETY: the message lives until `retain` or `drop`, both of which end every borrow of the headers. The
@@ -240,9 +246,10 @@ impl<'a> Fetched<'a> {
     }
 
     /// The error, if this is not a record.
+    #[inline]
     pub(crate) fn error(self) -> Option<RDKafkaErrorCode> {
-        let code = RDKafkaErrorCode::from(self.message().err);
-        (code != RDKafkaErrorCode::NoError).then_some(code)
+        let code = self.message().err;
+        (code != NO_ERROR).then(|| code.into())
     }
 
     pub(crate) fn partition(self) -> i32 {
@@ -254,6 +261,7 @@ impl<'a> Fetched<'a> {
     }
 
     /// The timestamp in milliseconds since the Unix epoch, if the record has one.
+    #[inline]
     pub(crate) fn timestamp(self) -> Option<i64> {
         let mut kind = bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
         // SAFETY: the message is alive.
@@ -261,18 +269,21 @@ impl<'a> Fetched<'a> {
         (time != -1 && kind != bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE).then_some(time)
     }
 
+    #[inline]
     pub(crate) fn key(self) -> Option<&'a [u8]> {
         let message = self.message();
         // SAFETY: a key that is not null has this length and belongs to the message.
         (!message.key.is_null()).then(|| unsafe { slice::from_raw_parts(message.key.cast(), message.key_len) })
     }
 
+    #[inline]
     pub(crate) fn value(self) -> Option<&'a [u8]> {
         let message = self.message();
         // SAFETY: a payload that is not null has this length and belongs to the message.
         (!message.payload.is_null()).then(|| unsafe { slice::from_raw_parts(message.payload.cast(), message.len) })
     }
 
+    #[inline]
     pub(crate) fn headers(self) -> Headers<'a> {
         self.batch.headers()[self.index]
     }

@@ -37,6 +37,7 @@ pub(crate) enum Compaction {
 
 impl Outgoing<'_> {
     /// The approximate size in bytes.
+    #[inline]
     pub(crate) fn bytes(&self) -> usize {
         let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
         // Each header has two length prefixes of up to 5 bytes.

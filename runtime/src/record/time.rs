@@ -87,6 +87,7 @@ impl EventTimeLimit {
         time <= self.known
     }
 
+    #[inline]
     pub(crate) fn check(&mut self, time: i64) -> Result<(), HandlerError> {
         if self.allows(time) {
             return Ok(());

@@ -10,6 +10,7 @@ use std::marker::PhantomData;
 
 use topology_codec::{Contract, Event};
 
+use super::spare::Spare;
 use super::topic_schemas::{SideSchemas, Undecodable};
 
 /// A serialization format for keys or values. Only the markers in this module implement it.
@@ -31,6 +32,13 @@ pub trait Format: private::Sealed + 'static {
     #[doc(hidden)]
     fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Self::Value, Undecodable>;
 
+    /// As [`decode`](Self::decode), but replaces `value` and may reuse its memory.
+    #[doc(hidden)]
+    #[inline]
+    fn decode_into(payload: Option<&[u8]>, schemas: &SideSchemas, value: &mut Self::Value) -> Result<(), Undecodable> {
+        Self::decode(payload, schemas).map(|decoded| *value = decoded)
+    }
+
     /// Decodes a value and lends it to `take`, which lets a format avoid a copy.
     #[doc(hidden)]
     #[inline]
@@ -38,8 +46,20 @@ pub trait Format: private::Sealed + 'static {
         payload: Option<&[u8]>,
         schemas: &SideSchemas,
         take: impl FnOnce(&Self::Borrowed) -> R,
-    ) -> Result<R, Undecodable> {
-        Self::decode(payload, schemas).map(|value| take(value.borrow()))
+    ) -> Result<R, Box<Undecodable>> {
+        let Some(mut spare) = Spare::<Self::Value>::for_payload(payload) else {
+            return Ok(take(Self::decode(payload, schemas)?.borrow()));
+        };
+        let value: &Self::Value = match &mut *spare.0 {
+            Some(value) => {
+                Self::decode_into(payload, schemas, value)?;
+                value
+            }
+            empty => empty.insert(Self::decode(payload, schemas)?),
+        };
+        let taken = take(value.borrow());
+        spare.keep();
+        Ok(taken)
     }
 }
 
@@ -149,8 +169,9 @@ impl Format for Bytes {
         payload.map(<[u8]>::to_vec).ok_or(Undecodable::Null)
     }
 
-    fn lend<R>(payload: Option<&[u8]>, _: &SideSchemas, take: impl FnOnce(&[u8]) -> R) -> Result<R, Undecodable> {
-        payload.map(take).ok_or(Undecodable::Null)
+    #[inline]
+    fn lend<R>(payload: Option<&[u8]>, _: &SideSchemas, take: impl FnOnce(&[u8]) -> R) -> Result<R, Box<Undecodable>> {
+        Ok(take(payload.ok_or(Undecodable::Null)?))
     }
 }
 
@@ -170,8 +191,9 @@ impl Format for Utf8 {
         Ok(str::from_utf8(bytes)?.to_owned())
     }
 
-    fn lend<R>(payload: Option<&[u8]>, _: &SideSchemas, take: impl FnOnce(&str) -> R) -> Result<R, Undecodable> {
-        Ok(take(str::from_utf8(payload.ok_or(Undecodable::Null)?)?))
+    #[inline]
+    fn lend<R>(payload: Option<&[u8]>, _: &SideSchemas, take: impl FnOnce(&str) -> R) -> Result<R, Box<Undecodable>> {
+        Ok(take(str::from_utf8(payload.ok_or(Undecodable::Null)?).map_err(Undecodable::Utf8)?))
     }
 }
 
@@ -181,11 +203,13 @@ impl Format for Int {
     type Value = i32;
     type Borrowed = i32;
 
+    #[inline]
     fn encode(value: &i32, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
         out.extend_from_slice(&value.to_be_bytes());
         Presence::Bytes
     }
 
+    #[inline]
     fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<i32, Undecodable> {
         fixed(payload).map(i32::from_be_bytes)
     }
@@ -197,16 +221,19 @@ impl Format for Long {
     type Value = i64;
     type Borrowed = i64;
 
+    #[inline]
     fn encode(value: &i64, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
         out.extend_from_slice(&value.to_be_bytes());
         Presence::Bytes
     }
 
+    #[inline]
     fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<i64, Undecodable> {
         fixed(payload).map(i64::from_be_bytes)
     }
 }
 
+#[inline]
 fn fixed<const LENGTH: usize>(payload: Option<&[u8]>) -> Result<[u8; LENGTH], Undecodable> {
     let bytes = payload.ok_or(Undecodable::Null)?;
     bytes.try_into().map_err(|_| Undecodable::Length { expected: LENGTH, found: bytes.len() })
@@ -233,6 +260,12 @@ macro_rules! formats_with_schemas {
                 let bytes = payload.ok_or(Undecodable::Null)?;
                 schemas.read_frame(bytes, |contract, body| T::read(contract, body).map_err(Undecodable::from))
             }
+
+            #[inline]
+            fn decode_into(payload: Option<&[u8]>, schemas: &SideSchemas, value: &mut T) -> Result<(), Undecodable> {
+                let bytes = payload.ok_or(Undecodable::Null)?;
+                schemas.read_frame(bytes, |contract, body| value.read_into(contract, body).map_err(Undecodable::from))
+            }
         }
     )*};
 }
@@ -258,6 +291,13 @@ impl<F: Format> Format for Nullable<F> {
         match payload {
             Some(_) => F::decode(payload, schemas).map(Some),
             None => Ok(None),
+        }
+    }
+
+    fn decode_into(payload: Option<&[u8]>, schemas: &SideSchemas, value: &mut Self::Value) -> Result<(), Undecodable> {
+        match value {
+            Some(value) if payload.is_some() => F::decode_into(payload, schemas, value),
+            _ => Self::decode(payload, schemas).map(|decoded| *value = decoded),
         }
     }
 }

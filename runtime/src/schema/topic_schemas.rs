@@ -176,7 +176,14 @@ impl Registered {
         Self { subject, contract, id: OnceLock::new(), prefix }
     }
 
+    /// Only Protobuf has a prefix, and `memcmp` is slow for an empty vector, whose pointer is dangling.
+    #[inline]
+    fn strip_prefix<'b>(&self, body: &'b [u8]) -> Option<&'b [u8]> {
+        if self.prefix.is_empty() { Some(body) } else { body.strip_prefix(&*self.prefix) }
+    }
+
     /// The schema id, once it has been looked up.
+    #[inline]
     pub(crate) fn id(&self) -> Option<u32> {
         self.id.get().copied()
     }
@@ -230,14 +237,18 @@ impl SideSchemas {
     }
 
     /// Writes the framing for a local schema. Its id is known, because services look up ids before they produce.
+    #[inline]
     pub(crate) fn write_frame(&self, number: usize, out: &mut Vec<u8>) {
         let registered = self.registered.get(number);
         out.push(MAGIC);
         out.extend_from_slice(&registered.and_then(Registered::id).unwrap_or_default().to_be_bytes());
-        out.extend_from_slice(registered.map_or(&[], |registered| &registered.prefix));
+        if let Some(registered) = registered.filter(|registered| !registered.prefix.is_empty()) {
+            out.extend_from_slice(&registered.prefix);
+        }
     }
 
     /// Strips the framing, and calls `decode` with the index of a reader schema and the body in that schema's encoding.
+    #[inline]
     pub(crate) fn read_frame<T>(
         &self,
         payload: &[u8],
@@ -245,10 +256,22 @@ impl SideSchemas {
     ) -> Result<T, Undecodable> {
         let (id, body) = split_frame(payload)?;
         for (number, registered) in self.registered.iter().enumerate() {
-            if let (true, Some(body)) = (registered.id() == Some(id), body.strip_prefix(&*registered.prefix)) {
+            if registered.id() == Some(id)
+                && let Some(body) = registered.strip_prefix(body)
+            {
                 return decode(number, body);
             }
         }
+        self.read_foreign(id, body, decode)
+    }
+
+    /// As [`read_frame`](Self::read_frame), for a writer schema that is not one of the local schemas.
+    fn read_foreign<T>(
+        &self,
+        id: u32,
+        body: &[u8],
+        decode: impl FnOnce(usize, &[u8]) -> Result<T, Undecodable>,
+    ) -> Result<T, Undecodable> {
         let mapping = self.readings.read().unwrap_or_else(PoisonError::into_inner).get(&id).map(Arc::clone);
         match mapping.as_deref() {
             None => Err(Undecodable::UnknownId(id)),
@@ -314,6 +337,7 @@ impl Registered {
     }
 }
 
+#[inline]
 fn split_frame(payload: &[u8]) -> Result<(u32, &[u8]), Undecodable> {
     let Some((&[magic, a, b, c, d], body)) = payload.split_first_chunk::<HEADER_LENGTH>() else {
         return Err(Undecodable::NotFramed(format!("{} bytes", payload.len())));

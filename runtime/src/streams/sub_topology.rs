@@ -14,6 +14,7 @@ use super::state::evolution::StoreSchema;
 use super::state::identity::StoreIdentity;
 use super::state::store::Store;
 use super::watermark::plan::{Watermark, WatermarkStage};
+use crate::engine::failure::Attempt;
 use crate::engine::output::Output;
 use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
@@ -125,7 +126,7 @@ pub(crate) trait Input: Send + Sync {
     fn schemas(&self) -> &TopicSchemas;
 
     /// Passes a record through the stages.
-    fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Result<(), Failure>;
+    fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Attempt;
 }
 
 pub(crate) fn typed_input<K: Format, V: Format, S: State>(topic: Topic<K, V>, step: Step<K, V, S>) -> Arc<dyn Input> {
@@ -143,13 +144,13 @@ impl<K: Format, V: Format, S: State> Input for TypedInput<K, V, S> {
         &self.schemas
     }
 
-    fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Result<(), Failure> {
+    fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Attempt {
         let passed = raw.lend(&self.topic, &self.schemas, |key, value| (self.step)(key, value, state.typed(), output));
-        if matches!(passed, Err(Failure::Undecodable { .. }))
+        if passed.as_ref().is_err_and(|failure| matches!(**failure, Failure::Undecodable { .. }))
             && crate::record::partial_aggregate::is_subtotal(self.topic.name(), raw.value)
         {
-            return Err(Failure::Handler(super::operator::partial_aggregate::unmergeable()));
+            return Err(Failure::of_handler(super::operator::partial_aggregate::unmergeable()));
         }
-        passed?.map_err(Failure::Handler)
+        passed
     }
 }

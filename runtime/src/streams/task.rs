@@ -28,6 +28,7 @@ use super::watermark::checkpoint::Checkpointed;
 use super::watermark::plan::Plan;
 use super::watermark::tracker::Tracker;
 use crate::client::producer::AckTracker;
+use crate::engine::failure::Attempt;
 use crate::engine::output::Output;
 use crate::engine::queue::Records;
 use crate::engine::{Failure, RawRecord, Task};
@@ -192,6 +193,7 @@ impl Task for StreamTask {
         task_state.output.enrichment.look_ahead(records, |input| self.inputs[input].schemas());
     }
 
+    #[inline]
     async fn process(
         &self,
         raw: &RawRecord<'_>,
@@ -229,15 +231,16 @@ impl Task for StreamTask {
             return Ok(Box::pin(router.forward(raw, partition, acks)).await?);
         }
         let outcome = match processed.inspect(|()| task_state.output.end_record(&mut task_state.stores.state)) {
-            Ok(()) => match task_state.output.write(Some(raw), acks).await {
+            Ok(()) if task_state.output.needs_write() => match task_state.output.write(Some(raw), acks).await {
+                Ok(()) => Ok(()),
                 Err(Failure::Undelivered(error @ SendError::Refused { .. })) if self.resources.calls.is_some() => {
                     task_state.tracker.roll_back(&mut task_state.stores.state);
                     task_state.output.refuse(&error);
                     Ok(())
                 }
-                written => written,
+                Err(failure) => Err(Box::new(failure)),
             },
-            failed => failed,
+            processed => processed,
         };
         let is_interrupted = task_state.tracker.is_interrupted();
         self.settle(Some(raw), task_state, outcome)?;
@@ -261,7 +264,7 @@ impl Task for StreamTask {
 impl StreamTask {
     /// Emits the results that are due before a record, then passes the record through the stages.
     #[inline]
-    fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState) -> Result<(), Failure> {
+    fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState) -> Attempt {
         if !self.plan.is_tracked() {
             return self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output);
         }
@@ -273,7 +276,7 @@ impl StreamTask {
         }
         let first = task_state.output.staged();
         self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output)?;
-        task_state.tracker.stamp(first, &mut task_state.output).map_err(Failure::Handler)
+        task_state.tracker.stamp(first, &mut task_state.output).map_err(Failure::of_handler)
     }
 
     /// Advances the watermarks to their targets, without a record.
@@ -324,31 +327,28 @@ impl StreamTask {
             }
             Err(failure) => Err(failure),
         };
-        self.settle(None, task_state, outcome).map(|()| true)
+        self.settle(None, task_state, outcome.map_err(Box::new))?;
+        Ok(true)
     }
 
     /// Runs `step` with the flow's settings in scope, and turns a panic into a failure of the record.
     #[inline]
-    fn guarded<T>(&self, step: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    fn guarded<T, E: From<Failure>>(&self, step: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
         let panicked =
             |payload: Box<dyn std::any::Any + Send>| Failure::Handler(HandlerError::reject(panics::message(&*payload)));
-        catch_unwind(AssertUnwindSafe(|| self.resources.engine.settings().scope(step))).map_err(panicked)?
+        catch_unwind(AssertUnwindSafe(|| self.resources.engine.settings().scope(step)))
+            .unwrap_or_else(|payload| Err(panicked(payload).into()))
     }
 
     /// Commits the changes of a step that succeeded, or rolls them back.
     #[inline]
-    fn settle(
-        &self,
-        raw: Option<&RawRecord<'_>>,
-        task_state: &mut StreamTaskState,
-        outcome: Result<(), Failure>,
-    ) -> Result<(), Failure> {
+    fn settle(&self, raw: Option<&RawRecord<'_>>, task_state: &mut StreamTaskState, outcome: Attempt) -> Attempt {
         if let Err(failure) = outcome {
-            let failure = of_timer(&mut task_state.stores.state, failure);
+            let failure = of_timer(&mut task_state.stores.state, *failure);
             task_state.tracker.roll_back(&mut task_state.stores.state);
             // If a store is faulty, it may have caused the failure, so the record is not blamed. Nothing is committed
             // until the store is rebuilt.
-            return if task_state.stores.check_disks().is_ok() { Err(failure) } else { Ok(()) };
+            return if task_state.stores.check_disks().is_ok() { Err(Box::new(failure)) } else { Ok(()) };
         }
         task_state.output.count_drops(&self.resources.engine.metrics);
         if task_state.has_own_clock {

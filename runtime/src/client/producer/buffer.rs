@@ -4,6 +4,7 @@
 
 use std::convert::Infallible;
 use std::hash::BuildHasher as _;
+use std::ops::Range;
 
 use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
@@ -16,6 +17,8 @@ use crate::librdkafka::{Compaction, Header, Outgoing};
 pub(crate) struct RecordBuffer {
     bytes: Vec<u8>,
     records: Vec<BufferedRecord>,
+    /// The name and the value of each header.
+    headers: Vec<(Span, Span)>,
     /// The index in `records` of each key's last update.
     updates: HashTable<usize>,
     hasher: DefaultHashBuilder,
@@ -30,7 +33,8 @@ struct BufferedRecord {
     key: Span,
     timestamp: Option<i64>,
     value: Span,
-    headers: Vec<(Span, Span)>,
+    /// Its indexes in `RecordBuffer::headers`.
+    headers: Range<usize>,
     /// Whether the buffer has a later update of its key.
     is_superseded: bool,
     /// `None` if the record is not an update. Otherwise the index of the key's previous update, or `Some(None)` if
@@ -44,7 +48,10 @@ impl RecordBuffer {
         let Outgoing { topic, partition, timestamp, .. } = *record;
         let mut keep = |bytes: Option<&[u8]>| Span::copied(&mut self.bytes, bytes);
         let (key, value) = (keep(record.key), keep(record.value));
-        let headers = record.headers.iter().map(|(name, value)| (keep(Some(name)), keep(*value))).collect();
+        let headers = self.headers.len()..self.headers.len() + record.headers.len();
+        for (name, value) in record.headers {
+            self.headers.push((keep(Some(name)), keep(*value)));
+        }
         // A record without a key is never an update.
         let update_of =
             (!matches!(record.earlier, Compaction::Keep) && record.key.is_some()).then(|| self.supersede(topic, key));
@@ -91,8 +98,11 @@ impl RecordBuffer {
     }
 
     /// The allocated memory, in bytes.
+    #[inline]
     pub(crate) fn size(&self) -> usize {
-        self.bytes.capacity() + self.records.capacity() * size_of::<BufferedRecord>()
+        self.bytes.capacity()
+            + self.records.capacity() * size_of::<BufferedRecord>()
+            + self.headers.capacity() * size_of::<(Span, Span)>()
     }
 
     /// Removes the records from index `first` on.
@@ -104,17 +114,18 @@ impl RecordBuffer {
 
     /// Calls `write` with each record and the index of its input record. Stops at the first error.
     pub(crate) fn each<E>(&self, mut write: impl FnMut(usize, &Outgoing<'_>) -> Result<(), E>) -> Result<(), E> {
+        let mut headers: Vec<Header<'_>> = Vec::new();
         self.records.iter().filter(|record| !record.is_superseded).try_for_each(|record| {
             let bytes = |span: Span| span.of(&self.bytes);
             let header = |(name, value): &(Span, Span)| (bytes(*name).unwrap_or_default(), bytes(*value));
-            let BufferedRecord { timestamp, value, headers, .. } = record;
-            let headers: Vec<Header<'_>> = headers.iter().map(header).collect();
+            headers.clear();
+            headers.extend(self.headers[record.headers.clone()].iter().map(header));
             let outgoing = Outgoing {
                 topic: record.topic,
                 partition: record.partition,
                 key: bytes(record.key),
-                value: bytes(*value),
-                timestamp: *timestamp,
+                value: bytes(record.value),
+                timestamp: record.timestamp,
                 headers: &headers,
                 ..Outgoing::default()
             };

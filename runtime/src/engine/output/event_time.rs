@@ -7,6 +7,7 @@ use crate::record::time::{self, Moment};
 
 impl Output {
     /// Starts processing a record. A record without a timestamp, as from brokers before 0.10, gets the current time.
+    #[inline]
     pub(crate) fn begin(&mut self, raw: &RawRecord<'_>) {
         self.clear();
         let timestamp = raw.timestamp.unwrap_or_else(time::now);

@@ -10,10 +10,17 @@ use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
 const UNINHERITED_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
 
 impl Output {
+    /// Whether [`write`](Self::write) has anything to do. Most records of a flow have no output, and so need no future.
+    #[inline]
+    pub(crate) fn needs_write(&self) -> bool {
+        !self.records.is_empty() || self.checks.has_entries()
+    }
+
     /// Hands the collected records to the producer.
     ///
     /// The output of a batch inherits no timestamp and no headers, unless
     /// [`Staged::follows`](super::Staged::follows) names its input record.
+    #[inline]
     pub(crate) async fn write(&mut self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Result<(), Failure> {
         if self.has_combiners() {
             self.make_room(raw, acks).await?;
@@ -57,7 +64,11 @@ impl Output {
                 written = Box::pin(producer.admit(&record)).await;
             }
             if written.is_ok() {
-                written = producer.write_for(&record, acks).await;
+                match producer.try_write_for(&record, acks) {
+                    Ok(true) => continue,
+                    Ok(false) => written = Box::pin(producer.write_for(&record, acks)).await,
+                    Err(error) => written = Err(error),
+                }
             }
             #[cfg(feature = "opentelemetry")]
             span.record(&written);
@@ -86,6 +97,7 @@ impl Output {
     }
 
     /// The headers that the output of a record inherits.
+    #[inline]
     pub(super) fn inherited<'r>(&self, raw: &RawRecord<'r>) -> Vec<Header<'r>> {
         let mut headers = raw.headers();
         // The events of an aggregate carry the id of their command.

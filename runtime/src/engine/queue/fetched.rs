@@ -22,6 +22,8 @@ use crate::librdkafka::{Batch, Fetched, NO_TOPIC_ID, PartitionQueue, TopicId};
 
 /// How long the leader may take to confirm a gap.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
+/// A partition with this lag has a backlog.
+const BACKLOG_LAG: i64 = 10_000;
 
 /// The client operations that a partition's queue needs besides fetching. The calls block.
 pub(crate) trait PartitionClient: Send + Sync {
@@ -86,6 +88,11 @@ impl FetchedQueue {
     /// The offset to commit once all records that were handed out are processed.
     pub(crate) fn position(&self) -> Option<i64> {
         self.handed_out
+    }
+
+    /// Whether the partition has a backlog, according to the last fetch response.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.queue.cached_watermarks().is_some_and(|(start, end)| end - self.next.unwrap_or(start) >= BACKLOG_LAG)
     }
 
     /// Continues at `offset`, even if the records from there on were already returned.

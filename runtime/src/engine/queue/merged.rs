@@ -32,6 +32,9 @@ pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
     /// Whether this task and all upstream tasks have processed all their input.
     fn is_drained(&self) -> bool;
 
+    /// Whether an input has a backlog.
+    fn is_behind(&self) -> bool;
+
     /// The offset of each input that may be committed once all released items are processed.
     fn positions(&self) -> Vec<Option<i64>>;
 

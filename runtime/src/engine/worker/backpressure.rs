@@ -22,6 +22,8 @@ impl<H: EngineTask> Worker<H> {
     /// Whether more records may be taken from the queue.
     pub(super) fn has_room(&self) -> bool {
         let limit = if self.task_context.transactions.is_some() { MAX_UNCOMMITTED } else { MAX_IN_FLIGHT };
+        // During a backlog, the task fills its next batch while a full one is committed.
+        let limit = if self.backlog.exists() { 2 * limit } else { limit };
         self.in_flight.iter().map(|batch| batch.weight).sum::<usize>() < limit && self.has_memory()
     }
 
@@ -41,11 +43,17 @@ impl<H: EngineTask> Worker<H> {
 
     /// How many records a batch counts as towards the in-flight limit.
     pub(super) fn weight(&self, batch: &PendingBatch) -> usize {
-        if self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.may_combine) {
-            batch.acks.buffered().clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
-        } else {
+        if self.retains_input(batch) {
             batch.count
+        } else {
+            batch.acks.buffered().clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
         }
+    }
+
+    /// Whether the input records of a batch stay in memory until its output is written, so that one of them can still fail alone.
+    /// Otherwise a refusal rolls the task back.
+    pub(super) fn retains_input(&self, batch: &PendingBatch) -> bool {
+        self.task_context.transactions.is_none() || !(self.backlog.exists() || self.may_stay_open(batch))
     }
 
     /// Completes the settled batches, and waits for further ones until there is memory for the next.

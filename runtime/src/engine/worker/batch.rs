@@ -47,6 +47,7 @@ impl PendingBatch {
         }
     }
 
+    #[inline]
     pub(super) fn add(&mut self, raw: &RawRecord<'_>) {
         self.count += 1;
         self.counts[raw.input] += u64::from(raw.is_record());

@@ -68,7 +68,14 @@ impl<H: EngineTask> Worker<H> {
                 });
                 let ends: Vec<ProcessedOffset> = ends.collect();
                 self.task.checkpoint(&mut self.task_state, &ends, &mut batch.acks);
-                transactions.commit(ends, self.origins(&batch), &self.rollback, &mut batch.acks);
+                if batch.count > 0 {
+                    self.backlog.note_batch(batch.acks.buffered_bytes(), transactions.memory.batch_limit());
+                }
+                let origins = self.origins(&batch);
+                if origins.is_none() {
+                    batch.records = Arc::new(Records::none());
+                }
+                transactions.commit(ends, origins, &self.rollback, &mut batch.acks);
             }
         }
         self.in_flight.push_back(batch);
@@ -76,10 +83,10 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// The input records of a batch, if the output of each can be withdrawn individually. That is impossible with
-    /// state, partial aggregates and batch handlers.
+    /// batch handlers.
     fn origins(&self, batch: &PendingBatch) -> Option<Origins> {
         let topics = || (0..self.partition_states.len()).map(|input| self.task.topic(input)).collect();
-        (!self.task.is_stateful() && !batch.acks.may_combine && batch.batch_indexes.len() <= 1)
+        (self.retains_input(batch) && batch.batch_indexes.len() <= 1)
             .then(|| Origins::new(topics(), Arc::clone(&batch.records), Arc::clone(&self.task_context)))
     }
 

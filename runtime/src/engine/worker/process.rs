@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -12,13 +12,10 @@ use super::batch::PendingBatch;
 use super::{Halted, IdleTimer, Worker};
 use crate::client::producer::AckTracker;
 use crate::engine::EngineTask;
-use crate::engine::failure::Failure;
+use crate::engine::failure::Attempt;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
 use crate::service::telemetry::traced;
-
-/// The maximum processing time of one batch. It bounds how much of the batch is reprocessed after a crash.
-const MAX_BATCH_TIME: Duration = Duration::from_millis(100);
 
 impl<H: EngineTask> Worker<H> {
     pub(super) async fn process_records(&mut self, records: Arc<Records>) -> Result<(), Halted> {
@@ -95,11 +92,12 @@ impl<H: EngineTask> Worker<H> {
 
     /// Whether a batch may stay open for later records. A larger batch writes fewer state changes and partial
     /// aggregates per key.
-    fn may_stay_open(&self, batch: &PendingBatch) -> bool {
+    pub(super) fn may_stay_open(&self, batch: &PendingBatch) -> bool {
         self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.may_combine)
     }
 
     /// Completes a successful record, or adds it to the batch if it must wait for acknowledgements.
+    #[inline]
     fn count(&mut self, raw: &RawRecord<'_>, batch: &mut PendingBatch) {
         self.task.consume(raw, &mut self.task_state);
         let is_done = !batch.acks.is_open() && self.in_flight.is_empty();
@@ -112,6 +110,7 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Whether the batch should be closed before the next record.
+    #[inline]
     fn should_close(&mut self, batch: &PendingBatch) -> bool {
         let now = self.latency.record_attempt(&self.task_context.metrics);
         // Output is invisible until its commit, so it must not wait for the next handler call, which may be slow.
@@ -119,10 +118,11 @@ impl<H: EngineTask> Worker<H> {
             || self.is_full(batch)
             // After a rollback, commit a skipped record at once, so that another refusal does not undo the skip.
             || (self.rollbacks > 0 && self.has_skipped_record)
-            || now.is_some_and(|now| now - batch.started > MAX_BATCH_TIME)
+            || now.is_some_and(|now| now - batch.started > self.backlog.batch_time())
     }
 
     /// Processes a record until it succeeds or `on_error` applies.
+    #[inline]
     pub(super) async fn handle(
         &mut self,
         raw: &RawRecord<'_>,
@@ -134,7 +134,7 @@ impl<H: EngineTask> Worker<H> {
                 self.succeeded();
                 Ok(())
             }
-            Err(failure) => Box::pin(self.retry_record(raw, failure, arrived, acks)).await,
+            Err(failure) => Box::pin(self.retry_record(raw, *failure, arrived, acks)).await,
         }
     }
 
@@ -144,25 +144,24 @@ impl<H: EngineTask> Worker<H> {
         Arc::clone(self.task_context.permits.as_ref()?).acquire_owned().await.ok()
     }
 
-    pub(super) async fn try_once(
-        &mut self,
-        raw: &RawRecord<'_>,
-        attempt: u32,
-        acks: &mut AckTracker,
-    ) -> Result<(), Failure> {
-        let _permit = self.permit().await;
+    #[inline]
+    pub(super) async fn try_once(&mut self, raw: &RawRecord<'_>, attempt: u32, acks: &mut AckTracker) -> Attempt {
+        let _permit = if self.task_context.permits.is_some() { self.permit().await } else { None };
         self.context.set_attempt(attempt);
         self.partition_states[0].mark_handler_transition();
-        let outcome = {
-            let mut handling = pin!(self.task.process(raw, &self.context, &mut self.task_state, acks));
-            match poll_fn(|context| Poll::Ready(handling.as_mut().poll(context))).await {
-                Poll::Ready(outcome) => outcome,
-                Poll::Pending => {
+        let mut handling = pin!(self.task.process(raw, &self.context, &mut self.task_state, acks));
+        let mut has_waited = false;
+        let outcome = poll_fn(|context| match handling.as_mut().poll(context) {
+            Poll::Ready(Ok(())) => Poll::Ready(Ok(())),
+            Poll::Ready(Err(failure)) => Poll::Ready(Err(Box::new(failure))),
+            Poll::Pending => {
+                if !std::mem::replace(&mut has_waited, true) {
                     self.latency.time_individually(&self.task_context.metrics);
-                    handling.await
                 }
+                Poll::Pending
             }
-        };
+        })
+        .await;
         self.partition_states[0].mark_handler_transition();
         outcome
     }

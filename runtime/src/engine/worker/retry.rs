@@ -68,7 +68,7 @@ impl<H: EngineTask> Worker<H> {
                     self.succeeded();
                     return Ok(());
                 }
-                Err(next) => failure = next,
+                Err(next) => failure = *next,
             }
         }
     }

@@ -75,6 +75,7 @@ impl<H: EngineTask> Worker<H> {
         match cause {
             RollbackCause::Refused { error, key } => {
                 self.rollbacks += 1;
+                self.backlog.note_refusal();
                 if self.rollbacks > MAX_ROLLBACKS || !matches!(error, SendError::Refused { .. }) {
                     self.task_context.shutdown.fail(self.unattributed(&error, key));
                     return Err(Halted);

@@ -60,6 +60,7 @@ impl Task for Forwarding {
         self.source.look_ahead(records, &mut task_state.output);
     }
 
+    #[inline]
     async fn process(
         &self,
         raw: &RawRecord<'_>,
@@ -73,11 +74,16 @@ impl Task for Forwarding {
         if !raw.is_record() {
             return tracker.probe(raw);
         }
-        self.source.apply(raw, output).await?;
+        if output.enrichment.needs_calls() {
+            Box::pin(output.enrichment.wait(raw, &self.source.schemas)).await?;
+        }
+        self.source.apply(raw, output)?;
         output.inherit_timestamp(raw);
         tracker.set_item_targets(raw, super::UNKNOWN);
         tracker.stamp(0, output).map_err(Failure::Handler)?;
-        output.write(Some(raw), acks).await?;
+        if output.needs_write() {
+            output.write(Some(raw), acks).await?;
+        }
         output.count_drops(&self.source.resources.metrics);
         tracker.commit(&mut AnyState::stateless());
         Ok(())

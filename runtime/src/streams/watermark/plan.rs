@@ -142,7 +142,14 @@ impl Declared {
     ) {
         let extractor = move |raw: &RawRecord<'_>, schemas: &TopicSchemas, timestamp: i64| {
             // An expression that panics here panics again in its stage, which fails the record.
-            let lent = AssertUnwindSafe(|| raw.lend(&topic, schemas, |key, value| time(key, value, timestamp)));
+            let lent = AssertUnwindSafe(|| {
+                let mut found = None;
+                raw.lend(&topic, schemas, |key, value| {
+                    found = time(key, value, timestamp);
+                    Ok(())
+                })?;
+                Ok(found)
+            });
             settings.scope(|| catch_unwind(lent)).unwrap_or(Ok(None))
         };
         self.extractors.push((topic.cluster_name(), Arc::new(extractor)));

@@ -323,6 +323,10 @@ impl MergedInputs for Sequencer {
             self.follow_peers(input);
         }
         let is_tracked = self.plan.is_tracked();
+        if self.has_items() {
+            batch.items.reserve(limit);
+            batch.bounds.reserve(if is_tracked { limit * self.inputs.len() } else { 0 });
+        }
         while batch.len() < limit
             && let Some(next) = self.next()
         {
@@ -369,6 +373,13 @@ impl MergedInputs for Sequencer {
 
     fn is_drained(&self) -> bool {
         self.is_idle()
+    }
+
+    fn is_behind(&self) -> bool {
+        self.inputs.iter().any(|input| match &input.reader {
+            Reader::Direct(direct) => direct.record_queue.is_behind(),
+            Reader::Shuffled(shuffled) => shuffled.record_queue.is_behind(),
+        })
     }
 
     fn positions(&self) -> Vec<Option<i64>> {
