@@ -108,7 +108,8 @@ macro_rules! tuples {
 tuples!((A 0, B 1)(A 0, B 1, C 2)(A 0, B 1, C 2, D 3));
 
 pub(super) fn bytes(rank: &impl Rank) -> Vec<u8> {
-    let mut out = Vec::new();
+    // This fits two numbers, and is no larger than the smallest allocation.
+    let mut out = Vec::with_capacity(24);
     rank.write_rank(&mut out);
     out
 }
