@@ -9,6 +9,7 @@ use topology::rust::{RustType, record};
 use super::constructor::Value;
 use super::fields::{self, Field};
 use super::names::{Names, StageNames, ident};
+use super::syntax::{bare_name, is_field_path};
 
 /// One output value of an aggregation.
 pub(crate) struct AggregateResult<'a> {
@@ -249,6 +250,11 @@ impl<'a> AggregateResult<'a> {
         matches!(self.accumulated.to_string().as_str(), "f32" | "f64")
     }
 
+    /// Whether it is a `count_distinct` without retractions.
+    pub(crate) fn counts_distinct_records(&self) -> bool {
+        matches!(self.outcome, Outcome::Function { function: Function::CountDistinct, .. }) && !self.stores_all
+    }
+
     /// The fingerprint input that determines whether stored state is still compatible.
     pub(crate) fn fingerprint_input(&self, names: &Names<'_>) -> Option<String> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
@@ -333,6 +339,11 @@ impl<'a> AggregateResult<'a> {
                 };
                 let rank = optional(quote!(expressions::#rank(#arguments)), self.skips_null_ranks());
                 let value = optional(value, self.skips_nulls());
+                // A variable or a field cannot fail, so it need not be copied for a record whose rank is too low.
+                let argument = argument.as_ref().and_then(|argument| argument.parse().ok());
+                if method == "add" && argument.is_some_and(|it| bare_name(&it).is_some() || is_field_path(&it)) {
+                    return Some(quote!(if let Some(rank) = #rank { kept.#name.add_with(&#order, || #value); }));
+                }
                 quote!(if let Some((rank, value)) = Option::zip(#rank, #value) { kept.#name.#method(&#order, value); })
             }
             Function::Count if argument.is_none() => quote!(kept.#name.#method();),

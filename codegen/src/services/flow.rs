@@ -10,6 +10,7 @@
 //! * `operation`: the function of each operation.
 //! * `aggregation`: `aggregate` and `late` stages; `suppress`: `suppress` stages.
 //! * `join`: tables and stream-table joins; `stream_join`: stream-stream joins.
+//! * `deferred`: aggregations that emit one update for each key and commit.
 //! * `range`: checks that an aggregate has a result.
 //! * `groups`: deletes a group with its last row.
 //! * `drops`: reports what a stage drops.
@@ -30,6 +31,7 @@
 
 mod collections;
 mod decide;
+mod deferred;
 mod diamond;
 mod drops;
 mod enrich;

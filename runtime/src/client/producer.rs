@@ -331,6 +331,15 @@ impl Producer {
         }
     }
 
+    /// Whether each record has a span.
+    #[cfg_attr(not(feature = "opentelemetry"), expect(clippy::unused_self, reason = "only that feature has a tracer"))]
+    pub(crate) fn is_traced(&self) -> bool {
+        #[cfg(feature = "opentelemetry")]
+        return self.shared.tracer.is_some();
+        #[cfg(not(feature = "opentelemetry"))]
+        false
+    }
+
     pub(crate) fn max_record_size(&self) -> usize {
         self.shared.max_message_bytes.saturating_sub(BATCH_OVERHEAD)
     }

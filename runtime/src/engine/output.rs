@@ -1,10 +1,11 @@
 //! The output of a handler or a flow for one input record.
 //!
 //! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`drops`], [`write`](mod@write),
-//! [`held`] and [`refused`], and those of stateful stages in `streams::output`.
+//! [`deferred`], [`held`] and [`refused`], and those of stateful stages in `streams::output`.
 
 mod combiner;
 mod command;
+pub(crate) mod deferred;
 mod drops;
 mod event_time;
 mod held;
@@ -46,6 +47,7 @@ pub struct Output {
     records: Vec<Staged>,
     stages: StageCounts,
     drops: drops::Drops,
+    pub(crate) deferred: deferred::DeferredUpdates,
     pub(crate) stage_context: StageContext,
     command: command::CommandContext,
     checks: refused::StepChecks,
@@ -119,6 +121,7 @@ impl Output {
             records: Vec::new(),
             stages: StageCounts::default(),
             drops: drops::Drops::default(),
+            deferred: deferred::DeferredUpdates::default(),
             stage_context: StageContext::default(),
             command: command::CommandContext::default(),
             checks: refused::StepChecks::default(),
@@ -227,6 +230,7 @@ impl Output {
         self.bytes.clear();
         self.records.clear();
         self.drops.pending.clear();
+        self.deferred.pending.clear();
         self.command.reply = None;
         self.checks.clear();
         self.held.discard_staged();

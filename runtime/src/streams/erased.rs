@@ -90,6 +90,10 @@ impl AnyState {
         self.state.show_stages(query);
     }
 
+    pub(crate) fn as_any(&mut self) -> &mut dyn Any {
+        &mut *self.state
+    }
+
     /// Downcasts to the concrete state type. Panics unless `S` is the type that created this state.
     #[inline]
     pub(crate) fn typed<S: State>(&mut self) -> &mut S {

@@ -1,12 +1,15 @@
 //! The methods of [`Output`] that stateful stages use: updates, windows, late records and global tables.
 
+use std::borrow::Borrow as _;
 use std::sync::Arc;
 
 use super::erased::AnyState;
 use super::operator::global_table::Globals;
 use super::operator::window::Window;
 use super::state::key::Key;
+use super::sub_topology::State;
 use crate::engine::output::Output;
+use crate::engine::output::deferred::EmitUpdate;
 use crate::librdkafka::Compaction;
 use crate::record::error::HandlerError;
 use crate::schema::format::Format;
@@ -27,6 +30,35 @@ impl Output {
     ) -> Result<(), HandlerError> {
         self.stage(topic, key, value)?.earlier = Compaction::Replace;
         Ok(())
+    }
+
+    /// Emits the update of a key in the stage with this number, at this event time: now, or once for all updates of the key in a commit.
+    ///
+    /// `previous` is called before the first of those updates is emitted or deferred, and its result is passed to `emit`. `emit` reads
+    /// the new value from the state, and must not change the state.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `emit` is called now, and fails.
+    #[inline]
+    pub fn defer<K: Key, S: State, P: Send + Sync + 'static>(
+        &mut self,
+        (stage, key, time): (u32, &K::Borrowed, i64),
+        state: &mut S,
+        previous: impl Fn(&S) -> P,
+        emit: impl Fn(&K::Borrowed, P, &mut S, &mut Self) -> Result<(), HandlerError> + Copy + Send + Sync + 'static,
+    ) -> Result<(), HandlerError> {
+        let first = |bytes: &[u8]| -> Option<EmitUpdate> {
+            let (key, previous) = (K::read(bytes)?, previous(state));
+            Some(Box::new(move |state, output| {
+                let state = state.downcast_mut().ok_or_else(|| HandlerError::fatal("the state is not the task's"))?;
+                emit(key.borrow(), previous, state, output)
+            }))
+        };
+        if self.defers() && self.deferred.add((stage, time), |out| K::write(key, out), first) {
+            return Ok(());
+        }
+        self.at(time, |output| emit(key, previous(state), state, output))
     }
 
     /// Sets the window of the values that are emitted from now on.

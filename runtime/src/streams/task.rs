@@ -3,6 +3,7 @@
 //! Each task owns its state: nothing is shared, and nothing is locked. State changes are committed in one transaction with the
 //! offsets of the records that caused them, and with all their output.
 
+mod deferred;
 mod lifecycle;
 mod misrouted;
 mod missing_state;
@@ -351,6 +352,7 @@ impl StreamTask {
             return if task_state.stores.check_disks().is_ok() { Err(Box::new(failure)) } else { Ok(()) };
         }
         task_state.output.count_drops(&self.resources.engine.metrics);
+        task_state.output.deferred.commit(raw);
         if task_state.has_own_clock {
             let record = raw.map(|raw| (raw, task_state.output.time_of_record()));
             task_state.tracker.hold_clocks(record, &mut task_state.stores.state);

@@ -48,6 +48,15 @@ pub(super) const QUERIES: &[Query] = &[
         ],
         batch: |input| groups(counts(input).into_values().map(|count| (count.to_string(), 1))),
     },
+    // Both aggregations may defer their updates, because nothing else reads them.
+    Query {
+        stages: &[
+            "tallies: { from: sales, aggregate: count(), into: long }",
+            "by-tally: { from: tallies, key_by: event % 3 }",
+            "remainders: { from: by-tally, aggregate: count(), into: long }",
+        ],
+        batch: |input| groups(counts(input).into_values().map(|count| ((count % 3).to_string(), 1))),
+    },
     Query {
         stages: &[
             "totals: { from: sums, into: total, map: { n: event } }",

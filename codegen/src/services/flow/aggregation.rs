@@ -222,6 +222,9 @@ impl Flow<'_> {
     }
 
     fn emit_result(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
+        if self.defers_updates(index) {
+            return self.defer_update(index, aggregate);
+        }
         let (had_result, fits) = (self.has_result(index), self.has_new_result(index));
         if !self.has_readers(index) {
             let check = fits.map(|fits| quote!(let _fits = #fits;));

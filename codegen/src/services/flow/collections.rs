@@ -2,7 +2,7 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{Aggregate, Emit};
+use topology::ir::{Aggregate, Emit, Medium};
 
 use super::Flow;
 use crate::services::aggregate::AggregateResult;
@@ -40,6 +40,9 @@ impl Flow<'_> {
         }
         let is_final = aggregate.window.as_ref().is_some_and(|window| window.emit == Emit::Final);
         let mode = is_final.then(|| quote!(.emitting_final()));
-        (quote!(stream::Incremental<#store>), quote!(stream::Incremental::new(#new) #mode))
+        let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
+        let log = if is_on_disk { quote!(.logging_distinct_on_disk()) } else { quote!(.logging_distinct()) };
+        let log = self.results(index, aggregate).iter().any(AggregateResult::counts_distinct_records).then_some(log);
+        (quote!(stream::Incremental<#store>), quote!(stream::Incremental::new(#new) #mode #log))
     }
 }

@@ -57,6 +57,10 @@ impl Flow<'_> {
         if !self.has_readers(index) {
             return Some(quote!(if #is_empty { #remove #skip }));
         }
+        if self.defers_updates(index) {
+            let emit = self.defer_update(index, aggregate);
+            return Some(quote!(if #is_empty { #emit?; #remove #skip }));
+        }
         if !self.emits_changes(index) {
             let dropped = self.dropped(index, "Tombstone");
             return Some(quote!(if #is_empty { #remove #dropped #skip }));

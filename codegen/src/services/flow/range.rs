@@ -19,7 +19,7 @@ impl Flow<'_> {
     }
 
     /// A `Result` expression that checks that the variable `kept` is in range; `None` if stored state always is.
-    fn stored_range(&self, index: usize) -> Option<TokenStream> {
+    pub(super) fn stored_range(&self, index: usize) -> Option<TokenStream> {
         self.range_check(index).filter(|_| self.tolerates_overflow(index))
     }
 

@@ -36,6 +36,7 @@ pub(crate) use collect::spilled_list_length;
 pub(crate) use collection::Owner;
 pub use collection::{Accumulator, Collection};
 pub use distinct::CountDistinct;
+pub(crate) use distinct::{DistinctLogs, LogPolicy};
 pub use number::{Number, OutOfRange};
 pub use partial::{PartialAverage, PartialDistinct};
 pub use rank::Rank;

@@ -11,7 +11,7 @@ use std::vec::IntoIter;
 
 use topology_codec::{Decode, Encode};
 
-use super::aggregate::Accumulator;
+use super::aggregate::{Accumulator, LogPolicy};
 use super::change::Change;
 use super::hooks::{Operator, store_methods};
 use super::sessions::Sessions;
@@ -34,6 +34,10 @@ pub struct Incremental<S: Readable> {
 
 /// A store that an [`Incremental`] can wrap. Only the stores of this crate implement it.
 pub trait Aggregation: Readable {
+    /// Whether its accumulators can log their distinct values. Those that are merged or copied cannot.
+    #[doc(hidden)]
+    const CAN_LOG: bool = false;
+
     /// The fingerprint of its values.
     #[doc(hidden)]
     fn fingerprint(&self) -> u32;
@@ -62,6 +66,24 @@ impl<S: Aggregation<Kept: Accumulator>> Incremental<S> {
     #[must_use]
     pub fn emitting_final(mut self) -> Self {
         self.spiller.is_eager = false;
+        self
+    }
+
+    /// Logs the values of `count_distinct` as they are added, and looks them up in memory. Default: each function has a hash table in
+    /// the changelog. Sessions and sliding windows always have those.
+    #[must_use]
+    pub fn logging_distinct(self) -> Self {
+        self.with_logs(LogPolicy::Unbounded)
+    }
+
+    /// As [`logging_distinct`](Self::logging_distinct), for a store on disk: a key with many values changes to hash tables.
+    #[must_use]
+    pub fn logging_distinct_on_disk(self) -> Self {
+        self.with_logs(LogPolicy::Bounded)
+    }
+
+    fn with_logs(mut self, policy: LogPolicy) -> Self {
+        self.spiller.logs.policy = if S::CAN_LOG { policy } else { LogPolicy::Never };
         self
     }
 
@@ -192,12 +214,16 @@ impl<K: Key, V: Stored> Incremental<Sessions<K, V>> {
 }
 
 impl<K: Key, V: Stored> Aggregation for Table<K, V> {
+    const CAN_LOG: bool = true;
+
     fn fingerprint(&self) -> u32 {
         self.fingerprint().0
     }
 }
 
 impl<K: Key, V: Stored> Aggregation for Windows<K, V> {
+    const CAN_LOG: bool = true;
+
     fn fingerprint(&self) -> u32 {
         self.fingerprint().0
     }

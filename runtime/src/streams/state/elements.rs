@@ -3,6 +3,8 @@
 //! An accumulator that has outgrown one changelog record moves its collection here, and retains only a summary. The
 //! elements are written to the accumulator's changelog under reserved keys, so an update writes only changed elements.
 
+mod index;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,6 +17,8 @@ use topology_codec::state_schema::ELEMENT_KEY;
 use super::disk::{Disk, ELEMENTS, ENTRIES, MAX_NAME};
 use super::small_key::SmallKey;
 use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
+pub(crate) use index::HashIndex;
+use index::IndexCache;
 
 /// The fingerprint of the summary on disk. It is constant, because elements are discarded with their accumulators.
 const SUMMARY: StateFingerprint = StateFingerprint(1);
@@ -30,6 +34,7 @@ pub struct ElementStore {
     /// The previous entry in `changed` for each change of the record in flight, oldest first.
     undo_log: Vec<(Vec<u8>, Option<Change>)>,
     len: usize,
+    indexes: IndexCache,
 }
 
 enum Backend {
@@ -70,6 +75,7 @@ impl ElementStore {
 
     /// Sets or removes an element. The caller passes in `existed` whether [`get`](Self::get) would find the element.
     pub(crate) fn set(&mut self, name: Vec<u8>, value: Option<Vec<u8>>, existed: bool) {
+        self.indexes.invalidate(&name);
         let is_logged = self.changed.get(&name).map_or(existed, |change| change.is_logged);
         let before = self.changed.insert(name.clone(), Change { value, is_logged });
         self.undo_log.push((name, before));
@@ -110,6 +116,17 @@ impl ElementStore {
         names.into_iter().for_each(|name| self.set(name, None, true));
     }
 
+    /// Takes the index of the elements under `prefix` from the cache.
+    pub(crate) fn take_index(&mut self, prefix: &[u8]) -> Option<HashIndex> {
+        self.indexes.take(prefix)
+    }
+
+    /// Caches an index until one of its elements changes, or until a store on disk needs the memory.
+    pub(crate) fn cache_index(&mut self, index: HashIndex) {
+        let limit = if let Backend::Disk { store, .. } = &self.logged { store.cache_limit() / 2 } else { usize::MAX };
+        self.indexes.insert(index, limit);
+    }
+
     /// How many elements the changelog has.
     pub(crate) fn len(&self) -> usize {
         self.len
@@ -126,6 +143,7 @@ impl ElementStore {
 
     pub(crate) fn rollback(&mut self) {
         while let Some((name, before)) = self.undo_log.pop() {
+            self.indexes.invalidate(&name);
             match before {
                 Some(change) => self.changed.insert(name, change),
                 None => self.changed.remove(&name),
@@ -163,6 +181,7 @@ impl ElementStore {
     /// Applies a changelog record whose key it [owns](Self::owns).
     pub(crate) fn restore(&mut self, key: &[u8], value: Option<&[u8]>) {
         let name = &key[ELEMENT_KEY.len()..];
+        self.indexes.invalidate(name);
         let existed = self.logged.get(name).is_some();
         if existed || value.is_some() {
             self.log(name, value, existed);

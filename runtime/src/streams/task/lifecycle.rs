@@ -137,7 +137,7 @@ impl Lifecycle for StreamTask {
     }
 
     fn needs_flush(&self, task_state: &StreamTaskState) -> bool {
-        task_state.tracker.needs_flush()
+        task_state.tracker.needs_flush() || task_state.output.deferred.is_full()
     }
 
     fn is_congested(&self, task_state: &StreamTaskState) -> bool {
@@ -160,6 +160,7 @@ impl Lifecycle for StreamTask {
             memory.latest(self.sub_topology, partition, |_| task_state.latest);
         }
         let Some(producer) = &self.resources.engine.producer else { return Ok(()) };
+        self.emit_deferred(task_state, acks).await?;
         task_state.output.release(acks).await.map_err(ServiceError::Lost)?;
         task_state.tracker.before_flush(&mut task_state.stores.state);
         let mut changes = ChangelogBuffer::default();

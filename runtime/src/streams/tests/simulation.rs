@@ -11,6 +11,7 @@
 //! * `arrivals`: producers that batch, pause, retry and write in transactions.
 //! * `driver`: runs the instances of a service step by step, and injects faults.
 //! * `sales`: fixed flows. `faults`: runs with only one or two kinds of fault, for the rules that concern them.
+//! * `deferred`: updates that are emitted once for each key and commit.
 //! * `flows`: flows of one sub-topology that are generated from the seed too. `event`: the records between their stages.
 //! * `pipelines`: random flows with repartitions and watermarks, in one processor or two; `batch` computes their results from the complete input.
 //! * `edits`: two versions of a random flow, of which the second takes over the state of the first.
@@ -19,6 +20,7 @@ mod arrivals;
 mod batch;
 mod broker;
 mod client;
+mod deferred;
 mod driver;
 mod edits;
 mod event;

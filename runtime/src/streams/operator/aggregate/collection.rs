@@ -6,6 +6,7 @@
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
+use super::CountDistinct;
 use crate::streams::state::disk::sortable;
 use crate::streams::state::elements::ElementStore;
 
@@ -42,6 +43,12 @@ pub trait Collection {
     /// Reads the elements that the result needs. A loaded collection must not be written back to the store.
     #[doc(hidden)]
     fn load(&mut self, _owner: Owner<'_>, _elements: &ElementStore) {}
+
+    /// The collection, if it can share a log with the other distinct counts of its accumulator.
+    #[doc(hidden)]
+    fn as_distinct(&mut self) -> Option<&mut CountDistinct> {
+        None
+    }
 }
 
 /// Identifies a collection by the key of its accumulator and its index in that accumulator. `fingerprint` is the

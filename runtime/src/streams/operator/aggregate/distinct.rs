@@ -1,7 +1,9 @@
 //! The accumulator of `count_distinct` over a stream.
 //!
-//! A large set is a linear hash table whose buckets are elements. A value costs one lookup and rewrites one bucket, and the number of
-//! buckets depends only on the number of values.
+//! A large set is part of the [`log`] of its accumulator, or else a linear hash table whose buckets are elements. In a table, a value
+//! costs one lookup and rewrites one bucket, and the number of buckets depends only on the number of values.
+
+mod log;
 
 use std::hash::Hash;
 use std::mem::take;
@@ -12,6 +14,8 @@ use super::collection::{Collection, Owner, encoded, read_element, read_spilled, 
 use super::{Number, PartialDistinct, hash};
 use crate::record::nullable::Nullable;
 use crate::streams::state::elements::ElementStore;
+use log::Member;
+pub(crate) use log::{DistinctLogs, LogPolicy};
 
 /// The largest set that stays in the accumulator.
 const MAX_INLINE: usize = 128;
@@ -27,6 +31,8 @@ pub struct CountDistinct {
     table: Option<HashTable>,
     /// The tables of the sessions that the record in flight merges into this one.
     merged: Vec<HashTable>,
+    /// Replaces `table` if the accumulator has a log.
+    member: Option<Member>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +65,7 @@ impl CountDistinct {
 
     /// Adds the values of a partial result.
     pub fn merge(&mut self, other: Self) {
+        debug_assert!(other.member.is_none(), "sessions and partial aggregates have no log");
         self.merged.extend(other.table.into_iter().chain(other.merged));
         self.hashes.extend(other.hashes);
         self.hashes.sort_unstable();
@@ -93,12 +100,13 @@ impl CountDistinct {
     /// The inline hashes, without the hash of null; `None` if the set has spilled.
     pub(super) fn into_inline(mut self) -> Option<Vec<u64>> {
         self.hashes.retain(|hash| *hash != null());
-        self.table.is_none().then_some(self.hashes)
+        (self.table.is_none() && self.member.is_none()).then_some(self.hashes)
     }
 
     /// The number of distinct values.
     pub fn value<T: Number>(&self) -> T {
-        let len = self.hashes.len() as u64 + self.table.map_or(0, |table| table.len);
+        let spilled = self.table.map(|table| table.len).or(self.member.as_ref().map(|member| member.len));
+        let len = self.hashes.len() as u64 + spilled.unwrap_or_default();
         T::of_count(i64::try_from(len).unwrap_or(i64::MAX))
     }
 }
@@ -133,11 +141,15 @@ impl Collection for CountDistinct {
     }
 
     fn origin(&self) -> Option<i64> {
-        Some(self.table?.origin)
+        self.table.map(|table| table.origin).or_else(|| Some(self.member.as_ref()?.log.as_ref()?.origin))
     }
 
     fn set_origin(&mut self, origin: i64) {
         self.table.iter_mut().for_each(|table| table.origin = origin);
+    }
+
+    fn as_distinct(&mut self) -> Option<&mut CountDistinct> {
+        Some(self)
     }
 }
 
@@ -222,6 +234,10 @@ fn contains(bucket: &[u8], hash: u64) -> bool {
 
 impl Encode for CountDistinct {
     fn encode(&self, out: &mut Vec<u8>) {
+        if let Some(member) = &self.member {
+            log::MARKER.encode(out);
+            member.encode(out);
+        }
         write_spilled(self.table.map(|table| (table.origin, table.len.cast_signed())).as_ref(), out);
         self.hashes.encode(out);
     }
@@ -229,8 +245,10 @@ impl Encode for CountDistinct {
 
 impl Decode for CountDistinct {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let has_log = cursor.clone().long()? == log::MARKER;
+        let member = if has_log { Some(<(i64, Member)>::decode(cursor)?.1) } else { None };
         let table = read_spilled::<(i64, i64)>(cursor)?;
         let table = table.map(|(origin, len)| HashTable { origin, len: len.cast_unsigned() });
-        Ok(Self { table, merged: Vec::new(), hashes: Decode::decode(cursor)? })
+        Ok(Self { table, member, merged: Vec::new(), hashes: Decode::decode(cursor)? })
     }
 }

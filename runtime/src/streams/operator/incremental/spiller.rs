@@ -1,6 +1,6 @@
 //! Moves the collections of accumulators into an element store, loads them again, and removes them with their windows.
 
-use crate::streams::operator::aggregate::{Accumulator, Collection, Owner};
+use crate::streams::operator::aggregate::{Accumulator, Collection, DistinctLogs, Owner};
 use crate::streams::operator::table::written;
 use crate::streams::operator::window::Window;
 use crate::streams::state::disk::{from_sortable, sortable};
@@ -16,6 +16,7 @@ const NO_WINDOW: i64 = 0;
 #[derive(Debug)]
 pub struct Spiller<V> {
     pub(super) elements: ElementStore,
+    pub(super) logs: DistinctLogs,
     fingerprint: u32,
     /// Whether an update loads the spilled lists of the accumulator that it returns.
     pub(super) is_eager: bool,
@@ -34,7 +35,8 @@ pub struct Spiller<V> {
 impl<V: Accumulator> Spiller<V> {
     pub(super) fn new(fingerprint: u32) -> Self {
         let (elements, key, swept) = (ElementStore::default(), Vec::new(), (i64::MIN, Vec::new()));
-        Self { elements, fingerprint, is_eager: true, current: None, previous: None, time: i64::MIN, swept, key }
+        let logs = DistinctLogs::default();
+        Self { elements, logs, fingerprint, is_eager: true, current: None, previous: None, time: i64::MIN, swept, key }
     }
 
     /// Moves the sweep position back to a window that may get new elements.
@@ -84,6 +86,7 @@ impl<V: Accumulator> Spiller<V> {
 
     pub(super) fn settle<K: Key>(&mut self, (key, time): (&K::Borrowed, i64), origin: i64, value: &mut V) {
         let (key, fingerprint) = (written::<K>(&mut self.key, key), self.fingerprint);
+        self.logs.settle(value, (key, origin), &mut self.elements);
         each(value, key, |collection, owner| {
             collection.settle(Owner { fingerprint, ..owner }, origin, &mut self.elements);
         });

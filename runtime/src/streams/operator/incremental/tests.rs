@@ -39,6 +39,7 @@ macro_rules! accumulator {
 
 accumulator!(OfStream { distinct: CountDistinct, all: Collect<i64> });
 accumulator!(OfRows { low: MinOfRows<String>, high: MaxOfRows<f64>, distinct: DistinctRows, top: Top<i64, 3, true> });
+accumulator!(Sets { all: CountDistinct, even: CountDistinct, other: CountDistinct });
 accumulator!(List { all: Collect<i64> });
 
 impl OfStream {
@@ -201,11 +202,70 @@ fn a_retraction_removes_the_first_equal_value_of_a_list() {
     }
 }
 
+impl Sets {
+    fn add(&mut self, value: i64, is_even: bool) {
+        self.all.add(value);
+        if is_even {
+            self.even.add(value);
+        }
+        self.other.add(value / 3);
+    }
+
+    fn result(&self) -> [i64; 3] {
+        [self.all.value(), self.even.value(), self.other.value()]
+    }
+}
+
+#[test]
+fn logged_distinct_counts_match_plain_sets() {
+    let in_memory = Subject::both("logs", || Incremental::new(Table::<Utf8, Sets>::new(1)).logging_distinct());
+    let bounded = Subject::both("tables", || Incremental::new(Table::<Utf8, Sets>::new(1)).logging_distinct_on_disk());
+    for mut subject in in_memory.into_iter().chain(bounded) {
+        let (mut rng, mut plain) = (rng(6), [Sets::default(), Sets::default()]);
+        for _ in 0..1500 {
+            let group = rng(2) as usize;
+            let (key, mut after) = (["a", "ab"][group], plain[group].clone());
+            // A key that is deleted and added again reuses the names of its chunks.
+            if rng(400) == 0 {
+                subject.store.remove(key, 1);
+                after = Sets::default();
+            }
+            let values: Vec<_> = (0..if rng(50) == 0 { 100 } else { 1 }).map(|_| (rng(2000), rng(2) == 0)).collect();
+            let add = |sets: &mut Sets| values.iter().for_each(|(value, is_even)| sets.add(*value, *is_even));
+            add(&mut after);
+            assert_eq!(subject.store.update(key, 1, add).0.result(), after.result());
+            if subject.settle(&mut rng) {
+                plain[group] = after;
+            }
+        }
+        ["a", "ab"].into_iter().for_each(|key| subject.store.remove(key, 1));
+        subject.assert_emptied();
+    }
+}
+
+#[test]
+fn hash_tables_of_format_1_are_continued_and_a_release_refuses_a_log() {
+    let (mut released, mut log) = (Incremental::new(Table::<Utf8, Sets>::new(1)), Vec::new());
+    let add = |values: std::ops::Range<i64>| |sets: &mut Sets| values.for_each(|value| sets.add(value, value % 2 == 0));
+    released.update("spilled", 1, add(0..300));
+    released.update("inline", 1, add(0..90));
+    released.keep();
+    commit(&mut released, &mut log);
+
+    let mut store = Incremental::new(Table::<Utf8, Sets>::new(1)).logging_distinct();
+    restore(&mut store, &log);
+    assert_eq!(store.update("spilled", 2, add(0..600)).0.result(), [600, 300, 200]);
+    let (logged, mut bytes) = (store.update("inline", 2, add(60..120)).0, Vec::new());
+    assert_eq!(logged.result(), [120, 60, 40]);
+    logged.encode(&mut bytes);
+    assert!(Vec::<u64>::decode(&mut Cursor::new(&bytes)).is_err(), "a release must not misread it");
+}
+
 #[test]
 fn hopping_windows_have_their_own_values_and_delete_them() {
     let new = || {
         let windows = TimeWindows { size: 800, every: 400, grace: 0 };
-        Incremental::new(Windows::<Utf8, OfStream>::new(1, windows)).emitting_final()
+        Incremental::new(Windows::<Utf8, OfStream>::new(1, windows)).emitting_final().logging_distinct()
     };
     for mut subject in Subject::both("hops", new) {
         let (mut rng, mut expected, mut results) = (rng(3), BTreeMap::<_, Vec<i64>>::new(), BTreeMap::new());

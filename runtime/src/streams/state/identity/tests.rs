@@ -42,7 +42,7 @@ impl Accumulator for Totals {
 
 impl<const IS_REVERSED: bool> State for Sums<IS_REVERSED> {
     fn new() -> Self {
-        Self(Incremental::new(Table::new(1)))
+        Self(Incremental::new(Table::new(1)).logging_distinct())
     }
 
     fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {

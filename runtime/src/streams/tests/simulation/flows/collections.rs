@@ -1,4 +1,4 @@
-//! A stage whose accumulator spills: a distinct count, and a maximum that retracts.
+//! A stage whose accumulator spills: two distinct counts that share a log, and a maximum that retracts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -12,6 +12,7 @@ use crate::streams::tests::simulation::event::mixed;
 pub(super) struct Collections {
     distinct: CountDistinct,
     max: MaxOfRows<i64>,
+    filtered: CountDistinct,
 }
 
 /// The values that a record adds. A few records are enough to spill.
@@ -28,6 +29,7 @@ fn retracted(value: i64) -> Range<i64> {
 impl Collections {
     pub(super) fn apply(&mut self, value: i64) {
         retracted(value).for_each(|value| self.max.remove(value));
+        added(value).filter(|_| value % 2 == 0).for_each(|value| self.filtered.add(value));
         for value in added(value) {
             self.distinct.add(value);
             self.max.add(value);
@@ -35,14 +37,16 @@ impl Collections {
     }
 
     pub(super) fn result(&self) -> i64 {
-        mixed(self.distinct.value(), self.max.value())
+        mixed(mixed(self.distinct.value(), self.filtered.value()), self.max.value())
     }
 }
 
 /// The expected result after records with these values.
 pub(super) fn reference(values: impl Iterator<Item = i64>) -> i64 {
     let (mut distinct, mut counts) = (BTreeSet::new(), BTreeMap::<i64, u32>::new());
+    let mut filtered = BTreeSet::new();
     for value in values {
+        filtered.extend(added(value).filter(|_| value % 2 == 0));
         for value in retracted(value) {
             counts.entry(value).and_modify(|count| *count = count.saturating_sub(1));
         }
@@ -50,13 +54,15 @@ pub(super) fn reference(values: impl Iterator<Item = i64>) -> i64 {
         added(value).for_each(|value| *counts.entry(value).or_default() += 1);
     }
     let max = counts.into_iter().rfind(|(_, count)| *count > 0).map_or(-1, |(value, _)| value);
-    mixed(distinct.len().try_into().unwrap_or_default(), max)
+    let [distinct, filtered] = [distinct, filtered].map(|set| set.len().try_into().unwrap_or_default());
+    mixed(mixed(distinct, filtered), max)
 }
 
 impl Accumulator for Collections {
     fn collections(&mut self, visit: &mut dyn FnMut(&mut dyn Collection)) {
         visit(&mut self.distinct);
         visit(&mut self.max);
+        visit(&mut self.filtered);
     }
 }
 
@@ -64,11 +70,12 @@ impl Encode for Collections {
     fn encode(&self, out: &mut Vec<u8>) {
         self.distinct.encode(out);
         self.max.encode(out);
+        self.filtered.encode(out);
     }
 }
 
 impl Decode for Collections {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-        Decode::decode(cursor).map(|(distinct, max)| Self { distinct, max })
+        Decode::decode(cursor).map(|((distinct, max), filtered)| Self { distinct, max, filtered })
     }
 }

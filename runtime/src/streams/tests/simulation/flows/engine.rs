@@ -53,7 +53,10 @@ impl EngineStage {
             }
             Kind::Remind(wait) => Self::Remind(Timers::new(1), wait),
             Kind::Alarms(wait) => Self::Alarms(Timers::new(1), wait),
-            Kind::Collections => Self::Collections(Box::new(Incremental::new(Table::new(1)))),
+            Kind::Collections if IS_ON_DISK.get() => {
+                Self::Collections(Box::new(Incremental::new(Table::new(1)).logging_distinct_on_disk()))
+            }
+            Kind::Collections => Self::Collections(Box::new(Incremental::new(Table::new(1)).logging_distinct())),
             Kind::Groups => Self::Groups(Box::new(Incremental::new(Table::new(1)))),
             Kind::WindowedGroups(config) => Self::WindowedGroups(Box::new(Incremental::new(Windows::new(1, config)))),
         }
