@@ -6,6 +6,8 @@ import java.lang.management.MemoryType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.management.JMException;
 import javax.management.Notification;
@@ -17,7 +19,6 @@ import org.apache.flink.configuration.Configuration;
 import org.apache.flink.core.execution.JobClient;
 import org.apache.flink.table.api.EnvironmentSettings;
 import org.apache.flink.table.api.TableEnvironment;
-import org.apache.flink.table.api.TableResult;
 
 /** Runs the jobs on stdin. A job consists of lines `SET key=value`, statements that create tables, and one `INSERT`. Prints `running`
  * when it has started, and then `done` with the most megabytes of heap that were in use after a garbage collection. */
@@ -54,14 +55,35 @@ public class Sql {
             .forEach(option -> config.setString(option[0], option[1]));
         TableEnvironment flink = TableEnvironment.create(EnvironmentSettings.newInstance().inStreamingMode().withConfiguration(config).build());
         lines.stream().filter(line -> !line.startsWith("SET ")).forEach(flink::executeSql);
-        TableResult result = flink.executeSql(insert);
-        JobClient job = result.getJobClient().orElseThrow();
+        JobClient job = flink.executeSql(insert).getJobClient().orElseThrow();
         while (Set.of(JobStatus.INITIALIZING, JobStatus.CREATED).contains(job.getJobStatus().get())) {
             Thread.sleep(5);
         }
         System.out.println("running");
-        result.await();
+        await(job);
         System.out.println("done " + (peakHeap.get() >> 20));
+    }
+
+    /** Waits until the job has finished, or cancels it when the JVM has been idle for three seconds. With the changelog state backend, a
+     * job can hang after it has committed all results, in a checkpoint that began while its tasks were closing. */
+    private static void await(JobClient job) throws Exception {
+        var result = job.getJobExecutionResult();
+        for (int idleSeconds = 0; idleSeconds < 3; ) {
+            long before = cpuMillis();
+            try {
+                result.get(1, TimeUnit.SECONDS);
+                return;
+            } catch (TimeoutException running) {
+                idleSeconds = cpuMillis() - before < 50 ? idleSeconds + 1 : 0;
+            }
+        }
+        System.err.println("Flink's job is idle, and is cancelled; its results are compared as usual");
+        job.cancel();
+        result.exceptionally(cancelled -> null).get(1, TimeUnit.MINUTES);
+    }
+
+    private static long cpuMillis() {
+        return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toMillis();
     }
 
     /** Frees the memory of earlier jobs, so that the next job neither collects it nor is charged for it. */
