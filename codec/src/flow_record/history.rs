@@ -211,8 +211,9 @@ impl FlowRecord {
     }
 
     /// Whether one of these lists of sinks has a topic, under any of its names.
-    fn is_listed(&self, topic: &String, lists: &[Vec<u32>]) -> bool {
-        let earlier_names = self.renames.iter().filter(|(_, current)| *current == topic).map(|(earlier, _)| earlier);
+    fn is_listed(&self, topic: &str, lists: &[Vec<u32>]) -> bool {
+        let earlier_names =
+            self.renames.iter().filter(|(_, current)| *current == topic).map(|(earlier, _)| earlier.as_str());
         earlier_names.chain([topic]).any(|name| lists.iter().any(|list| list.contains(&hash(name.as_bytes()))))
     }
 

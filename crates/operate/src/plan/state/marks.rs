@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use codec::flow_record::Refusal;
+use codec::flow_record::{History, Refusal};
 use provision::Connection;
 use records::Partitions;
 use records::offsets::Commit;
@@ -15,23 +15,43 @@ use crate::plan::PlanReport;
 
 /// The marks that `apply` must commit.
 #[derive(Clone, Debug, Default)]
-pub struct RefusalMarks(pub(super) Vec<GroupMarks>);
+pub struct RefusalMarks(Vec<GroupMarks>);
 
 /// The marks of one processor.
 #[derive(Clone, Debug)]
-pub(super) struct GroupMarks {
-    pub(super) processor: String,
-    pub(super) group: GroupId,
+struct GroupMarks {
+    processor: String,
+    group: GroupId,
     /// The kind of conflict for each source, by its name on the cluster.
-    pub(super) topics: BTreeMap<String, Refusal>,
+    topics: BTreeMap<String, Refusal>,
     /// Whether an earlier run has committed them all.
-    pub(super) exist: bool,
+    exist: bool,
 }
 
 impl RefusalMarks {
     /// The marks for the conflicts of a plan.
     pub fn of(report: &PlanReport) -> Self {
         report.marks.clone()
+    }
+
+    /// Adds the marks of a processor with this history. Each source gets the conflict whose remedy clears the others.
+    pub(super) fn add(
+        &mut self,
+        (processor, group): (&str, &GroupId),
+        conflicts: impl Iterator<Item = (String, Refusal)>,
+        history: &History,
+    ) {
+        let mut topics = BTreeMap::<String, Refusal>::new();
+        for (topic, refusal) in conflicts {
+            topics.entry(topic).and_modify(|known| *known = refusal.min(*known)).or_insert(refusal);
+        }
+        let is_marked = |topic: &String| {
+            history.offsets.iter().any(|(name, metadata)| name == topic && Refusal::of(metadata).is_some())
+        };
+        if !topics.is_empty() {
+            let exist = topics.keys().all(is_marked);
+            self.0.push(GroupMarks { processor: processor.to_owned(), group: group.clone(), topics, exist });
+        }
     }
 
     /// The processors that the marks stop.

@@ -1,7 +1,6 @@
 //! Checks the flow of each processor against the metadata of its committed offsets and the flow records in changelogs,
 //! as the service does when it starts.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -15,7 +14,7 @@ use topology::Topology;
 use topology::compatibility::allows_stranded_results;
 use topology::ir::{self, Service};
 
-use super::marks::{GroupMarks, RefusalMarks};
+use super::marks::RefusalMarks;
 use crate::flow_records::{self, LastFlows};
 use crate::plan::PlanRequest;
 use crate::plan::sample::Sample;
@@ -50,7 +49,7 @@ pub(super) async fn conflicts(
     // Avoid a needless offset fetch, because the first one makes a cluster create its offsets topic.
     let is_unused = latest.is_none_or(Sample::is_empty) && records.is_empty() && unread.is_empty();
     if groups.is_empty() || (is_unused && others.is_empty()) {
-        return Default::default();
+        return (Vec::new(), RefusalMarks::default());
     }
     let committed = provision::status::offset_metadata(connection, &groups).await.unwrap_or_default();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_millis().try_into().unwrap_or(0));
@@ -95,17 +94,8 @@ pub(super) async fn conflicts(
             hidden.extend(paths.iter().filter(|_| has_derived_acls).map(|(input, _)| (input.clone(), Refusal::Repeat)));
             notices.extend(paths.into_iter().map(|(_, notice)| notice));
         }
-        // A later entry of a map replaces an earlier one.
-        hidden.sort_by_key(|(_, refusal)| Reverse(*refusal));
-        let topics: BTreeMap<String, Refusal> =
-            hidden.into_iter().map(|(topic, refusal)| (topology.topic_on_cluster(&topic), refusal)).collect();
-        if !topics.is_empty() {
-            let is_marked = |topic: &String| {
-                history.offsets.iter().any(|(name, metadata)| name == topic && Refusal::of(metadata).is_some())
-            };
-            let (group, exist) = (processor.reading.group.clone(), topics.keys().all(is_marked));
-            marks.0.push(GroupMarks { processor: flow.service, group, topics, exist });
-        }
+        let hidden = hidden.into_iter().map(|(topic, refusal)| (topology.topic_on_cluster(&topic), refusal));
+        marks.add((&flow.service, &processor.reading.group), hidden, &history);
     }
     // A denied sample has its own notice, and the changelogs of other applications need none.
     let own = format!("{}{}-", topology.prefix(), topology.name.value);
