@@ -14,6 +14,7 @@ mod member;
 mod positions;
 mod purge;
 pub(crate) mod recreated;
+pub(crate) mod serving;
 mod start;
 
 use std::sync::Arc;

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use super::group::checkpointer::Checkpointer;
 use super::group::recreated::TopicIdentity;
+use super::group::serving::ServingBrokers;
 use crate::service::signal::StopSignal;
 
 /// The state of one assignment of one partition. Each new assignment gets a new state.
@@ -20,6 +21,7 @@ pub(crate) struct PartitionState {
     pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
     /// Which incarnation of the topic is being read.
     pub(crate) topic: TopicIdentity,
+    pub(crate) serving: ServingBrokers,
     /// The range after the last fetched record whose offsets have no record, such as those of transaction markers.
     vacant: Mutex<Range<i64>>,
     /// The offset after the last completed record; -1 before the first.
@@ -53,6 +55,7 @@ impl PartitionState {
             partition,
             checkpointer: None,
             topic: TopicIdentity::default(),
+            serving: ServingBrokers::default(),
             vacant: Mutex::default(),
             next: AtomicI64::new(-1),
             has_committed: AtomicBool::new(false),

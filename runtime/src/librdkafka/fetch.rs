@@ -260,6 +260,12 @@ impl<'a> Fetched<'a> {
         self.message().offset
     }
 
+    /// The id of the broker that has served the record.
+    pub(crate) fn broker(self) -> i32 {
+        // SAFETY: the message is alive.
+        unsafe { bindings::rd_kafka_message_broker_id(self.message) }
+    }
+
     /// The timestamp in milliseconds since the Unix epoch, if the record has one.
     #[inline]
     pub(crate) fn timestamp(self) -> Option<i64> {

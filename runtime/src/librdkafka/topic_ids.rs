@@ -18,6 +18,9 @@ pub(crate) type TopicId = (i64, i64);
 /// What brokers older than Kafka 2.8 report for every topic.
 pub(crate) const NO_TOPIC_ID: TopicId = (0, 0);
 
+/// How long the other brokers may take to respond once a majority has.
+const MINORITY_TIMEOUT: Duration = Duration::from_millis(100);
+
 /// Requests topic ids asynchronously.
 pub(crate) struct TopicIds<'a> {
     client: *mut bindings::rd_kafka_t,
@@ -39,7 +42,8 @@ impl<'a> TopicIds<'a> {
         unsafe { self.request_with(topics, ptr::null()) };
     }
 
-    fn request_from(&self, broker: i32, topics: &[&str], timeout: Duration) {
+    /// Sends a request to this broker.
+    pub(crate) fn request_from(&self, broker: i32, topics: &[&str], timeout: Duration) {
         // SAFETY: the client is borrowed, the setters write no error text into a buffer of size 0, and the options are
         // destroyed once, after their last use.
         unsafe {
@@ -114,12 +118,21 @@ impl<'a> TopicIds<'a> {
         let Some(Ok(metadata)) = topics.first().map(|topic| client.fetch_metadata(Some(*topic), timeout)) else {
             return HashMap::new();
         };
-        let (ids, brokers, deadline) = (Self::new(client), metadata.brokers(), Instant::now() + timeout);
+        let (ids, brokers, mut deadline) = (Self::new(client), metadata.brokers(), Instant::now() + timeout);
         for broker in brokers {
             ids.request_from(broker.id(), topics, timeout);
         }
-        let next = |_| ids.poll_response(deadline.saturating_duration_since(Instant::now()));
-        let responses: Vec<_> = (0..brokers.len()).map_while(next).collect();
+        let (mut responses, mut complete) = (Vec::new(), 0);
+        while responses.len() < brokers.len()
+            && let Some(response) = ids.poll_response(deadline.saturating_duration_since(Instant::now()))
+        {
+            complete += usize::from(response.len() == topics.len());
+            responses.push(response);
+            // A dead broker stays listed until it is fenced.
+            if 2 * complete > brokers.len() {
+                deadline = deadline.min(Instant::now() + MINORITY_TIMEOUT);
+            }
+        }
         let agreed = |topic: &&str| {
             let reported: Vec<_> = responses.iter().filter_map(|response| response.get(*topic).copied()).collect();
             let is_agreed = 2 * reported.len() >= brokers.len().max(1) && reported.iter().all(|id| *id == reported[0]);

@@ -1,12 +1,13 @@
 //! The interface of a transactional client, implemented by librdkafka and by the simulation in tests.
 
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::client::PolledWriter;
-use crate::librdkafka::{GroupMetadata, OffsetCommit, Outgoing, Receipt, TopicIds, TransactionError};
+use crate::librdkafka::{GroupMetadata, OffsetCommit, Outgoing, Receipt, TopicId, TopicIds, TransactionError};
 
 /// The error message for a [torn](Transactor::is_torn) transaction.
 pub(crate) const TORN: &str = "a transaction is torn: the brokers ended it before its commit was requested \
@@ -54,6 +55,11 @@ pub(crate) trait Transactor: Send + Sync {
     /// Requests topic ids through this client. `None` if the cluster is simulated.
     fn topic_ids(&self) -> Option<TopicIds<'_>> {
         None
+    }
+
+    /// The topic ids on which the brokers agree, as [`TopicIds::fetch_agreed`] returns them.
+    fn agreed_topic_ids(&self, _topics: &[&str], _timeout: Duration) -> HashMap<String, Option<TopicId>> {
+        HashMap::new()
     }
 
     fn now(&self) -> Instant {
@@ -163,6 +169,10 @@ impl Transactor for PolledWriter {
 
     fn topic_ids(&self) -> Option<TopicIds<'_>> {
         Some(TopicIds::new(self.writer.client()))
+    }
+
+    fn agreed_topic_ids(&self, topics: &[&str], timeout: Duration) -> HashMap<String, Option<TopicId>> {
+        TopicIds::fetch_agreed(self.writer.client(), topics, timeout)
     }
 }
 

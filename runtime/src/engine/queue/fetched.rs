@@ -150,6 +150,7 @@ impl FetchedQueue {
             let taken = batch.len();
             if taken > 0 {
                 let Assigned { client, partition_state, .. } = &self.assigned;
+                partition_state.serving.add(records(&batch).map(Fetched::broker));
                 partition_state.topic.confirm(|| client.topic_id());
                 if partition_state.topic.is_outdated() {
                     return self.queue.none();

@@ -83,9 +83,12 @@ impl PendingCommit {
         self.rollback.is_none() && self.ends.iter().any(is_behind)
     }
 
-    /// Whether one of the offsets belongs to a topic that has been replaced by another of the same name.
+    /// Whether one of the offsets or records may belong to another topic of the same name than the newest.
     pub(super) fn has_recreated_input(&self) -> bool {
-        self.ends.iter().any(|end| end.topic_id.is_some_and(|id| Some(id) != end.partition_state.topic.newest()))
+        self.ends.iter().any(|ProcessedOffset { partition_state, topic_id, .. }| {
+            topic_id.is_some_and(|id| Some(id) != partition_state.topic.newest())
+                || partition_state.serving.is_refuted()
+        })
     }
 
     /// Abandons the commit during a shutdown, and wakes the task that waits for it.

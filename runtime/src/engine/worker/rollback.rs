@@ -105,6 +105,7 @@ impl<H: EngineTask> Worker<H> {
             }
         }
         for (input, partition_state) in self.partition_states.iter().enumerate() {
+            partition_state.serving.clear();
             self.task_context.start_over_if_recreated(self.task.topic(input), partition_state);
         }
         self.in_flight.clear();
