@@ -20,6 +20,9 @@ pub use retired::{RetiredChangelogs, changelog_id};
 
 /// Precedes the ids of the changelogs. Each has 16 hexadecimal digits, of which the first 8 are the [`hash`] of its name.
 pub const CHANGELOGS_LABEL: &str = " changelogs1=";
+/// Replaces the id of the offset's topic if the offset may belong to a deleted topic of the same name. The service
+/// refuses such an offset until a tool has set it again.
+pub const UNKNOWN_TOPIC_ID: &str = " topic1=unknown";
 /// The maximum number of changelog ids in the metadata, which brokers limit to 4096 bytes by default.
 pub const MAX_CHANGELOG_IDS: usize = 200;
 /// Precedes the list of pending results. The number is the format version. Earlier releases skip the label, because it

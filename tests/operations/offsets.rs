@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use rdkafka::{Offset, TopicPartitionList};
 use serde_json::{Value, json};
 use topology_tests::poll;
 
@@ -50,6 +51,24 @@ fn reset_moves_the_offsets_and_shows_them_before_and_after() {
     assert_eq!(reset(&["1h"]), [0, 0]);
     assert_eq!(reset(&["2099-01-01T00:00:00Z"]), [10, 10]);
     assert_eq!(reset(&["earliest"]), [0, 0]);
+}
+
+#[test]
+fn reset_confirms_an_offset_that_the_service_has_refused() {
+    let project = project();
+    let consumer: BaseConsumer =
+        project.client().set("group.id", "shop-billing").create().expect("a valid client config");
+    let mut offsets = TopicPartitionList::new();
+    let mut refused = offsets.add_partition("orders", 0);
+    refused.set_offset(Offset::Offset(4)).expect("the offset is valid");
+    refused.set_metadata(" changelogs1= topic1=unknown");
+    consumer.commit(&offsets, rdkafka::consumer::CommitMode::Sync).expect("the group has no members");
+    project
+        .run(&["offsets", "reset", "shop-billing", "--topic", "orders", "--partition", "0", "--to", "+0"])
+        .expect_code(0);
+    let committed = consumer.committed_offsets(offsets, Duration::from_secs(30)).expect("the cluster responds");
+    let elements = committed.elements();
+    assert_eq!((elements[0].offset(), elements[0].metadata()), (Offset::Offset(4), ""));
 }
 
 #[test]

@@ -168,7 +168,7 @@ pub(crate) fn lost_offsets_state_and_records_on_apache_kafka() {
 }
 
 #[track_caller]
-fn expect_stop(mut service: Service, cause: &str, command: &str) {
+pub(crate) fn expect_stop(mut service: Service, cause: &str, command: &str) {
     assert_eq!(service.wait_exit(), 1, "{}", service.output());
     service.wait_for(cause, 1);
     service.wait_for(command, 1);

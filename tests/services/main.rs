@@ -231,6 +231,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     recreated as "recreated::" {
         a_late_commit_skips_no_record_of_the_new_topic,
+        a_late_commit_of_an_earlier_release_stops_the_service_until_a_tool_sets_the_offset,
         a_topic_that_outgrows_the_old_one_is_copied_once_and_in_order(&admin::cluster()),
         at_least_once_ends_with_the_whole_new_topic_in_order,
         concurrent_handlers_start_over_in_an_empty_topic,

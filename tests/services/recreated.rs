@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
-use rdkafka::topic_partition_list::TopicPartitionList;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
+use crate::checkpoints::expect_stop;
 use crate::process::Service;
 
 const ABORTED: &str = "an input topic was recreated";
@@ -69,6 +70,46 @@ pub(crate) fn a_late_commit_skips_no_record_of_the_new_topic() {
             let log = copier.stop();
             assert_eq!(log.contains("belongs to a deleted topic"), prefix == "new", "{log}");
         }
+        admin::delete(&cluster, "orders");
+        admin::delete(&cluster, "copies");
+    }
+}
+
+/// A plain consumer stands in for an instance of an earlier release, whose offsets have no topic id.
+pub(crate) fn a_late_commit_of_an_earlier_release_stops_the_service_until_a_tool_sets_the_offset() {
+    let cluster = admin::cluster();
+    let start = |role| Service::start(role, &cluster, &[("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")]);
+    let commit = |consumer: &BaseConsumer, partition| {
+        let mut offsets = TopicPartitionList::new();
+        offsets.add_partition_offset("orders", partition, Offset::Offset(2)).expect("the offset is valid");
+        consumer.commit(&offsets, CommitMode::Sync).map_err(|error| error.to_string())
+    };
+    for role in ["copier", "copier once"] {
+        admin::create_all(&cluster, &["orders", "copies"], 2, &[]);
+        let copier = start(role);
+        copier.wait_for("owns orders[0] orders[1]", 1);
+        recreate(&cluster, 2);
+        let settings = [("group.id", "copiers"), ("partition.assignment.strategy", "cooperative-sticky")];
+        let quiet = [("enable.auto.commit", "false"), ("heartbeat.interval.ms", "200")];
+        let earlier: BaseConsumer = admin::client(&cluster, &[settings, quiet].concat());
+        earlier.subscribe(&["orders"]).expect("a client can subscribe");
+        let partition = poll::until("the earlier release has committed", 60, || {
+            drop(earlier.poll(Duration::from_millis(100)));
+            let owned = earlier.assignment().expect("the consumer has an assignment");
+            let partition = owned.elements().first().ok_or_else(|| copier.output())?.partition();
+            commit(&earlier, partition).map(|()| partition)
+        });
+        admin::write(&cluster, "orders", partition, &["first", "second", "third"]);
+        drop(earlier);
+        let cause = format!("offset 2 of orders[{partition}] after the topic was deleted and recreated");
+        expect_stop(copier, &cause, "`topology offsets reset copiers");
+        expect_stop(start(role), &cause, "`topology offsets reset copiers");
+
+        let tool: BaseConsumer = admin::client(&cluster, &[("group.id", "copiers")]);
+        poll::until("the group has no members", 60, || commit(&tool, partition));
+        let copier = start(role);
+        wait_for_copies(&cluster, &copier, &["third".to_owned()]);
+        copier.stop();
         admin::delete(&cluster, "orders");
         admin::delete(&cluster, "copies");
     }

@@ -4,6 +4,7 @@
 //! events: records go from the client straight to the partition's task, which takes no more than it can process. The
 //! thread commits the offsets that tasks report. A task whose partition was revoked cannot commit anything.
 
+mod ambiguous;
 mod assignment;
 mod callbacks;
 pub(crate) mod checkpointer;

@@ -1,17 +1,17 @@
 //! Validates new offsets, commits them while the group is inactive, and reports the change.
 
 use codec::flow_record::GroupInput;
-use codec::offset_metadata::RetiredChangelogs;
+use codec::offset_metadata::{RetiredChangelogs, UNKNOWN_TOPIC_ID};
 use records::Partitions;
 use records::offsets::Commit;
 use records::partitions::PartitionId;
 use serde::Serialize;
 
 use super::{Offsets, ReplacedPaths};
-use crate::FORMAT_VERSION;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::pause::{ChangeOptions, while_inactive};
+use crate::{FORMAT_VERSION, interrupt};
 
 /// The report of a change to the committed offsets of a consumer group.
 #[derive(Debug, Serialize)]
@@ -96,7 +96,8 @@ pub(crate) fn change(
     starts.retain(|(topic, _), _| intent == Intent::Reset || !has_offsets(topic));
     let replaced = ReplacedPaths::find(context, &group, &starts)?;
     // Only a commit resolves a conflict, even if the offset stays the same.
-    let is_remedy = intent == Intent::Reset && replaced.has_conflict;
+    let is_remedy =
+        intent == Intent::Reset && (replaced.has_conflict || keeps_ambiguous_offset(context, &group, &planned)?);
     if changed(&group, &planned).is_empty() && !is_remedy {
         return Ok(OffsetChange::new(&group, &planned, options));
     }
@@ -164,6 +165,18 @@ fn refuse_stateful_rewind(context: &ClusterContext, group: &Group, offsets: &Off
     let name = group.name();
     Err(Failure::usage(format!("cannot rewind `{name}`: it is stateful, so reprocessed records would count twice"))
         .help(format!("`topology processors reset {name}` clears its state and rewinds it; nothing was changed")))
+}
+
+/// Whether an offset stays the same in a topic where the service has refused one that may belong to a deleted topic.
+fn keeps_ambiguous_offset(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<bool, Failure> {
+    if changed(group, offsets).len() == offsets.len() {
+        return Ok(false);
+    }
+    let committed = interrupt::block_on(async {
+        Ok(provision::status::offset_metadata(&context.connection, &[group.id()]).await?)
+    })?;
+    let mut marked = committed.values().flatten().filter(|(_, metadata)| metadata.contains(UNKNOWN_TOPIC_ID));
+    Ok(marked.any(|(topic, _)| offsets.keys().any(|(name, _)| name == topic)))
 }
 
 fn changed(group: &Group, offsets: &Offsets) -> Offsets {

@@ -8,7 +8,7 @@ use topology_codec::flow_record::Refusal;
 use topology_codec::offset_metadata::RetiredChangelogs;
 
 use crate::client::producer::AckTracker;
-use crate::engine::offset_metadata::topic_id::{TopicIdHash, TopicIdPart};
+use crate::engine::offset_metadata::topic_id::{TopicIdHash, TopicIdPart, is_marked_unknown};
 use crate::engine::transactions::ProcessedOffset;
 use crate::librdkafka::TopicId;
 use crate::service::ServiceError;
@@ -40,6 +40,8 @@ pub(crate) struct GroupOffset {
     pub(crate) metadata: String,
     /// Identifies the topic that the offset was committed for, if the metadata records it.
     pub(crate) topic_id: Option<TopicIdHash>,
+    /// Whether an instance has marked the offset as one that may belong to a deleted topic.
+    pub(crate) is_ambiguous: bool,
 }
 
 impl GroupOffset {
@@ -47,7 +49,8 @@ impl GroupOffset {
         let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
         let offset = offset.filter(|_| !Refusal::is_placeholder(element.metadata()));
         let (metadata, topic_id) = topic_ids.extract(element.metadata(), (element.topic(), offset.unwrap_or(-1)));
-        Self { topic: element.topic().to_owned(), partition: element.partition(), offset, metadata, topic_id }
+        let (topic, is_ambiguous) = (element.topic().to_owned(), is_marked_unknown(element.metadata()));
+        Self { topic, partition: element.partition(), offset, metadata, topic_id, is_ambiguous }
     }
 
     /// Removes and returns the offset if it belongs to a deleted topic. `current` is the id that the topic has now.

@@ -19,6 +19,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
+use super::ambiguous;
 use super::checkpointer::GroupOffset;
 use super::member::{Client, Member};
 use super::recreated::TopicIdentity;
@@ -114,6 +115,8 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
             record: format!("processor `{}` would lose results: {reason}", pending.service),
             help: format!("roll back to the previous flow, or {}", pending.remedy()),
         });
+    } else if let Some(error) = ambiguous::refusal(client, &offsets)? {
+        shutdown.fail(error);
     } else if let Some(checkpointer) = checkpointer {
         match checkpointer.check_assigned(&offsets)? {
             Ok(()) => checkpointer.recover(&mut offsets)?,

@@ -113,6 +113,11 @@ impl TopicHistory {
         self.ids().last().copied()
     }
 
+    /// Whether the topic was recreated while this member was running.
+    pub(super) fn is_recreated(&self) -> bool {
+        self.ids().len() > 1
+    }
+
     /// The count of doubts so far, for [`Self::agree`].
     pub(super) fn doubts(&self) -> usize {
         self.doubts.load(Ordering::Acquire)

@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use rdkafka::client::{Client, ClientContext};
-use topology_codec::offset_metadata::{CHANGELOGS_LABEL, hash};
+use topology_codec::offset_metadata::{CHANGELOGS_LABEL, UNKNOWN_TOPIC_ID, hash};
 
 use crate::librdkafka::TopicId;
 
@@ -46,10 +46,10 @@ impl TopicIdPart {
         let Some((TopicIdHash(id), scope)) = id.map(TopicIdHash::of).zip(self.scope(topic, offset)) else {
             return metadata;
         };
-        let parts = if metadata.is_empty() { Some(("", "")) } else { metadata.split_once(CHANGELOGS_LABEL) };
-        let Some((address, rest)) = parts else { return metadata };
-        let (changelogs, rest) = split_at_next_part(rest);
-        format!("{address}{CHANGELOGS_LABEL}{changelogs}{LABEL}{id:08x}:{scope:08x}{rest}")
+        if !metadata.is_empty() && !metadata.contains(CHANGELOGS_LABEL) {
+            return metadata;
+        }
+        with_part(&metadata, &format!("{LABEL}{id:08x}:{scope:08x}"))
     }
 
     /// Splits metadata into its other parts and the topic id, if one was committed with this very offset.
@@ -73,6 +73,21 @@ impl TopicIdHash {
     pub(crate) fn of((most, least): TopicId) -> Self {
         Self(hash([most.to_be_bytes(), least.to_be_bytes()].as_flattened()))
     }
+}
+
+/// Marks metadata that has no topic id with [`UNKNOWN_TOPIC_ID`].
+pub(crate) fn mark_unknown(metadata: &str) -> String {
+    with_part(metadata, UNKNOWN_TOPIC_ID)
+}
+
+pub(crate) fn is_marked_unknown(metadata: &str) -> bool {
+    metadata.contains(UNKNOWN_TOPIC_ID)
+}
+
+fn with_part(metadata: &str, part: &str) -> String {
+    let (address, rest) = metadata.split_once(CHANGELOGS_LABEL).unwrap_or((metadata, ""));
+    let (changelogs, rest) = split_at_next_part(rest);
+    format!("{address}{CHANGELOGS_LABEL}{changelogs}{part}{rest}")
 }
 
 fn split_at_next_part(text: &str) -> (&str, &str) {
@@ -108,6 +123,14 @@ mod tests {
         let metadata = cluster("east").insert(STATEFUL.to_owned(), ("orders", 30), Some(ID));
         for (name, position) in [("west", ("orders", 30)), ("east", ("orders-2", 30)), ("east", ("orders", 7))] {
             assert_eq!(cluster(name).extract(&metadata, position), (STATEFUL.to_owned(), None));
+        }
+    }
+
+    #[test]
+    fn the_mark_of_an_unknown_id_takes_the_place_of_the_id() {
+        assert_eq!(mark_unknown(""), " changelogs1= topic1=unknown");
+        for metadata in ["", STATEFUL] {
+            assert_eq!(cluster("east").extract(&mark_unknown(metadata), ("orders", 30)), (metadata.to_owned(), None));
         }
     }
 
