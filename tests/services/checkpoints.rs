@@ -121,6 +121,21 @@ impl<'c> Counter<'c> {
         commit(self.cluster, offsets, "host 127.0.0.1:8080");
     }
 
+    /// Deletes all checkpoints with tombstones, which retains the ids of the changelogs.
+    fn remove_checkpoints_in_place(&self) {
+        let producer: BaseProducer = admin::client(self.cluster, &[]);
+        for changelog in ["counters-rates-changelog", CHANGELOG] {
+            for record in admin::committed_messages(self.cluster, changelog) {
+                let Some(key) = record.key().filter(|key| key.starts_with(b"\xff\xfftopology-offsets")) else {
+                    continue;
+                };
+                let tombstone = BaseRecord::<[u8], [u8]>::to(changelog).partition(record.partition()).key(key);
+                producer.send(tombstone).expect("the queue has room");
+            }
+        }
+        producer.flush(Duration::from_secs(30)).expect("the records are written");
+    }
+
     /// Recreates an input, and commits its old offsets as an earlier release does: without a topic id.
     fn recreate_before_an_unidentified_commit(&self, input: &str) {
         let mut offsets = self.offsets();

@@ -138,6 +138,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         rewound_offsets_apply_no_record_twice,
         advanced_offsets_skip_records,
         state_without_a_checkpoint_is_adopted_only_with_its_offsets,
+        an_interrupted_adoption_is_refused_without_the_offsets,
     }
     commands as "" { protobuf_commands_are_accepted_as_json }
     counts as "" {

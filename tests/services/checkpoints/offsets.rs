@@ -1,5 +1,6 @@
 //! Offsets that are missing, or that a tool has moved.
 
+use rdkafka::message::Message as _;
 use topology_tests::poll;
 
 use super::{Counter, GROUP, commit, delete_group, expect_stop};
@@ -52,5 +53,24 @@ pub(crate) fn state_without_a_checkpoint_is_adopted_only_with_its_offsets() {
     });
     adopting.stop();
     delete_group(&cluster, GROUP);
+    counter.count_round("counter").stop();
+}
+
+pub(crate) fn an_interrupted_adoption_is_refused_without_the_offsets() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    let offsets = counter.offsets();
+    let mut checkpoints = admin::committed_messages(&cluster, "counters-rates-changelog");
+    checkpoints.retain(|record| record.key() == Some(b"\xff\xfftopology-offsets/orders/0"));
+    // The changelogs are now as if only one task had committed since the upgrade.
+    counter.remove_checkpoints_in_place();
+    admin::copy(&cluster, &checkpoints, "counters-rates-changelog");
+    delete_group(&cluster, GROUP);
+    expect_stop(counter.start("counter"), "`orders[1]`", "`topology offsets reset counter");
+
+    let (stateless, stateful): (Vec<_>, Vec<_>) = offsets.into_iter().partition(|(topic, ..)| *topic == "orders");
+    commit(&cluster, &stateful, "");
+    expect_stop(counter.start("counter"), "has offsets for `orders[1]`:", "`--partition`");
+    commit(&cluster, &stateless[1..], "");
     counter.count_round("counter").stop();
 }

@@ -26,7 +26,12 @@ impl Probe {
     pub(super) fn new(config: &ClientConfig) -> KafkaResult<Self> {
         let mut config = config.clone();
         config.set("isolation.level", "read_uncommitted");
-        QuietContext::consumer(&config).map(|client| Self { client, topic_ids: TopicIdPart::default() })
+        Self::stable(&config)
+    }
+
+    /// A probe that retains the isolation level of `config`, and so waits for the offsets of open transactions.
+    pub(super) fn stable(config: &ClientConfig) -> KafkaResult<Self> {
+        QuietContext::consumer(config).map(|client| Self { client, topic_ids: TopicIdPart::default() })
     }
 
     /// The id of each topic according to one broker, or `None` if it does not exist. Omits those that it cannot describe.

@@ -189,10 +189,12 @@ impl Recovery {
             offset.offset.is_some() && (offset.has_checkpoint() || !checkpoints.iter().all(|one| one.inputs.is_empty()))
         });
         let unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
-        Ok(if unread.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&unread)) })
+        let uncovered = self.uncovered(&checkpoints, &offsets)?;
+        let lost = if unread.is_empty() { uncovered.iter().map(String::as_str).collect() } else { unread };
+        Ok(if lost.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&lost)) })
     }
 
-    fn is_new_source(&self, topic: &str) -> bool {
+    pub(super) fn is_new_source(&self, topic: &str) -> bool {
         self.layout.flow_check.as_ref().is_some_and(|check| check.is_new_source(topic))
     }
 
@@ -221,7 +223,7 @@ impl Recovery {
         Ok(Vec::from_iter(lost))
     }
 
-    /// Whether a checkpoint proves that the changelogs hold an offset for every partition of `topic` that was read.
+    /// Whether a checkpoint shows that its flow has read `topic`. [`Self::uncovered`] checks the single partitions.
     fn covers(&self, checkpoint: &OffsetCheckpoint, topic: &str) -> bool {
         let OffsetCheckpoint { inputs, flow, .. } = checkpoint;
         let has_all = flow.changelogs.are_among(&self.layout.changelogs);
