@@ -17,6 +17,7 @@
 //! * [`offset_metadata`]: the description of its flow that a processor commits with each offset.
 //! * [`flow_record`]: the description of its flow that a processor records in its changelogs.
 //! * [`source_ids`]: the topic ids of the sources that a processor has read, which it also records there.
+//! * [`pack`]: Kafka records that carry many records of a repartition topic.
 //! * `text`: Serde support, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
@@ -44,6 +45,7 @@ pub mod duration;
 pub mod offset_metadata;
 pub mod flow_record;
 pub mod source_ids;
+pub mod pack;
 #[cfg(feature = "serde")]
 pub mod text;
 #[cfg(feature = "dynamic")]

@@ -126,6 +126,11 @@ impl PendingResults {
     }
 }
 
+/// Whether metadata has the list of pending results, which releases up to 81ac2068 do not write.
+pub fn lists_pending_results(metadata: &str) -> bool {
+    metadata.contains(PENDING_LABEL) || metadata.contains(FORMAT_1_LABEL)
+}
+
 /// The [changelog ids](changelog_id) that follow a label.
 pub fn ids_after<'m>(label: &str, metadata: &'m str) -> impl Iterator<Item = u64> + use<'m> {
     let ids = metadata.split_once(label).and_then(|(_, rest)| rest.split(' ').next()).unwrap_or_default();

@@ -27,6 +27,7 @@ mod latency;
 pub(crate) mod offline;
 pub(crate) mod offset_metadata;
 pub(crate) mod output;
+pub(crate) mod pack;
 pub(crate) mod partition_state;
 pub mod policy;
 pub(crate) mod queue;

@@ -149,6 +149,8 @@ impl Processor {
     #[must_use]
     pub fn repartition<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.application.own_topics.push(topic.cluster_name());
+        #[cfg(feature = "streams")]
+        self.streams.add_internal(topic);
         self.sink(topic)
     }
 

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use codec::pack::{PackWriter, PackedRecord};
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{Offset, TopicPartitionList};
 use serde_json::{Value, json};
@@ -123,6 +125,25 @@ fn skip_works_on_the_first_record_of_an_internal_topic() {
             .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
         assert_eq!(line, Some(format!("{topic} 0 0 1 1 0")));
     }
+    a_pack_shows_single_records_and_is_not_skipped(&project, &client, "shop-count-by-text-repartition");
+}
+
+fn a_pack_shows_single_records_and_is_not_skipped(project: &TestProject, client: &BaseProducer, topic: &str) {
+    let mut pack = PackWriter::default();
+    for text in ["x", "y", "z"].map(|text| Some(text.as_bytes())) {
+        pack.push(PackedRecord { key: text, value: text, timestamp: 5, stamp: None }, std::iter::empty());
+    }
+    let headers = OwnedHeaders::new().insert(Header { key: codec::pack::HEADER, value: Some(&pack.header()) });
+    let record = BaseRecord::<(), [u8]>::to(topic).partition(0).payload(pack.value()).headers(headers);
+    client.send(record).expect("the queue has room");
+    client.flush(Duration::from_secs(10)).expect("the record is delivered");
+    let records = project.lines(&["topic", "tail", topic, "--until-end"]);
+    let records: Vec<Value> = records.iter().map(|record| json!([record["offset"], record["key"]])).collect();
+    assert_eq!(records, [json!([0, "a"]), json!([1, "x"]), json!([1, "y"]), json!([1, "z"])]);
+    let shown = project.run(&["offsets", "show", "count"]).expect_code(0).stdout;
+    assert!(shown.contains("at least 1"), "{shown}");
+    let refused = project.run(&["offsets", "skip", "count", &format!("{topic}:0:1")]).expect_code(2);
+    assert!(refused.stderr.contains("a pack of 3 records"), "{}", refused.transcript());
 }
 
 #[test]

@@ -26,7 +26,10 @@ const ORDERS: Topic<Nothing, Utf8> = Topic::new("orders");
 pub(crate) const BY_CUSTOMER: Topic<Utf8, Utf8> = Topic::new("counters-by-customer-repartition");
 const RATES: Topic<Utf8, Nullable<Long>> = Topic::new("rates");
 const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
+pub(crate) const DEAD_LETTERS: &str = "counters-dlq";
 
+/// An order that fails after it is repartitioned.
+pub(crate) const POISON: &str = "+1";
 pub(crate) const CUSTOMERS: i64 = 40;
 const PARTITIONS: i32 = 6;
 /// Each output value is the count times this unit, plus the customer's rate.
@@ -106,7 +109,10 @@ fn rate(customer: &str, rate: &Option<i64>, counts: &mut Counts, output: &mut Ou
     Ok(())
 }
 
-fn count(customer: &str, _: &str, counts: &mut Counts, output: &mut Output) -> Result<(), HandlerError> {
+fn count(customer: &str, order: &str, counts: &mut Counts, output: &mut Output) -> Result<(), HandlerError> {
+    if order == POISON {
+        return Err(HandlerError::reject("the order has a sign"));
+    }
     let rate = counts.rates.get(customer).copied().unwrap_or_default();
     let (orders, time) = counts.orders.update(customer, output.time(), Count::add);
     let emitted = orders.value::<i64>() * UNIT + rate;

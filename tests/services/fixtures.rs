@@ -85,6 +85,11 @@ pub(crate) fn run(role: &str) -> ExitCode {
         crate::flow_edits::stand_in::ROLE => crate::flow_edits::stand_in::processor(info).run(),
         "stateless counter" => counts::stateless(info("counter")).run(),
         "stateless counter once" => counts::stateless(info("counter")).exactly_once().run(),
+        "counter with dead letters" => counts::counter(info("counter"))
+            .holds_back(&[])
+            .on_error(OnError { then: Then::DeadLetter, ..OnError::default() })
+            .failure_topics(FailureTopics { retry: &[], dead_letters: Some(counts::DEAD_LETTERS) })
+            .run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),
         "counter on standby" => counts::counter(info("counter")).standby().run(),
         "account" | "account on disk" => accounts::account(info("account")),

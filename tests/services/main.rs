@@ -39,6 +39,7 @@ mod networks;
 mod other_clients;
 mod outbox;
 mod postgres;
+mod packs;
 mod process;
 mod purge;
 mod queueing;
@@ -148,6 +149,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka,
         counts_survive_cluster_faults,
     }
+    packs as "packs::" { a_poison_record_in_a_pack_fails_alone }
     embedding as "embedding::" {
         several_services_share_a_process_and_leave_nothing_behind,
         a_queued_record_is_delivered_or_reported,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use provision::GroupStatus;
 pub(crate) use provision::lag::Verdict;
-use provision::lag::{Accuracy, GroupBacklog, Quantity};
+use provision::lag::{GroupBacklog, Quantity};
 
 use crate::offset_history::{OffsetHistory, Point};
 use crate::throughput::Rate;
@@ -39,9 +39,7 @@ impl History {
     /// Adds a poll. Returns its total lag, unless some is unknown: in a chart, that would look like a drop.
     pub(crate) fn add(&mut self, at: u64, status: &GroupStatus, backlog: &GroupBacklog) -> Option<u64> {
         self.add_consumed(at, status, backlog);
-        let is_complete =
-            |lag: &Quantity| status.problem.is_none() && matches!(lag.accuracy, Accuracy::Exact | Accuracy::AtMost);
-        let lag = backlog.lag(status).filter(is_complete)?.value;
+        let lag = backlog.comparable_lag(status).filter(|_| status.problem.is_none())?;
         let mut total = Point { at, committed: 0, end: 0, lag };
         for (partition, backlog) in backlog.of(status).filter(|(partition, _)| partition.lag.is_some()) {
             total.committed =

@@ -93,8 +93,10 @@ struct Log {
 impl Throughput {
     /// The records per second that were appended to a topic in about the last minute.
     pub(crate) fn rate(&self, topic: &str, now_ms: u64) -> Option<Rate> {
-        let topic = self.topics.get(topic).filter(|topic| !topic.is_unmeasured)?;
-        Rate::between(topic.average_from?[0], topic.sample.filter(|sample| sample.at_ms + STALE_MS > now_ms)?)
+        let own = self.topics.get(topic).filter(|own| !own.is_unmeasured)?;
+        let rate = Rate::between(own.average_from?[0], own.sample.filter(|sample| sample.at_ms + STALE_MS > now_ms)?)?;
+        let may_be_higher = codec::pack::may_hold_packs(topic) && rate.per_second > 0.0;
+        Some(if may_be_higher { Rate { accuracy: rate.accuracy.and(Accuracy::AtLeast), ..rate } } else { rate })
     }
 
     /// Records the counters from a poll of the groups.

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use records::partitions::PartitionId;
 use records::read::Range;
-use records::{Place, Point};
+use records::{Place, Point, Record};
 
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
@@ -65,13 +65,20 @@ fn after(context: &ClusterContext, group: &Group, record: &Place) -> Result<Offs
         return Ok(Offsets::new());
     }
     // Compaction and transactions leave gaps, so the next record need not be at the next offset.
-    match context.first_record(&partition, Range { from: next, to: Some(to) })?.map(|first| first.place) {
-        Some(first) if first == *record => Ok(Offsets::from([(partition, to)])),
-        Some(first) => Err(Failure::usage(format!("`{name}` has not reached {record}: its next record is {first}"))
-            .help(format!(
-                "to skip all records up to and including it, run `topology offsets reset {name} --topic {topic} \
-                 --partition {number} --to {to}`"
-            ))),
+    let reset = format!("`topology offsets reset {name} --topic {topic} --partition {number} --to {to}`");
+    match context.first_record(&partition, Range { from: next, to: Some(to) })? {
+        Some(Record { place, .. }) if place != *record => {
+            Err(Failure::usage(format!("`{name}` has not reached {record}: its next record is {place}"))
+                .help(format!("to skip all records up to and including it, run {reset}")))
+        }
+        Some(first) if first.is_pack() => {
+            let count = first.unpack().map_or_else(|| "several".to_owned(), |records| records.len().to_string());
+            Err(Failure::usage(format!("cannot skip {record} alone: it is a pack of {count} records")).help(format!(
+                "to continue without one record that fails, run `{name}` with `on_error: {{ then: dead_letter }}`; to \
+                 skip all unprocessed records of the pack, run {reset}"
+            )))
+        }
+        Some(_) => Ok(Offsets::from([(partition, to)])),
         None => Err(Failure::usage(format!("record {record} does not exist: compaction or a transaction left a gap"))
             .help(format!("`topology topic tail {topic} --from {offset} --until-end` shows the following records"))),
     }

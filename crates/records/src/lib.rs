@@ -11,6 +11,7 @@
 //! * [`filter`]: record filters.
 //! * [`cluster`]: client settings and errors.
 //! * [`partitions`], [`read`], [`headers`]: partition offsets and reading records; `partition_watcher`: new partitions.
+//! * `pack`: the records inside a pack of a repartition topic.
 //! * [`partitioner`]: the partition of a key.
 //! * [`offsets`]: committed offsets.
 //! * [`mod@document`]: a record as JSON; [`write`](mod@write): producing; [`copy`](mod@copy): copying to another topic.
@@ -44,6 +45,7 @@ pub mod partitioner;
 pub mod headers;
 mod partition_watcher;
 pub mod read;
+mod pack;
 pub mod offsets;
 pub mod document;
 pub mod write;

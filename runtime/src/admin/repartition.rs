@@ -22,6 +22,7 @@ use crate::client::config;
 use crate::client::producer::TransactionWriter;
 use crate::engine::RawRecord;
 use crate::engine::group::checkpointer::GroupOffset;
+use crate::engine::pack::ConsumedPack;
 use crate::processor::Processor;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
@@ -144,9 +145,14 @@ impl Growth {
         let mut unread = blocking(|| MergingReader::open_unread(&driver.config, &all.collect::<Vec<_>>(), offsets))?;
         let check = |topic: &str, raw: &RawRecord<'_>| {
             let input = self.inputs.iter().find(|input| input.topic == topic);
-            match input.zip(raw.key).map(|(input, key)| input.partitioning.partition_among(key, count)) {
-                Some(target) if target != raw.partition => Err(ProcessError::Fatal(unread_record(topic, raw, target))),
-                _ => Ok(()),
+            let pack = ConsumedPack::read(raw).and_then(Result::ok);
+            let packed =
+                pack.iter().flat_map(|pack| (0..pack.records.count()).map(|index| pack.records.record(index).key));
+            let keys = packed.chain([raw.key]).flatten();
+            let mut targets = keys.filter_map(|key| Some(input?.partitioning.partition_among(key, count)));
+            match targets.find(|target| *target != raw.partition) {
+                Some(target) => Err(ProcessError::Fatal(unread_record(topic, raw, target))),
+                None => Ok(()),
             }
         };
         driver.read(&mut unread, Phase::Comparing, check).await

@@ -9,6 +9,7 @@
 //! * `acks`, `lost`: the acknowledgements and failures of records that are not awaited individually.
 //! * `buffer`: holds the records of a transaction until it is written.
 //! * `limits`: predicts which records a topic rejects. `probe` asks the broker.
+//! * `packing`: which topics get packs of many records.
 //! * `broadcast`: control records that end a transaction.
 //! * `spans`: the OpenTelemetry span of a record.
 //! * `atomic`: synchronous transactions.
@@ -24,6 +25,7 @@ pub(crate) mod client;
 pub(crate) mod delivery;
 pub(crate) mod limits;
 mod lost;
+pub(crate) mod packing;
 pub(crate) mod probe;
 mod queueing;
 #[cfg(feature = "opentelemetry")]
@@ -89,6 +91,7 @@ pub(crate) struct Shared {
     pub(crate) topics: Vec<TopicSchemas>,
     /// The partition count of each topic, as the cluster reported it at startup. An in-memory producer defaults to 1.
     partition_counts: Vec<AtomicI32>,
+    packing: packing::Packing,
     /// The largest `max.message.bytes` among the topics.
     max_message_bytes: usize,
     /// Whether records are buffered for transactions.
@@ -152,6 +155,7 @@ impl Producer {
             client,
             topics: topics.to_vec(),
             partition_counts,
+            packing: packing::Packing::new(topics.len()),
             max_message_bytes,
             is_transactional,
             is_closed: AtomicBool::new(false),

@@ -53,7 +53,7 @@ impl FailureTopics {
         self.retry.iter().map(|(name, _)| *name).chain(self.dead_letters)
     }
 
-    fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.names().next().is_none()
     }
 

@@ -4,7 +4,9 @@ mod fetched;
 mod gaps;
 pub(crate) mod merged;
 mod stored;
+mod unpacking;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -12,10 +14,12 @@ use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use super::RawRecord;
+use super::pack::{ConsumedPack, PartlyProcessed};
 use crate::librdkafka::{Batch, Fetched, PartitionQueue};
 use crate::record::owned::OwnedRecord;
 use fetched::FetchedQueue;
 use merged::MergedInputs;
+use unpacking::Unpacking;
 
 pub(crate) use fetched::{Assigned, PartitionClient};
 pub(crate) use gaps::GapReporter;
@@ -32,6 +36,8 @@ pub(crate) enum RecordQueue {
     Shared(UnboundedReceiver<Share>, Option<Share>),
     /// A partition of a replay or a simulation.
     Stored(MemoryPartition),
+    /// Another queue, with the records of its packs in their place.
+    Unpacking(Box<Unpacking>),
     /// The inputs of a task in event-time order.
     Sequenced(Box<dyn MergedInputs>),
 }
@@ -55,6 +61,10 @@ enum RecordSource {
     Fetched(Batch),
     Given(Vec<OwnedRecord>),
     Shared(Vec<Share>),
+    /// Consecutive items of another batch.
+    Slice(Arc<Records>, Range<usize>),
+    /// Consecutive records of a pack.
+    Packed(Arc<ConsumedPack>, Range<usize>),
     Sequenced(merged::MergedBatch),
 }
 
@@ -67,6 +77,11 @@ impl RecordQueue {
         Self::Fetched(Box::new(FetchedQueue::new(queue, assigned)))
     }
 
+    /// Replaces each pack with those of its records that are not processed.
+    pub(crate) fn unpacking(self, restored: PartlyProcessed) -> Self {
+        Self::Unpacking(Box::new(Unpacking::new(self, restored)))
+    }
+
     /// An empty, closed queue.
     pub(crate) fn closed() -> Self {
         Self::Given(unbounded_channel().1, None)
@@ -75,10 +90,11 @@ impl RecordQueue {
     /// Returns the input queues that [`Lifecycle::open`](super::task::Lifecycle::open) has merged. Records that were
     /// read ahead are discarded.
     pub(crate) fn into_inputs(self) -> Vec<Self> {
-        if let Self::Sequenced(sequencer) = self {
-            return sequencer.into_inputs();
+        match self {
+            Self::Sequenced(sequencer) => sequencer.into_inputs().into_iter().flat_map(Self::into_inputs).collect(),
+            Self::Unpacking(unpacking) => vec![unpacking.inner],
+            input => vec![input],
         }
-        vec![self]
     }
 
     /// Rewinds to `committed`, or to the start offset if nothing has been committed.
@@ -101,8 +117,14 @@ impl RecordQueue {
 
     /// Whether an input has a backlog.
     pub(crate) fn is_behind(&self) -> bool {
+        self.is_behind_in_packs(1)
+    }
+
+    /// The same if each offset has a pack of this many records.
+    pub(crate) fn is_behind_in_packs(&self, records: usize) -> bool {
         match self {
-            Self::Fetched(queue) => queue.is_behind(),
+            Self::Fetched(queue) => queue.is_behind(records),
+            Self::Unpacking(unpacking) => unpacking.inner.is_behind_in_packs(unpacking.pack_records),
             Self::Stored(stored) => stored.end().is_none(),
             Self::Sequenced(sequencer) => sequencer.is_behind(),
             _ => false,
@@ -113,6 +135,8 @@ impl RecordQueue {
     pub(crate) fn positions(&self) -> Vec<Option<i64>> {
         match self {
             Self::Fetched(queue) => vec![queue.position()],
+            Self::Unpacking(unpacking) if unpacking.has_pending() => vec![None],
+            Self::Unpacking(unpacking) => unpacking.inner.positions(),
             Self::Sequenced(sequencer) => sequencer.positions(),
             _ => Vec::new(),
         }
@@ -125,6 +149,7 @@ impl RecordQueue {
             Self::Given(records, first) => RecordSource::Given(received(records, first, limit)),
             Self::Shared(records, first) => RecordSource::Shared(received(records, first, limit)),
             Self::Stored(stored) => RecordSource::Given(stored.take(limit)),
+            Self::Unpacking(unpacking) => unpacking.take(limit),
             Self::Sequenced(sequencer) => RecordSource::Sequenced(sequencer.take(limit)),
         };
         Records { from, arrived: Instant::now() }
@@ -132,9 +157,13 @@ impl RecordQueue {
 
     /// Resolves when there may be records again. Cancel-safe.
     pub(crate) async fn filled(&mut self) -> Result<(), Closed> {
-        match self {
+        let source = match self {
+            Self::Unpacking(unpacking) if !unpacking.has_pending() => &mut unpacking.inner,
+            queue => queue,
+        };
+        match source {
             Self::Fetched(queue) => queue.filled().await,
-            Self::Given(_, Some(_)) | Self::Shared(_, Some(_)) => {}
+            Self::Given(_, Some(_)) | Self::Shared(_, Some(_)) | Self::Unpacking(_) => {}
             Self::Given(records, first) => *first = Some(records.recv().await.ok_or(Closed)?),
             Self::Shared(records, first) => *first = Some(records.recv().await.ok_or(Closed)?),
             Self::Stored(stored) => stored.filled().await,
@@ -148,7 +177,11 @@ impl RecordQueue {
 impl RecordQueue {
     /// Whether the queue reports the end of its partition as an item among its records.
     pub(crate) fn is_fetched(&self) -> bool {
-        matches!(self, Self::Fetched(_))
+        if let Self::Unpacking(unpacking) = self {
+            unpacking.inner.is_fetched()
+        } else {
+            matches!(self, Self::Fetched(_))
+        }
     }
 
     /// `Some` if an empty in-memory queue means the end of its partition. The inner value is the end offset, if known.
@@ -156,6 +189,7 @@ impl RecordQueue {
         match self {
             Self::Fetched(_) => None,
             Self::Stored(stored) => stored.end().map(Some),
+            Self::Unpacking(unpacking) => unpacking.inner.stored_end(),
             _ => Some(None),
         }
     }
@@ -197,6 +231,7 @@ impl Records {
             RecordSource::Fetched(batch) => batch.len(),
             RecordSource::Given(records) => records.len(),
             RecordSource::Shared(shares) => shares.len(),
+            RecordSource::Slice(_, indexes) | RecordSource::Packed(_, indexes) => indexes.len(),
             RecordSource::Sequenced(batch) => batch.len(),
         }
     }
@@ -219,7 +254,17 @@ impl Records {
 
     /// The offset of a fetched item, which can be an error or an end-of-partition event.
     pub(crate) fn offset(&self, index: usize) -> Option<i64> {
-        if let RecordSource::Fetched(batch) = &self.from { batch.get(index).map(Fetched::offset) } else { None }
+        match &self.from {
+            RecordSource::Fetched(batch) => batch.get(index).map(Fetched::offset),
+            RecordSource::Slice(records, indexes) => records.offset(indexes.clone().nth(index)?),
+            _ => None,
+        }
+    }
+
+    /// Whether the next record has the same offset as the one at `index`, because both are in one pack.
+    #[inline]
+    pub(crate) fn continues_pack(&self, index: usize) -> bool {
+        matches!(&self.from, RecordSource::Packed(pack, indexes) if pack.continues_after(indexes.start + index))
     }
 
     /// The record at `index`, or the error or event that the client delivered instead.
@@ -234,6 +279,8 @@ impl Records {
                 let share = shares.get(index)?;
                 share.records.get(share.index)
             }
+            RecordSource::Slice(records, indexes) => records.get(indexes.clone().nth(index)?),
+            RecordSource::Packed(pack, indexes) => Some(Ok(RawRecord::packed(pack, indexes.clone().nth(index)?))),
             RecordSource::Sequenced(batch) => batch.get(index),
         }
     }

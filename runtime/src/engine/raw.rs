@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::Attempt;
 use super::failure::{Failure, Side};
+use super::pack::ConsumedPack;
 use super::queue::merged::Sequenced;
 use crate::librdkafka::{self, Fetched, Header};
 use crate::record::error::HandlerError;
@@ -34,6 +35,8 @@ pub(crate) struct RawRecord<'a> {
 enum RawHeaders<'a> {
     Fetched(librdkafka::Headers<'a>),
     Given(&'a [(Vec<u8>, Option<Vec<u8>>)]),
+    /// Those of the record at this index of a pack.
+    Packed(&'a ConsumedPack, usize),
 }
 
 impl<'a> RawRecord<'a> {
@@ -67,6 +70,26 @@ impl<'a> RawRecord<'a> {
         }
     }
 
+    /// The record at an index of a pack.
+    #[inline]
+    pub(crate) fn packed(pack: &'a ConsumedPack, index: usize) -> Self {
+        let topology_codec::pack::PackedRecord { key, value, timestamp, .. } = pack.records.record(index);
+        let headers = RawHeaders::Packed(pack, index);
+        Self { timestamp: Some(timestamp), key, value, headers, ..Self::empty(pack.partition, pack.offset) }
+    }
+
+    /// The pack that holds the record, and the record's index in it.
+    #[inline]
+    pub(crate) fn in_pack(&self) -> Option<(&'a ConsumedPack, usize)> {
+        if let RawHeaders::Packed(pack, index) = self.headers { Some((pack, index)) } else { None }
+    }
+
+    /// The offset of the next record. The records of a pack share one offset.
+    #[inline]
+    pub(crate) fn next_offset(&self) -> i64 {
+        self.offset + i64::from(!self.in_pack().is_some_and(|(pack, index)| pack.continues_after(index)))
+    }
+
     pub(crate) fn headers(&self) -> Vec<Header<'a>> {
         if self.lacks_headers() {
             return Vec::new();
@@ -76,6 +99,7 @@ impl<'a> RawRecord<'a> {
             RawHeaders::Given(headers) => {
                 headers.iter().map(|(name, value)| (name.as_slice(), value.as_deref())).collect()
             }
+            RawHeaders::Packed(pack, index) => pack.records.headers(index).collect(),
         };
         headers.truncate(headers.len().saturating_sub(self.hidden_headers));
         headers
@@ -116,7 +140,7 @@ impl<'a> RawRecord<'a> {
         if let Some(sequence) = self.sequence {
             return sequence.item().resume;
         }
-        self.offset + 1
+        self.next_offset()
     }
 
     /// Decodes the key and the value, and passes them to `take` by reference. Strings and bytes are not copied.
@@ -190,8 +214,11 @@ impl<'a> RawRecord<'a> {
         let (fetched, given) = match self.headers {
             RawHeaders::Fetched(headers) => (Some(headers.iter()), &[][..]),
             RawHeaders::Given(headers) => (None, headers),
+            RawHeaders::Packed(..) => (None, &[][..]),
         };
-        fetched.into_iter().flatten().chain(given.iter().map(|(name, value)| (name.as_slice(), value.as_deref())))
+        let given = given.iter().map(|(name, value)| (name.as_slice(), value.as_deref()));
+        let packed = self.in_pack().map(|(pack, index)| pack.records.headers(index));
+        fetched.into_iter().flatten().chain(given).chain(packed.into_iter().flatten())
     }
 
     /// The value of the last header of this name; empty if it is null.

@@ -6,7 +6,8 @@
 //! without reprocessing any record.
 //!
 //! * `pending`: what a task submits.
-//! * `commit_loop`: the commit thread. `write`: the records of its open transaction.
+//! * `commit_loop`: the commit thread. `write`: the records of its open transaction. `packer`: combines those of
+//!   repartition topics into packs.
 //! * `writers`: the two transactional clients.
 //! * `topic_check`: commits nothing that was read from a recreated topic at an offset of the old one.
 //! * `refused`: finds the record that a broker refuses.
@@ -17,6 +18,7 @@
 mod commit_loop;
 mod fenced;
 mod memory;
+mod packer;
 mod pending;
 mod refused;
 mod topic_check;

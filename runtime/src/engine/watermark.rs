@@ -20,7 +20,7 @@ pub(crate) const UNBOUNDED: i64 = i64::MAX;
 const VERSION: u8 = 1;
 
 /// An upstream task.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TaskId {
     pub(crate) writer: u32,
     pub(crate) partition: i32,
@@ -66,6 +66,9 @@ pub(crate) enum Framing {
 
 impl Framing {
     pub(crate) fn of(raw: &RawRecord<'_>) -> Self {
+        if let Some((pack, index)) = raw.in_pack() {
+            return pack.stamp(index).map_or(Self::Unstamped, Self::Stamped);
+        }
         if raw.key.is_none()
             && let Some(value) = raw.header(MARKER)
         {
@@ -85,7 +88,7 @@ impl Stamp {
         write([task.writer.into(), task.partition.into(), time, time.wrapping_sub(watermark)], out);
     }
 
-    fn read(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn read(bytes: &[u8]) -> Option<Self> {
         Self::of(read(bytes)?)
     }
 

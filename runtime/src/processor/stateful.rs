@@ -3,6 +3,7 @@
 //! [`start`] runs such a processor on a cluster, and [`offline`] without one.
 
 pub(crate) mod offline;
+mod packs;
 mod start;
 
 use std::sync::Arc;
@@ -46,6 +47,8 @@ pub(crate) struct Definition {
     /// The identity of each store: the definitions that its content depends on.
     pub(crate) identities: Vec<StoreIdentity>,
     pub(crate) topics: Vec<StateTopics>,
+    /// The repartition topics that can hold packs.
+    packable: Vec<&'static str>,
     /// The state stores of each sub-topology.
     catalogs: Vec<StoreCatalog>,
     event_time: Declared,

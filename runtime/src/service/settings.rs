@@ -43,6 +43,7 @@ pub(crate) struct Settings {
     rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
     on_gap: OnGap,
+    repartition_format: RepartitionFormat,
     max_producer_delay: Option<Duration>,
     state_dir: Option<PathBuf>,
     state_memory: usize,
@@ -58,6 +59,18 @@ pub(crate) enum OnGap {
     Warn,
     /// The service stops before the first record after the gap.
     Stop,
+}
+
+/// Which formats a processor writes to its repartition topics.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum RepartitionFormat {
+    /// Packs, if an instance of an earlier release would stop at them, and none has committed an offset of the group.
+    #[default]
+    Automatic,
+    /// Only records that earlier releases can process.
+    Plain,
+    /// Packs, because no instance of an earlier release will run.
+    Packed,
 }
 
 /// Which clients may run interactive queries on a processor's state.
@@ -151,6 +164,7 @@ impl Settings {
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
             on_gap: env.on_gap(),
+            repartition_format: env.repartition_format(),
             max_producer_delay: env.max_producer_delay(),
             state_dir: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
             state_memory: env.state_memory(),
@@ -208,6 +222,10 @@ impl Settings {
 
     pub(crate) fn on_gap(&self) -> OnGap {
         self.on_gap
+    }
+
+    pub(crate) fn repartition_format(&self) -> RepartitionFormat {
+        self.repartition_format
     }
 
     /// Overrides the `max_producer_delay` of a processor.

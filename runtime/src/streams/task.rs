@@ -31,6 +31,7 @@ use super::watermark::tracker::Tracker;
 use crate::client::producer::AckTracker;
 use crate::engine::failure::Attempt;
 use crate::engine::output::Output;
+use crate::engine::pack::ConsumedPack;
 use crate::engine::queue::Records;
 use crate::engine::{Failure, RawRecord, Task};
 use crate::record::error::{HandlerError, SendError};
@@ -207,6 +208,12 @@ impl Task for StreamTask {
         }
         if !raw.is_record() || task_state.tracker.is_left_over(raw) {
             return Box::pin(self.control(raw, task_state, acks)).await;
+        }
+        if raw.key.is_none()
+            && let Some(error) = ConsumedPack::error(self.topic(raw.input), raw)
+        {
+            // `on_error` applies to one record, and would lose all those of the pack.
+            return Err(Failure::Handler(HandlerError::fatal(format!("it is {error}"))));
         }
         task_state.output.enrichment.take(raw, self.input(raw).schemas()).await?;
         task_state.output.begin(raw);

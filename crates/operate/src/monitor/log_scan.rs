@@ -36,7 +36,7 @@ const MIN_FETCH_BYTES: i32 = 1 << 20;
 const METADATA_INTERVAL: Duration = Duration::from_millis(500);
 const IDLE_PAUSE: Duration = Duration::from_millis(50);
 
-/// Receives the index of a partition and one of its records.
+/// Receives the index of a partition and one of its records. The records of a pack come singly, with the same offset.
 pub(super) type Visitor<'a> = dyn FnMut(usize, &Record, Option<TransactionState>) -> ControlFlow<()> + 'a;
 
 /// The partitions of a scan, and their requests in flight.
@@ -177,13 +177,26 @@ impl LogScan {
             }
             record.place.topic.clone_from(&partition.id.0);
             record.place.partition = partition.id.1;
+            let mut cut_pack = None;
             let read = response.and_then(|fetched| {
                 partition.read(fetched, fetch.visibility, self.isolation, &mut |found, state| {
                     fill(record, found);
-                    flow = each(index, record, state);
+                    flow = match record.unpack() {
+                        None => each(index, record, state),
+                        Some(records) => {
+                            let mut rest = records.iter();
+                            let flow = rest.try_for_each(|record| each(index, record, state));
+                            cut_pack = rest.next().map(|next| next.place.offset);
+                            flow
+                        }
+                    };
                     flow
                 })
             });
+            // Only a live tail reads on after it has stopped the delivery, which it does at its rate limit.
+            if let Some(offset) = cut_pack {
+                partition.omit(OmissionReason::RateLimit, offset..offset + 1);
+            }
             match read {
                 Ok(true) if partition.window.start == offset => partition.miss(is_owed_batch),
                 Ok(_) => partition.recover(),

@@ -148,7 +148,10 @@ impl LogIndex {
     /// Ends a poll, and returns the record counts of all topics.
     pub(crate) fn finish(&mut self, now: Instant) -> BTreeMap<Arc<str>, TopicRecords> {
         let records = |(name, topic): (&Arc<str>, &mut Box<TopicIndex>)| {
-            let partitions = topic.partitions.iter().map(|index| index.records(now)).collect();
+            let mut partitions: Box<[_]> = topic.partitions.iter().map(|index| index.records(now)).collect();
+            for partition in partitions.iter_mut().flatten().filter(|_| codec::pack::may_hold_packs(name)) {
+                partition.records = partition.records.of_packs();
+            }
             topic.partitions.iter_mut().for_each(|index| index.finish(&mut topic.appended));
             let end: Option<i64> = topic.partitions.iter().map(|index| index.end).sum();
             let appended = end.map(|end| Appended { end, ..topic.appended });

@@ -305,6 +305,11 @@ impl ClientState {
         self.ends.lock().unwrap_or_else(PoisonError::into_inner).remove(&(topic, partition))
     }
 
+    /// Counts records that have no delivery report of their own.
+    pub(super) fn count_delivered(&self, topic: usize, records: u64) {
+        self.topics[topic].1.delivered(records);
+    }
+
     /// Counts a record that could not be enqueued, and returns its error.
     pub(crate) fn immediate_error(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
         let (name, metrics) = &self.topics[topic];

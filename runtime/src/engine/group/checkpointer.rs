@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionListElem};
 use topology_codec::flow_record::Refusal;
-use topology_codec::offset_metadata::RetiredChangelogs;
+use topology_codec::offset_metadata::{self, RetiredChangelogs};
 
 use crate::client::producer::AckTracker;
 use crate::engine::offset_metadata::topic_id::{TopicIdHash, TopicIdPart, is_marked_unknown};
@@ -57,6 +57,11 @@ impl GroupOffset {
     pub(crate) fn discard_if_stale(&mut self, current: Option<TopicId>) -> Option<i64> {
         let is_stale = self.topic_id.zip(current).is_some_and(|(own, current)| own != TopicIdHash::of(current));
         self.offset.take_if(|_| is_stale)
+    }
+
+    /// Whether a stateful processor of 81ac2068 or an earlier release has committed this offset.
+    pub(crate) fn is_of_earlier_release(&self) -> bool {
+        self.has_checkpoint() && self.topic_id.is_none() && !offset_metadata::lists_pending_results(&self.metadata)
     }
 
     /// Whether a stateful processor has committed this offset together with its state.

@@ -56,7 +56,7 @@ impl Output {
     /// Whether the service must write only the records that earlier releases read.
     #[inline]
     pub(crate) fn writes_plain_records(&self) -> bool {
-        self.producer.is_none()
+        self.producer.as_ref().is_none_or(Producer::writes_plain_records)
     }
 
     /// Removes the last staged record if it is too large to be held. Returns whether it did.

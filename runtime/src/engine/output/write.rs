@@ -7,7 +7,7 @@ use crate::librdkafka::{Header, Outgoing};
 use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
 
 /// Headers that describe one specific record, and that its output does not inherit.
-const UNINHERITED_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
+const UNINHERITED_HEADERS: [&str; 6] = [CALL, EXPECTS, COMMAND, VERSION, STAMP, topology_codec::pack::HEADER];
 
 impl Output {
     /// Whether [`write`](Self::write) has anything to do. Most records of a flow have no output, and so need no future.

@@ -90,9 +90,10 @@ impl FetchedQueue {
         self.handed_out
     }
 
-    /// Whether the partition has a backlog, according to the last fetch response.
-    pub(crate) fn is_behind(&self) -> bool {
-        self.queue.cached_watermarks().is_some_and(|(start, end)| end - self.next.unwrap_or(start) >= BACKLOG_LAG)
+    /// Whether the partition has a backlog, according to the last fetch response. `records` is their number per offset.
+    pub(crate) fn is_behind(&self, records: usize) -> bool {
+        let offsets = self.queue.cached_watermarks().map_or(0, |(start, end)| end - self.next.unwrap_or(start));
+        offsets.saturating_mul(i64::try_from(records).unwrap_or(1)) >= BACKLOG_LAG
     }
 
     /// Continues at `offset`, even if the records from there on were already returned.

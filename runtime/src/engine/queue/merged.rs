@@ -8,6 +8,7 @@ use rdkafka::error::RDKafkaErrorCode;
 
 use super::{Closed, RecordQueue, Records};
 use crate::engine::RawRecord;
+use crate::engine::pack::ConsumedPack;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::watermark::{Marker, Stamp, UNBOUNDED, UNKNOWN};
 use crate::record::owned::OwnedRecord;
@@ -81,6 +82,8 @@ pub(crate) enum Payload {
     /// An index into a fetched batch.
     Fetched(Arc<Records>, usize),
     Buffered(Box<OwnedRecord>),
+    /// An index into a pack of a shuffle.
+    Packed(Arc<ConsumedPack>, usize),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,6 +126,18 @@ pub(crate) struct Sequenced<'a> {
     index: usize,
 }
 
+impl Payload {
+    /// Whether the next record has the same offset, because both are in one pack.
+    #[inline]
+    pub(crate) fn continues_pack(&self) -> bool {
+        match self {
+            Self::Fetched(records, index) => records.continues_pack(*index),
+            Self::Packed(pack, index) => pack.continues_after(*index),
+            Self::None | Self::Buffered(_) => false,
+        }
+    }
+}
+
 impl Kind {
     /// Whether the item is a data record, which the stages of the flow process.
     pub(crate) fn is_record(&self) -> bool {
@@ -163,6 +178,7 @@ impl MergedBatch {
             Payload::None => Ok(RawRecord::empty(self.partition, item.offset)),
             Payload::Fetched(records, index) => records.get(*index)?,
             Payload::Buffered(record) => Ok(RawRecord::from_owned(record)),
+            Payload::Packed(pack, index) => Ok(RawRecord::packed(pack, *index)),
         };
         Some(raw.map(|raw| raw.sequenced(item.input, Sequenced { batch: self, index })))
     }

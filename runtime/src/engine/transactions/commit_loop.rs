@@ -160,10 +160,11 @@ impl CommitLoop {
                     continue;
                 }
                 Err(Aborted::Fatal(error)) => return Err(error),
-                Err(Aborted::Refused(refusal)) => (
-                    self.producer.error_of(refusal).to_string(),
-                    (extent == TransactionExtent::All).then_some(TransactionExtent::FIRST),
-                ),
+                Err(Aborted::Refused(refusal)) => {
+                    self.producer.shrink_packs(refusal);
+                    let narrower = (extent == TransactionExtent::All).then_some(TransactionExtent::FIRST);
+                    (self.producer.error_of(refusal).to_string(), narrower)
+                }
                 Err(Aborted::Batch(singly_from, refusal)) => {
                     (self.producer.error_of(refusal).to_string(), Some(TransactionExtent::First { singly_from }))
                 }

@@ -14,6 +14,8 @@ const BATCHES: usize = 8;
 pub(crate) struct PendingMemory {
     total: Arc<AtomicUsize>,
     has_budget: AtomicBool,
+    #[cfg(test)]
+    pub(crate) has_tiny_batches: AtomicBool,
 }
 
 /// The share of one pending commit, which is released on drop.
@@ -41,6 +43,10 @@ impl PendingMemory {
 
     /// A batch is closed once its buffered output takes this many bytes.
     pub(crate) fn batch_limit(&self) -> usize {
+        #[cfg(test)]
+        if self.has_tiny_batches.load(Ordering::Relaxed) {
+            return 1;
+        }
         self.limit() / BATCHES
     }
 

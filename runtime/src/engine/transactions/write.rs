@@ -7,6 +7,7 @@ use std::time::Duration;
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::commit_loop::{Aborted, CALL_TIMEOUT, CommitLoop, POLL_INTERVAL};
+use super::packer::Packer;
 use super::pending::{PendingCommit, Request};
 use crate::client::producer::Broadcast;
 use crate::client::producer::limits::Refusal;
@@ -30,8 +31,9 @@ impl CommitLoop {
     pub(super) fn write_all(&mut self) -> Result<(), Aborted> {
         let started = self.writer().now();
         let (mut end, mut records) = (started + COMMIT_INTERVAL, 0);
+        let mut packer = Packer::default();
         for pending in &self.open {
-            records += self.write(pending)?;
+            records += self.write(pending, &mut packer)?;
         }
         if self.open.iter().any(|pending| pending.is_awaited) || !self.probes.is_empty() {
             end = started;
@@ -59,7 +61,7 @@ impl CommitLoop {
                         end = end.min(self.writer().now());
                     }
                     let is_last = pending.sent >= end;
-                    let written = self.write(&pending);
+                    let written = self.write(&pending, &mut packer);
                     self.take(pending);
                     records += written?;
                     if is_last {
@@ -70,7 +72,7 @@ impl CommitLoop {
                 Err(RecvTimeoutError::Disconnected) => break,
             }
         }
-        Ok(())
+        packer.finish(self)
     }
 
     /// Writes the last broadcast of each sender.
@@ -96,8 +98,8 @@ impl CommitLoop {
     }
 
     /// Writes the records of a pending commit, and returns their number.
-    fn write(&self, pending: &PendingCommit) -> Result<usize, Aborted> {
-        pending.written.each(|_, record| self.write_one(record))?;
+    fn write(&self, pending: &PendingCommit, packer: &mut Packer) -> Result<usize, Aborted> {
+        pending.written.each(|_, record| packer.write(record, self))?;
         Ok(pending.written.len())
     }
 

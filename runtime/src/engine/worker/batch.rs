@@ -51,7 +51,7 @@ impl PendingBatch {
     pub(super) fn add(&mut self, raw: &RawRecord<'_>) {
         self.count += 1;
         self.counts[raw.input] += u64::from(raw.is_record());
-        self.has_moved[raw.input] |= raw.is_in_order();
+        self.has_moved[raw.input] |= raw.is_in_order() && raw.next_offset() > raw.offset;
         self.ends[raw.input] = Some(raw.resume());
     }
 

@@ -15,6 +15,7 @@ use super::TaskContext;
 use crate::client::producer::{AckTracker, RecordBuffer};
 use crate::engine::failure::Failure;
 use crate::engine::failure_router::{FailureDestination, FailureRouter};
+use crate::engine::pack::ConsumedPack;
 use crate::engine::policy::Then;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
@@ -137,6 +138,19 @@ impl TaskContext {
             }
             Failure::Due { .. } => {
                 "fix the stage and restart: nothing was committed, and the result is due again".to_owned()
+            }
+            _ if ConsumedPack::error(topic, raw).is_some() => format!(
+                "none of its records was processed. Check that all instances run the same release, and that no other \
+                 client writes this topic. `topology replay {0}` rebuilds the state from the source topics; to continue \
+                 without these records, run `topology offsets reset {0} --topic {topic} --partition {partition} --to {1}`",
+                self.context.service().name,
+                offset + 1
+            ),
+            _ if raw.in_pack().is_some() => {
+                "fix the cause and restart: the record was not committed and will be redelivered. To continue without \
+                 it, set `on_error: { then: dead_letter }`. `topology offsets skip` cannot skip it, because it shares its \
+                 offset with the other records of a pack"
+                    .to_owned()
             }
             _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => format!(
                 "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or more \

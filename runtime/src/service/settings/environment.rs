@@ -9,7 +9,9 @@ use std::time::Duration;
 use auth::{Credentials, Server, Url};
 use ureq::http::Uri;
 
-use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, properties, suggest};
+use super::{
+    OnGap, Problem, RegistrySettings, RepartitionFormat, Secret, Security, StateAccess, log_filter, properties, suggest,
+};
 use crate::schema::prefix;
 use crate::service::logging::LogFormat;
 use crate::service::token::HttpTokens;
@@ -312,6 +314,19 @@ impl Environment {
             self.problem(MEMORY, format!("expected a size of at least 1MiB, such as 512MiB or 2GiB, found `{text}`"));
             DEFAULT
         })
+    }
+
+    pub(super) fn repartition_format(&mut self) -> RepartitionFormat {
+        const FORMAT: &str = "TOPOLOGY_REPARTITION_FORMAT";
+        match self.take(FORMAT).map(|text| text.to_ascii_lowercase()).as_deref() {
+            None | Some("auto") => RepartitionFormat::Automatic,
+            Some("plain") => RepartitionFormat::Plain,
+            Some("packed") => RepartitionFormat::Packed,
+            Some(other) => {
+                self.problem(FORMAT, format!("expected auto, plain or packed, found `{other}`"));
+                RepartitionFormat::Automatic
+            }
+        }
     }
 
     pub(super) fn on_gap(&mut self) -> OnGap {

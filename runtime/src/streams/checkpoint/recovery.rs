@@ -5,7 +5,8 @@
 //! offset of a stateless task lacks its topic id. All methods block.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use auth::kafka::ClientConfig;
 use rdkafka::error::KafkaResult;
@@ -50,6 +51,7 @@ pub(crate) struct Recovery {
     scan: Mutex<Scan>,
     /// A separate scan for [`Self::inputs_in`], which reads only some changelogs.
     partial: Mutex<Scan>,
+    on_upgrade: OnceLock<Arc<AtomicBool>>,
 }
 
 /// An input offset from a checkpoint. It belongs to the current topic, not to a deleted topic of the same name.
@@ -65,7 +67,21 @@ impl Recovery {
     /// `config` must be for a consumer in the processor's group, and must report the end of each partition.
     pub(crate) fn new(layout: Layout, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
         let (probe, shutdown, config) = (Probe::new(config)?, shutdown.clone(), config.clone());
-        Ok(Self { layout, probe, shutdown, config, scan: Mutex::default(), partial: Mutex::default() })
+        Ok(Self {
+            layout,
+            probe,
+            shutdown,
+            config,
+            scan: Mutex::default(),
+            partial: Mutex::default(),
+            on_upgrade: OnceLock::new(),
+        })
+    }
+
+    /// Sets `flag` before the member joins its group, if an earlier release has committed one of the group's offsets.
+    /// Instances of that release may still run, or may return with a rollback.
+    pub(crate) fn set_on_upgrade(&self, flag: Arc<AtomicBool>) {
+        self.on_upgrade.set(flag).ok();
     }
 
     pub(crate) fn flow_check(&self) -> Option<Arc<FlowCheck>> {
@@ -146,6 +162,10 @@ impl Recovery {
     pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
+        if let Some(flag) = self.on_upgrade.get().filter(|_| offsets.iter().any(GroupOffset::is_of_earlier_release)) {
+            tracing::info!("taking over from an earlier release: repartitioned records are not packed until a restart");
+            flag.store(true, Ordering::Relaxed);
+        }
         let lost = |before: &ChangelogIds| self.lost_changelog((before, ids), &offsets);
         if let Some(changelog) = offsets.iter().find_map(|offset| lost(&ChangelogIds::split(&offset.metadata).1)) {
             return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));

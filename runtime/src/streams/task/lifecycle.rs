@@ -107,6 +107,7 @@ impl Lifecycle for StreamTask {
             task_state.stores.step_limit().into_iter().for_each(|limit| task_state.tracker.pace(limit));
         }
         self.resources.engine.metrics.watermarks.add(Arc::downgrade(&task_state.tracker.report) as _);
+        let mut inputs = task_state.tracker.unpack(inputs);
         if self.needs_ends() {
             return RecordQueue::Sequenced(Box::new(Sequencer::new(
                 inputs,
@@ -183,7 +184,7 @@ impl Lifecycle for StreamTask {
         // A store has no time before its first watermark, and Kafka rejects negative timestamps.
         task_state.stores.emit_changes(|store, key, value, time| changes.push(store, key, value, time.max(0)));
         let markers = task_state.tracker.markers(&mut task_state.stores.state);
-        if self.plan.is_tracked() {
+        if task_state.tracker.needs_checkpoint() {
             task_state.tracker.checkpoint(&mut task_state.stores.checkpoints);
             for (store, checkpoint) in task_state.stores.checkpoints.iter().flatten().enumerate() {
                 changes.push(store, checkpoint::KEY, Some(&checkpoint.to_bytes()), time::now());

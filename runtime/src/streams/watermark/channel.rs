@@ -6,15 +6,17 @@ use std::sync::Arc;
 use super::catch_up::{CatchUp, Settled};
 use super::recency::Recency;
 use super::{UNBOUNDED, UNKNOWN};
-use crate::engine::queue::merged::Kind;
-use crate::engine::watermark::{Marker, Stamp, TaskId};
+use crate::engine::RawRecord;
+use crate::engine::pack::{ConsumedPack, PartlyProcessed};
+use crate::engine::queue::merged::{Kind, Payload};
+use crate::engine::watermark::{Marker, STAMP, Stamp, TaskId, complete_position};
 use crate::record::owned::OwnedRecord;
 
 /// The processing progress of a channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Progress {
     pub(super) task: TaskId,
-    /// The offset after the channel's last item.
+    /// The offset after the channel's last item, or that of a pack with more records.
     pub(super) next: i64,
     pub(super) time: i64,
     pub(super) watermark: i64,
@@ -29,8 +31,8 @@ impl Progress {
 
     /// Moves past an item. `time` and `watermark` never decrease, although a restarted upstream task reports none.
     #[inline]
-    pub(super) fn advance(&mut self, offset: i64, kind: &Kind) {
-        self.next = offset + 1;
+    pub(super) fn advance(&mut self, next: i64, kind: &Kind) {
+        self.next = next;
         if let Some(stamp) = stamp(kind) {
             (self.time, self.watermark) = (self.time.max(stamp.time), self.watermark.max(stamp.watermark));
         }
@@ -48,7 +50,7 @@ pub(super) fn stamp(kind: &Kind) -> Option<&Stamp> {
     }
 }
 
-/// An item that waits to be released.
+/// An item that waits to be released. For a pack, this is its next record.
 #[derive(Debug)]
 pub(super) struct Queued {
     pub(super) offset: i64,
@@ -57,18 +59,43 @@ pub(super) struct Queued {
     pub(super) kind: Kind,
     /// The complete position of a marker, or `UNKNOWN`.
     pub(super) complete: i64,
-    pub(super) record: Option<Box<OwnedRecord>>,
+    pub(super) payload: Payload,
 }
 
 impl Queued {
+    /// The record at an index of a pack. `before` has the event time and the watermark of the channel before it.
+    #[inline]
+    pub(super) fn packed(pack: Arc<ConsumedPack>, index: usize, before: (i64, i64)) -> Self {
+        let stamp = pack.stamp(index);
+        let (time, watermark) = match stamp {
+            Some(stamp) => (before.0.max(stamp.time), before.1.max(stamp.watermark)),
+            None => (pack.records.record(index).timestamp, before.1),
+        };
+        let (offset, kind) = (pack.offset, Kind::Shuffled(stamp));
+        Self { offset, time, watermark, kind, complete: UNKNOWN, payload: Payload::Packed(pack, index) }
+    }
+
+    /// Takes the item if more records of its pack follow, and continues with those.
+    #[inline]
+    pub(super) fn split_first(&mut self) -> Option<Self> {
+        let Payload::Packed(pack, index) = &self.payload else { return None };
+        let before = (self.time, self.watermark);
+        let next = pack.continues_after(*index).then(|| Self::packed(Arc::clone(pack), index + 1, before))?;
+        Some(std::mem::replace(self, next))
+    }
+
     /// The approximate size in memory, in bytes.
     pub(super) fn size(&self) -> usize {
         let length = |bytes: &Option<Vec<u8>>| bytes.as_ref().map_or(0, Vec::len);
-        let record = self.record.as_deref().map_or(0, |record| {
-            let headers: usize = record.headers.iter().map(|(name, value)| name.len() + length(value)).sum();
-            size_of::<OwnedRecord>() + length(&record.key) + length(&record.value) + headers
-        });
-        size_of::<Self>() + record
+        let payload = match &self.payload {
+            Payload::Buffered(record) => {
+                let headers: usize = record.headers.iter().map(|(name, value)| name.len() + length(value)).sum();
+                size_of::<OwnedRecord>() + length(&record.key) + length(&record.value) + headers
+            }
+            Payload::Packed(pack, _) => size_of::<ConsumedPack>() + pack.records.size(),
+            Payload::None | Payload::Fetched(..) => 0,
+        };
+        size_of::<Self>() + payload
     }
 }
 
@@ -130,11 +157,38 @@ impl Channel {
         self.note_progress();
     }
 
+    /// Queues a Kafka record. `restored` tells which records of a pack are already processed. Returns its size.
+    #[inline]
+    pub(super) fn push(&mut self, raw: &RawRecord<'_>, kind: Kind, restored: &PartlyProcessed) -> usize {
+        // A corrupt pack is queued like a record, so that it stops the task in its turn.
+        let queued = if let Some(Ok(pack)) = ConsumedPack::read(raw) {
+            let (first, before) = (restored.first_unprocessed(&pack), (self.received.time, self.received.watermark));
+            for index in first..pack.records.count() {
+                self.received.advance(raw.offset + 1, &Kind::Shuffled(pack.stamp(index)));
+            }
+            Queued::packed(pack, first, before)
+        } else {
+            self.received.advance(raw.offset + 1, &kind);
+            let Progress { time, watermark, .. } = self.received;
+            let time = if kind == Kind::Shuffled(None) { raw.timestamp.unwrap_or(UNKNOWN) } else { time };
+            let (payload, complete) = if kind.is_record() {
+                (Payload::Buffered(Box::new(raw.to_owned_record(STAMP))), UNKNOWN)
+            } else {
+                (Payload::None, complete_position(raw))
+            };
+            Queued { offset: raw.offset, time, watermark, kind, complete, payload }
+        };
+        let size = queued.size();
+        self.bytes += size;
+        self.queue.push_back(queued);
+        size
+    }
+
     /// Moves past the item that has left the queue.
     #[inline]
-    pub(super) fn release(&mut self, offset: i64, kind: &Kind, complete: i64) {
-        let before = self.released.time;
-        self.released.advance(offset, kind);
+    pub(super) fn release(&mut self, queued: &Queued) {
+        let (&Queued { offset, complete, .. }, kind, before) = (queued, &queued.kind, self.released.time);
+        self.released.advance(offset + i64::from(!queued.payload.continues_pack()), kind);
         let has_advanced = self.released.time > before;
         if has_advanced || matches!(kind, Kind::Marker(Marker { is_repeat: false, .. })) {
             self.recency.advance(offset, has_advanced);

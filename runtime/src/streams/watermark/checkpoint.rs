@@ -6,8 +6,9 @@
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
-use super::UNKNOWN;
 use super::channel::Progress;
+use super::{UNBOUNDED, UNKNOWN};
+use crate::engine::pack::{PackProgress, PartlyProcessed};
 use crate::engine::watermark::TaskId;
 use crate::streams::checkpoint::placement::{self, Placement};
 use crate::streams::checkpoint::{STORE_KEY, is_reserved};
@@ -23,6 +24,9 @@ pub(crate) const KEY: &[u8] = b"\xff\xfftopology-checkpoint";
 const VERSION: u8 = 1;
 /// The version byte of a checkpoint with `is_interrupted` set. The other fields are the same.
 const INTERRUPTED: u8 = 2;
+/// A partly processed pack is stored as a channel of this task, which does not exist. Release 81ac2068 copies such a
+/// channel into its own checkpoints and snapshots, so the progress survives while that release owns the partition.
+const PACK_TASK: TaskId = TaskId { writer: 0, partition: -2 };
 
 /// The copy of the checkpoint in one changelog.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,11 +49,12 @@ pub(crate) struct InputProgress {
     /// The committed offset.
     pub(super) position: i64,
     pub(super) channels: Vec<Progress>,
+    pub(super) packs: PartlyProcessed,
 }
 
 impl Default for InputProgress {
     fn default() -> Self {
-        Self { time: UNKNOWN, position: 0, channels: Vec::new() }
+        Self { time: UNKNOWN, position: 0, channels: Vec::new(), packs: PartlyProcessed::default() }
     }
 }
 
@@ -83,6 +88,7 @@ impl Checkpoint {
     /// Adapts the checkpoint for a task that starts at the end of its shuffles, as it does after a replay.
     pub(crate) fn without_offsets(mut self) -> Self {
         self.markers.clear();
+        self.inputs.iter_mut().for_each(|(_, input)| input.packs.0.clear());
         for (_, input) in self.inputs.iter_mut().filter(|(_, input)| !input.channels.is_empty()) {
             input.position = 0;
             input.channels.iter_mut().for_each(|channel| channel.next = 0);
@@ -101,14 +107,29 @@ impl Checkpoint {
 impl Encode for InputProgress {
     fn encode(&self, out: &mut Vec<u8>) {
         (self.time, self.position).encode(out);
-        self.channels.encode(out);
+        let packs = self.packs.0.iter().map(|pack| Progress {
+            task: PACK_TASK,
+            next: pack.offset + 1,
+            time: UNKNOWN,
+            watermark: pack.checksum,
+            hold: UNBOUNDED,
+            position: i64::try_from(pack.processed).unwrap_or(i64::MAX),
+        });
+        self.channels.iter().copied().chain(packs).collect::<Vec<_>>().encode(out);
     }
 }
 
 impl Decode for InputProgress {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let (time, position) = Decode::decode(cursor)?;
-        Ok(Self { time, position, channels: Decode::decode(cursor)? })
+        let mut channels: Vec<Progress> = Decode::decode(cursor)?;
+        let packs = channels.extract_if(.., |channel| channel.task == PACK_TASK).map(|channel| PackProgress {
+            offset: channel.next.saturating_sub(1),
+            checksum: channel.watermark,
+            processed: usize::try_from(channel.position).unwrap_or_default(),
+        });
+        let packs = PartlyProcessed(packs.collect());
+        Ok(Self { time, position, channels, packs })
     }
 }
 
@@ -311,7 +332,10 @@ mod tests {
             watermark: Some(10),
             is_interrupted: false,
             sequence: 2,
-            inputs: vec![("t".to_owned(), InputProgress { time: 9, position: 3, channels })],
+            inputs: vec![(
+                "t".to_owned(),
+                InputProgress { time: 9, position: 3, channels, ..InputProgress::default() },
+            )],
             markers: vec![("o".to_owned(), (vec![9], 6))],
         };
         assert_eq!(checkpoint.to_bytes(), bytes);
@@ -319,5 +343,16 @@ mod tests {
         let with_version = |version| Checkpoint::read(&[&[version], &bytes[1..]].concat());
         assert_eq!(with_version(2), Ok(Checkpoint { is_interrupted: true, ..checkpoint }));
         assert_eq!(with_version(3), Err(IncompatibleState));
+    }
+
+    #[test]
+    fn a_partly_processed_pack_is_stored_as_a_channel_that_holds_nothing_back() {
+        let packs = PartlyProcessed(vec![PackProgress { offset: 4, checksum: -7, processed: 3 }]);
+        let (input, mut bytes) = (InputProgress { packs, ..InputProgress::default() }, Vec::new());
+        input.encode(&mut bytes);
+        assert_eq!(InputProgress::decode(&mut Cursor::new(&bytes)).ok(), Some(input));
+        let (_, channels): ((i64, i64), Vec<Progress>) = Decode::decode(&mut Cursor::new(&bytes)).unwrap();
+        let task = TaskId { writer: 0, partition: -2 };
+        assert_eq!(channels, [Progress { next: 5, watermark: -7, position: 3, ..Progress::new(task) }]);
     }
 }

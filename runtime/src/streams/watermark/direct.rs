@@ -154,6 +154,9 @@ impl Direct {
                 Some(Ok(raw)) => {
                     let (offset, found) = (raw.offset, plan.event_time(&raw));
                     let is_tombstone = raw.value.is_none() && plan.extractor.is_some();
+                    if raw.in_pack().is_none_or(|(_, index)| index == 0) {
+                        self.note_offset(offset);
+                    }
                     self.receive(offset, found, is_tombstone);
                 }
                 Some(Err(RDKafkaErrorCode::PartitionEOF)) => {
@@ -177,7 +180,6 @@ impl Direct {
     #[inline]
     fn receive(&mut self, offset: i64, found: Result<Option<i64>, Failure>, is_tombstone: bool) {
         self.is_at_end = false;
-        self.note_offset(offset);
         if matches!(found, Err(Failure::UnknownSchema { .. })) && !self.is_probed {
             self.head = Some(Head { time: UNKNOWN, offset, kind: Kind::Probe });
             return;
@@ -254,6 +256,9 @@ impl Direct {
             self.index += usize::from(kind == Kind::Direct);
             payload
         };
+        if payload.continues_pack() {
+            resume = resume.min(offset);
+        }
         if offset >= 0 {
             self.position = Some(resume);
         }

@@ -378,7 +378,7 @@ impl MergedInputs for Sequencer {
     fn is_behind(&self) -> bool {
         self.inputs.iter().any(|input| match &input.reader {
             Reader::Direct(direct) => direct.record_queue.is_behind(),
-            Reader::Shuffled(shuffled) => shuffled.record_queue.is_behind(),
+            Reader::Shuffled(shuffled) => shuffled.is_behind(),
         })
     }
 

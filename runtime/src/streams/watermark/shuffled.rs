@@ -19,6 +19,7 @@ use super::recency::Recency;
 use super::report::{Cause, Holder, WaitReason};
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::RawRecord;
+use crate::engine::pack::PartlyProcessed;
 use crate::engine::queue::RecordQueue;
 use crate::engine::queue::merged::{Bound, Item, Kind, Payload};
 use crate::engine::watermark::{self, Framing, TaskId};
@@ -41,6 +42,8 @@ pub(super) struct Shuffled {
     yields: bool,
     /// The first channel holds the records without a stamp.
     channels: Vec<Channel>,
+    /// The packs that were partly processed before the task was restored.
+    restored: PartlyProcessed,
     /// The buffered bytes of all channels, and their limit.
     bytes: usize,
     limit: usize,
@@ -118,6 +121,7 @@ impl Shuffled {
             input,
             yields: plan.feeds_table && !plan.has_clock,
             channels: vec![Channel::new(Progress::new(TaskId::UNSTAMPED))],
+            restored: restored.packs.clone(),
             bytes: 0,
             limit,
             cursor: Cursor { committed: restored.position, ..Cursor::default() },
@@ -251,22 +255,11 @@ impl Shuffled {
             self.cursor.refilling.take_if(|refilling| *refilling == index);
             return;
         }
-        channel.received.advance(raw.offset, &kind);
-        let Progress { time, watermark, .. } = channel.received;
-        self.newest = self.newest.max(time);
-        let time = match kind {
-            Kind::Shuffled(None) => raw.timestamp.unwrap_or(UNKNOWN),
-            _ => time,
-        };
         if kind == Kind::Skipped {
             watermark::warn_unknown(self.topic, raw);
         }
-        let record = kind.is_record().then(|| Box::new(raw.to_owned_record(crate::record::headers::STAMP)));
-        let complete = if record.is_none() { watermark::complete_position(raw) } else { UNKNOWN };
-        let queued = Queued { offset: raw.offset, time, watermark, kind, complete, record };
-        let size = queued.size();
-        (channel.bytes, self.bytes) = (channel.bytes + size, self.bytes + size);
-        channel.queue.push_back(queued);
+        self.bytes += channel.push(raw, kind, &self.restored);
+        self.newest = self.newest.max(channel.received.time);
     }
 
     /// Moves the cursor to a record. Returns whether the record continues what was read before.
@@ -309,7 +302,7 @@ impl Shuffled {
                     if summary.head.is_none_or(|head| !head.is_unstamped() && first.time < head.time) {
                         let has_advanced = first.time > channel.released.time;
                         let first_offset = if has_advanced { first.offset } else { channel.recency.advanced_at };
-                        let offset = if first.record.is_some() { first.offset } else { first_offset };
+                        let offset = if first.kind.is_record() { first.offset } else { first_offset };
                         summary.head = Some(Head { time: first.time, offset, first_offset, channel: index });
                     }
                     (first.watermark, 2)
@@ -361,11 +354,17 @@ impl Shuffled {
     pub(super) fn pop(&mut self) -> Option<Item> {
         let input = self.input;
         let channel = &mut self.channels[self.summary.head?.channel];
-        let queued = channel.queue.pop_front()?;
-        let size = queued.size();
-        (channel.bytes, self.bytes) = (channel.bytes - size, self.bytes - size);
-        let (Queued { offset, time, kind, complete, record, .. }, is_empty) = (queued, channel.queue.is_empty());
-        channel.release(offset, &kind, complete);
+        let queued = match channel.queue.front_mut()?.split_first() {
+            Some(first) => first,
+            None => {
+                let last = channel.queue.pop_front()?;
+                let size = last.size();
+                (channel.bytes, self.bytes) = (channel.bytes - size, self.bytes - size);
+                last
+            }
+        };
+        channel.release(&queued);
+        let (Queued { offset, time, kind, payload, .. }, is_empty) = (queued, channel.queue.is_empty());
         let resume = self.position().unwrap_or(offset + 1);
         self.cursor.committed = resume;
         if is_empty {
@@ -373,7 +372,7 @@ impl Shuffled {
         } else {
             self.summarize()
         }
-        Some(Item { input, payload: record.map_or(Payload::None, Payload::Buffered), kind, offset, time, resume })
+        Some(Item { input, payload, kind, offset, time, resume })
     }
 
     /// An item without a record, at the current position.
@@ -381,6 +380,15 @@ impl Shuffled {
         let offset = self.position()?;
         self.cursor.committed = offset;
         Some(Item { input: self.input, payload: Payload::None, kind: Kind::End, offset, time: UNKNOWN, resume: offset })
+    }
+
+    /// Whether the partition has a backlog, estimated from the size of the next pack.
+    pub(super) fn is_behind(&self) -> bool {
+        let records = |channel: &Channel| match &channel.queue.front()?.payload {
+            Payload::Packed(pack, _) => Some(pack.records.count()),
+            _ => None,
+        };
+        self.record_queue.is_behind_in_packs(self.channels.iter().find_map(records).unwrap_or(1))
     }
 
     /// The offset of the oldest record that has not been released.

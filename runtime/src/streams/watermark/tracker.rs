@@ -372,6 +372,7 @@ impl Tracker {
     /// Marks an item as consumed, whether it succeeded or was skipped.
     #[inline]
     pub(crate) fn consume(&mut self, raw: &RawRecord<'_>) {
+        self.inputs[raw.input].packs.advance(raw);
         let Some(item) = raw.sequence.map(|sequence| sequence.item()) else { return };
         self.has_source_progress[raw.input] |= item.is_source_progress();
         let input = &mut self.inputs[raw.input];
@@ -385,7 +386,7 @@ impl Tracker {
                 input.channels.push(Progress::new(task));
                 input.channels.len() - 1
             });
-            input.channels[index].advance(item.offset, &item.kind);
+            input.channels[index].advance(raw.next_offset(), &item.kind);
         }
     }
 

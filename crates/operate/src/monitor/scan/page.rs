@@ -3,6 +3,8 @@
 //! The page holds the first matches of each partition in scan order, without gaps. When it overflows, timestamps only
 //! decide which partition drops its last match, so paging skips no record even if timestamps are out of order.
 //! A page in [timestamp order](MatchOrder::Timestamp) drops the match with the last timestamp instead.
+//!
+//! A page ends between two offsets, so the matches of one pack stay together, even if they exceed its limits.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,10 +29,12 @@ pub(super) struct Page {
     direction: Direction,
     order: MatchOrder,
     max_records: usize,
-    /// The size limit of the page. A page with a single record may exceed it.
+    /// The size limit of the page. A page with a single offset may exceed it.
     max_bytes: usize,
-    /// The matches of each partition, keyed by the `Direction::rank` of their offsets. No inner map is empty.
-    partitions: BTreeMap<i32, BTreeMap<i64, Entry>>,
+    /// The matches of each partition, keyed by the `Direction::rank` of their offsets and then of their arrival. No
+    /// inner map is empty.
+    partitions: BTreeMap<i32, BTreeMap<(i64, i64), Entry>>,
+    arrivals: i64,
     /// For each partition, the offset of the first match that did not fit on the page.
     overflow: BTreeMap<i32, i64>,
     /// In timestamp order, the first match that did not fit on the page.
@@ -66,7 +70,18 @@ impl Direction {
 impl Page {
     pub(super) fn new(direction: Direction, order: MatchOrder, max_records: usize, max_bytes: usize) -> Self {
         let (partitions, overflow) = (BTreeMap::new(), BTreeMap::new());
-        Self { direction, order, max_records, max_bytes, partitions, overflow, cutoff: None, records: 0, bytes: 0 }
+        Self {
+            direction,
+            order,
+            max_records,
+            max_bytes,
+            partitions,
+            arrivals: 0,
+            overflow,
+            cutoff: None,
+            records: 0,
+            bytes: 0,
+        }
     }
 
     pub(super) fn overflow(&self, partition: i32) -> Option<i64> {
@@ -99,9 +114,22 @@ impl Page {
         self.records += 1;
         self.bytes += size(&record);
         let entries = self.partitions.entry(record.place.partition).or_default();
-        entries.insert(self.direction.rank(record.place.offset), Entry { record, transaction, decoded: None });
-        while self.records > 1 && (self.records > self.max_records || self.bytes > self.max_bytes) {
+        self.arrivals += 1;
+        let key = (self.direction.rank(record.place.offset), self.direction.rank(self.arrivals));
+        entries.insert(key, Entry { record, transaction, decoded: None });
+        while (self.records > self.max_records || self.bytes > self.max_bytes) && self.is_divisible() {
             self.evict();
+        }
+    }
+
+    /// Whether a match remains after an eviction.
+    fn is_divisible(&self) -> bool {
+        let has_several_offsets = |entries: &BTreeMap<(i64, i64), Entry>| {
+            entries.keys().next().map(|key| key.0) != entries.keys().next_back().map(|key| key.0)
+        };
+        match self.order {
+            MatchOrder::Offset => self.partitions.len() > 1 || self.partitions.values().any(has_several_offsets),
+            MatchOrder::Timestamp => self.records > 1,
         }
     }
 
@@ -138,23 +166,27 @@ impl Page {
 
     fn evict(&mut self) {
         let last = match self.order {
-            MatchOrder::Offset => {
-                self.last().and_then(|(_, partition)| self.partitions[&partition].values().next_back())
-            }
+            MatchOrder::Offset => self.last().and_then(|(_, partition)| self.partitions[&partition].iter().next_back()),
             MatchOrder::Timestamp => {
-                self.partitions.values().flat_map(BTreeMap::values).max_by_key(|entry| self.rank(&entry.record))
+                self.partitions.values().flatten().max_by_key(|(_, entry)| self.rank(&entry.record))
             }
         };
-        let rank @ (_, offset, partition) = self.rank(&last.expect("a page that overflows has a record").record);
+        let (&key, last) = last.expect("a page that overflows has a record");
+        let rank @ (_, offset, partition) = self.rank(&last.record);
         let entries = self.partitions.get_mut(&partition).expect("the partition was just found");
-        let Entry { record, .. } = entries.remove(&offset).expect("the match was just found");
+        let evicted = match self.order {
+            MatchOrder::Offset => entries.split_off(&(offset, i64::MIN)),
+            MatchOrder::Timestamp => entries.remove_entry(&key).into_iter().collect(),
+        };
         if entries.is_empty() {
             self.partitions.remove(&partition);
         }
-        self.records -= 1;
-        self.bytes -= size(&record);
         self.cutoff = (self.order == MatchOrder::Timestamp).then_some(rank);
-        self.leave_out(&record);
+        for Entry { record, .. } in evicted.values() {
+            self.records -= 1;
+            self.bytes -= size(record);
+            self.leave_out(record);
+        }
     }
 
     fn leave_out(&mut self, Record { place, .. }: &Record) {

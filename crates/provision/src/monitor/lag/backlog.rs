@@ -57,7 +57,7 @@ pub struct Backlog {
     pub verdict: Option<Verdict>,
     /// The age of the first unread record, in milliseconds; `None` where it does not apply.
     pub time_lag: Option<Quantity>,
-    /// The accuracy of the lag.
+    /// The accuracy of the lag as a number of Kafka records. [`lag`](Self::lag) also allows for packs.
     pub accuracy: Accuracy,
     /// The member that the partition is assigned to.
     pub owner: Option<Arc<PartitionOwner>>,
@@ -77,6 +77,8 @@ pub struct Backlog {
     pub(crate) may_have_lost_a_marker: bool,
     /// Whether the group has no committed offset, and may or may not start at the log start offset.
     pub(crate) has_unknown_start: bool,
+    /// Whether a Kafka record can be a pack of several records, as in the repartition topic of a declared processor.
+    pub(crate) may_have_packs: bool,
 }
 
 /// The member of a group that a partition is assigned to.
@@ -183,12 +185,18 @@ impl GroupBacklog {
 
     /// The total lag; `None` if it is unknown on every partition.
     pub fn lag(&self, status: &GroupStatus) -> Option<Quantity> {
-        total_lag(self.of(status))
+        total_lag(self.of(status), Backlog::lag)
+    }
+
+    /// The total lag with each pack as one record, which is comparable over time. `None` if a part of it is unknown.
+    pub fn comparable_lag(&self, status: &GroupStatus) -> Option<u64> {
+        let lag = total_lag(self.of(status), Backlog::kafka_records)?;
+        matches!(lag.accuracy, Accuracy::Exact | Accuracy::AtMost).then_some(lag.value)
     }
 
     /// The lag on one topic; `None` if it is unknown on every partition.
     pub fn lag_on(&self, status: &GroupStatus, topic: &str) -> Option<Quantity> {
-        total_lag(self.of(status).filter(|(partition, _)| partition.topic == topic))
+        total_lag(self.of(status).filter(|(partition, _)| partition.topic == topic), Backlog::lag)
     }
 
     /// The highest time lag of any partition, in milliseconds; `None` if it is unknown.
@@ -224,7 +232,16 @@ impl GroupBacklog {
 impl Backlog {
     /// The lag of the partition, with its accuracy.
     pub fn lag(&self, partition: &PartitionLag) -> Option<Quantity> {
+        self.kafka_records(partition).map(|lag| self.records(lag))
+    }
+
+    fn kafka_records(&self, partition: &PartitionLag) -> Option<Quantity> {
         partition.lag.map(|value| Quantity { value, accuracy: self.accuracy })
+    }
+
+    /// How many records a number of this partition's Kafka records carry.
+    pub(crate) fn records(&self, kafka_records: Quantity) -> Quantity {
+        if self.may_have_packs { kafka_records.of_packs() } else { kafka_records }
     }
 
     /// Whether the group consumes this partition. It does not if it would start at the end, and has no member there.
@@ -267,8 +284,11 @@ impl Backlog {
     }
 }
 
-fn total_lag<'a>(partitions: impl Iterator<Item = (&'a PartitionLag, &'a Backlog)> + Clone) -> Option<Quantity> {
+fn total_lag<'a>(
+    partitions: impl Iterator<Item = (&'a PartitionLag, &'a Backlog)> + Clone,
+    lag: fn(&Backlog, &PartitionLag) -> Option<Quantity>,
+) -> Option<Quantity> {
     partitions.clone().find_map(|(partition, _)| partition.lag)?;
     let consumed = partitions.filter(|(partition, backlog)| backlog.is_consumed(partition));
-    Some(consumed.map(|(partition, backlog)| backlog.lag(partition).unwrap_or(Quantity::UNKNOWN)).sum())
+    Some(consumed.map(|(partition, backlog)| lag(backlog, partition).unwrap_or(Quantity::UNKNOWN)).sum())
 }

@@ -132,6 +132,7 @@ fn cursors<'a>(
 ) -> impl Iterator<Item = Cursor<'a>> + use<'a> {
     let GroupStatus { group, partitions, problem, .. } = status;
     let subscription = subscriptions.iter().find(|subscription| subscription.group.as_str() == group);
+    let is_declared = subscription.is_some();
     let starts_at_earliest = subscription.is_some_and(|subscription| subscription.start == Start::Earliest);
     let (group, is_complete, mut hasher) = (group.as_str(), problem.is_none(), DefaultHasher::new());
     group.hash(&mut hasher);
@@ -143,6 +144,7 @@ fn cursors<'a>(
             (backlog.problem, backlog.lost) = (Some(ReadProblem::Unavailable), Quantity::UNKNOWN);
             return None;
         };
+        backlog.may_have_packs = is_declared && codec::pack::may_hold_packs(&partition.topic);
         backlog.has_unknown_start = partition.committed.is_none() && !starts_at_earliest;
         let position = Position { group: hasher.finish(), offset, previous: None, is_lost: false };
         (offset <= end).then_some(Cursor { group, partition, backlog, position })
@@ -174,9 +176,10 @@ impl Cursor<'_> {
             backlog.lost = index.count(position.offset..unread.start, now);
             backlog.may_have_lost_a_marker =
                 backlog.lost == Quantity::at_most(1) && (index.has_transactions || backlog.next.is_none());
+            backlog.lost = backlog.records(backlog.lost);
         }
         if let Some(previous) = position.previous.filter(|previous| partition.committed > Some(*previous)) {
-            backlog.consumed = index.estimate(previous..position.offset);
+            backlog.consumed = backlog.records(index.estimate(previous..position.offset));
         }
     }
 }

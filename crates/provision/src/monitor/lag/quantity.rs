@@ -80,6 +80,12 @@ impl Quantity {
         (self != Self::UNKNOWN).then_some(self)
     }
 
+    /// The records in this many Kafka records, each of which may be a pack of several.
+    #[must_use]
+    pub fn of_packs(self) -> Self {
+        if self.value == 0 { self } else { Self { accuracy: self.accuracy.and(Accuracy::AtLeast), ..self } }
+    }
+
     /// The larger of two values, with the accuracy that follows from both.
     #[must_use]
     pub fn larger(self, other: Self) -> Self {

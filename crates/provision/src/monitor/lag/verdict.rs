@@ -198,9 +198,9 @@ impl Progress {
 
     /// Records the total lag, and returns whether it was always higher in the last third of the window than in the first.
     fn add_lag(&mut self, at: u64, status: &GroupStatus, backlog: &GroupBacklog) -> bool {
-        let lag = backlog.lag(status).filter(|lag| matches!(lag.accuracy, Accuracy::Exact | Accuracy::AtMost));
+        let lag = backlog.comparable_lag(status);
         self.lags.retain(|(time, _)| time + WINDOW_MS >= at);
-        self.lags.extend(lag.map(|lag| (at, lag.value)));
+        self.lags.extend(lag.map(|lag| (at, lag)));
         let before = self.lags.iter().filter(|(time, _)| time + WINDOW_MS * 2 / 3 <= at).map(|(_, lag)| lag).max();
         let after = self.lags.iter().filter(|(time, _)| time + WINDOW_MS / 3 >= at).map(|(_, lag)| lag).min();
         before.zip(after).is_some_and(|(before, after)| after > before)

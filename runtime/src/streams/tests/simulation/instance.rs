@@ -17,6 +17,7 @@ use super::logs::Logs;
 use super::scheduler::Scheduler;
 use super::world::{Fault, World};
 use crate::client::producer::Producer;
+use crate::client::producer::packing::PACK_BYTES;
 use crate::client::producer::transactor::WriterSlot;
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
@@ -33,6 +34,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::Shutdown;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::Readiness;
+use crate::service::settings::RepartitionFormat;
 use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::restore::ClusterChangelogs;
 use crate::streams::watermark::ends::{Ends, History};
@@ -134,6 +136,10 @@ impl Instance {
                 }),
             )
         };
+        // Some processes write no packs, as during an upgrade.
+        let has_packs = world.has_packs && !number.is_multiple_of(5);
+        let packed =
+            service.packed_topics(if has_packs { RepartitionFormat::Packed } else { RepartitionFormat::Plain });
         let parts = service.max_producer_delay(PRODUCER_DELAY).into_offline(
             connect,
             OfflineConfig {
@@ -143,6 +149,10 @@ impl Instance {
             },
         );
         register(&parts.application.schemas, &BTreeMap::new());
+        for topic in &packed {
+            parts.application.producer.set_partition_count(topic, world.partitions);
+            parts.application.producer.pack(topic, [PACK_BYTES, 200][number % 2]);
+        }
         let process = created.expect("every service has a producer here");
         let membership =
             Membership { member: format!("{group}-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
@@ -150,6 +160,10 @@ impl Instance {
         let (transactions, commit_thread) = Transactions::open(&parts.application.producer, &shutdown, Arc::default())
             .expect("the simulated producer can be initialized");
         transactions.of(Arc::clone(&membership));
+        if !packed.is_empty() && number.is_multiple_of(3) {
+            // A batch then ends with every record that has output, and so commits end within packs.
+            transactions.memory.has_tiny_batches.store(true, Ordering::Relaxed);
+        }
         let own = Arc::clone(&process);
         let commit_thread = thread::spawn(move || {
             own.scheduler.await_control();

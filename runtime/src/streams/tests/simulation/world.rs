@@ -49,6 +49,8 @@ pub(super) struct World {
     pub(super) partitions: i32,
     /// How many bytes a task buffers for each partition of a shuffle.
     pub(super) buffer: usize,
+    /// Whether processes pack the records of repartition topics.
+    pub(super) has_packs: bool,
     pub(super) injected: Mutex<Vec<Fault>>,
     /// The metrics of every process that has been started.
     pub(super) metrics: Mutex<Vec<Arc<Metrics>>>,
@@ -66,6 +68,7 @@ impl World {
             only: None,
             partitions: super::client::PARTITIONS as i32,
             buffer: usize::MAX,
+            has_packs: seed % 5 < 3,
             injected: Mutex::default(),
             metrics: Mutex::default(),
             broker: Mutex::default(),
@@ -80,6 +83,9 @@ impl World {
     }
 
     pub(super) fn partition_of(&self, key: Option<&[u8]>) -> i32 {
+        if self.has_packs {
+            return crate::librdkafka::partitions::partition_of(key.unwrap_or_default(), self.partitions);
+        }
         (BuildHasherDefault::<DefaultHasher>::new().hash_one(key) % self.partitions as u64) as i32
     }
 

@@ -1,8 +1,11 @@
 //! Saves a tracker to its checkpoints, and restores it from them.
 
+use topology_codec::pack::may_hold_packs;
+
 use super::Tracker;
 use super::markers::Sent;
 use crate::engine::RawRecord;
+use crate::engine::queue::RecordQueue;
 use crate::engine::watermark::{self, Framing, Marker, TaskId};
 use crate::record::time;
 use crate::streams::watermark::checkpoint::{Checkpoint, Checkpointed};
@@ -54,6 +57,21 @@ impl Tracker {
                 self.idle_floors[*input] = self.idle_floors[*input].max(stage.watermark);
             }
         }
+    }
+
+    /// Makes the queues of repartition topics return the unprocessed records of their packs. A shuffle does so itself.
+    pub(crate) fn unpack(&self, record_queues: Vec<RecordQueue>) -> Vec<RecordQueue> {
+        let inputs = record_queues.into_iter().zip(self.plan.inputs.iter().zip(&self.inputs));
+        let unpacked = inputs.map(|(queue, (plan, input))| {
+            let is_packed = plan.writers.is_none() && may_hold_packs(plan.schemas.topic);
+            if is_packed { queue.unpacking(input.packs.clone()) } else { queue }
+        });
+        unpacked.collect()
+    }
+
+    /// Whether the committed offsets alone do not describe the progress.
+    pub(crate) fn needs_checkpoint(&self) -> bool {
+        self.plan.is_tracked() || self.inputs.iter().any(|input| !input.packs.0.is_empty())
     }
 
     /// Replaces the checkpoints with the current progress.
