@@ -4,7 +4,7 @@ use super::combiner::{Combinable, Combiner};
 use super::{Output, STAMP, Staged};
 use crate::client::producer::{AckTracker, Producer};
 use crate::engine::RawRecord;
-use crate::librdkafka::Outgoing;
+use crate::librdkafka::{Header, Outgoing};
 use crate::record::error::SendError;
 use crate::record::time;
 
@@ -85,17 +85,13 @@ impl Output {
         !self.held.combiners.is_empty()
     }
 
-    /// Writes the held records that must precede the step's output, or that use too much memory. A step's records for one topic
-    /// are all held, or none of them.
-    pub(super) async fn make_room(
-        &mut self,
-        raw: Option<&RawRecord<'_>>,
-        acks: &mut AckTracker,
-    ) -> Result<(), SendError> {
-        let Some(producer) = &self.producer else { return Ok(()) };
-        let headers = raw.map(RawRecord::headers).unwrap_or_default();
-        let inherited = Outgoing { headers: &headers, ..Outgoing::default() }.bytes();
-        for combiner in &mut self.held.combiners {
+    /// Lets the step's records for one topic all be held, or none of them. Returns whether the earlier held records must be
+    /// written first, to precede the step's output or to free their memory.
+    #[inline]
+    pub(super) fn choose_held(&mut self, inherited: &[Header<'_>]) -> bool {
+        let Some(producer) = &self.producer else { return false };
+        let (inherited, mut must_release) = (Outgoing { headers: inherited, ..Outgoing::default() }.bytes(), false);
+        for combiner in &self.held.combiners {
             let (topic, limit) = (combiner.topic, combiner.limit);
             // A record for a topic that may refuse it is probed, and the probe would not apply to a combined record.
             let can_be_held = |staged: &Staged| {
@@ -105,28 +101,33 @@ impl Output {
             if !holds_all {
                 self.records.iter_mut().filter(|staged| staged.topic == topic).for_each(|staged| staged.group = None);
             }
-            if !combiner.is_empty() && (!holds_all || combiner.is_full()) {
-                Box::pin(combiner.release(producer, acks)).await?;
-            }
+            must_release |= !combiner.is_empty() && (!holds_all || combiner.is_full());
         }
-        Ok(())
+        must_release
     }
 
     /// Moves the records of a step that has succeeded into the combiners.
-    pub(super) fn absorb(&mut self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) {
-        let inherited = raw.map(|raw| self.inherited(raw)).unwrap_or_default();
+    pub(super) fn absorb(&mut self, raw: Option<&RawRecord<'_>>, inherited: &[Header<'_>], acks: &mut AckTracker) {
         let HeldRecords { combiners, progress, skew_limit, .. } = &mut self.held;
         for staged in &self.records {
             let combiner = combiners.iter_mut().find(|combiner| combiner.topic == staged.topic);
             let (Some(group), Some(combiner)) = (staged.group, combiner) else { continue };
             let stamp = staged.stamp.clone().map(|range| (STAMP.as_bytes(), self.bytes.get(range)));
-            let all: Vec<_> = inherited.iter().copied().chain(stamp.filter(|_| !inherited.is_empty())).collect();
+            let all: Vec<Header<'_>>;
+            let headers = match stamp {
+                None => inherited,
+                Some(_) if inherited.is_empty() => stamp.as_slice(),
+                Some(stamp) => {
+                    all = [inherited, &[stamp]].concat();
+                    &all
+                }
+            };
             let record = Outgoing {
                 topic: staged.topic,
                 key: staged.key.of(&self.bytes),
                 value: staged.value.of(&self.bytes),
                 timestamp: staged.timestamp.or_else(|| raw?.timestamp),
-                headers: if inherited.is_empty() { stamp.as_slice() } else { &all },
+                headers,
                 ..Outgoing::default()
             };
             #[cfg(feature = "opentelemetry")]

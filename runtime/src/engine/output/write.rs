@@ -22,8 +22,9 @@ impl Output {
     /// [`Staged::follows`](super::Staged::follows) names its input record.
     #[inline]
     pub(crate) async fn write(&mut self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Result<(), Failure> {
-        if self.has_combiners() {
-            self.make_room(raw, acks).await?;
+        let inherited = raw.map(|raw| self.inherited(raw)).unwrap_or_default();
+        if self.has_combiners() && self.choose_held(&inherited) {
+            Box::pin(self.release(acks)).await?;
         }
         let Some(producer) = &self.producer else { return Ok(()) };
         if self.checks.has_entries() {
@@ -32,8 +33,7 @@ impl Output {
         if self.records.is_empty() {
             return Ok(());
         }
-        let mut reports = Vec::new();
-        let (inherited, before) = (raw.map(|raw| self.inherited(raw)).unwrap_or_default(), acks.buffered());
+        let (mut reports, before) = (Vec::new(), acks.buffered());
         for (number, staged) in self.records.iter().enumerate().filter(|(_, staged)| staged.group.is_none()) {
             let own = staged.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
             let stamp = staged.stamp.clone().map(|range| (STAMP.as_bytes(), self.bytes.get(range)));
@@ -91,14 +91,14 @@ impl Output {
         }
         self.report_results(reports);
         if self.has_combiners() {
-            self.absorb(raw, acks);
+            self.absorb(raw, &inherited, acks);
         }
         Ok(())
     }
 
     /// The headers that the output of a record inherits.
     #[inline]
-    pub(super) fn inherited<'r>(&self, raw: &RawRecord<'r>) -> Vec<Header<'r>> {
+    fn inherited<'r>(&self, raw: &RawRecord<'r>) -> Vec<Header<'r>> {
         let mut headers = raw.headers();
         // The events of an aggregate carry the id of their command.
         let has_command = self.command.headers.is_some();

@@ -36,9 +36,14 @@ impl PartialDistinct {
     #[inline]
     pub fn merge(&mut self, later: Self) {
         self.is_nullable |= later.is_nullable;
-        later.first.into_iter().chain(later.others).for_each(|hash| self.insert(hash));
+        let Some(first) = later.first else { return };
+        self.insert(first);
+        if !later.others.is_empty() {
+            later.others.into_iter().for_each(|hash| self.insert(hash));
+        }
     }
 
+    #[inline]
     pub(super) fn hashes(&self) -> impl Iterator<Item = u64> {
         self.first.iter().chain(&self.others).copied()
     }
@@ -60,11 +65,16 @@ impl Encode for PartialDistinct {
     fn encode(&self, out: &mut Vec<u8>) {
         let count = self.others.len() + usize::from(self.first.is_some());
         (2 * i64::try_from(count).unwrap_or_default() + i64::from(self.is_nullable)).encode(out);
-        self.hashes().for_each(|hash| hash.encode(out));
+        let Some(first) = self.first else { return };
+        first.encode(out);
+        if !self.others.is_empty() {
+            self.others.iter().for_each(|hash| hash.encode(out));
+        }
     }
 }
 
 impl Decode for PartialDistinct {
+    #[inline]
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let head = cursor.long()?;
         let count = usize::try_from(head / 2).unwrap_or(usize::MAX);
