@@ -29,21 +29,19 @@ pub fn long(value: i64, out: &mut Vec<u8>) {
 /// Not inlined, because most numbers in events (lengths, counts, indexes) have one byte.
 #[inline(never)]
 fn multi_byte_varint(mut value: u64, out: &mut Vec<u8>) {
-    let mut bytes = [0; 10];
-    let mut length = 0;
-    for byte in &mut bytes {
-        let [low, ..] = value.to_le_bytes();
+    while value >> 56 != 0 {
+        out.push(value.to_le_bytes()[0] | 0x80);
         value >>= 7;
-        length += 1;
-        if value == 0 {
-            *byte = low;
-            break;
-        }
-        *byte = low | 0x80;
     }
+    // Spread up to eight groups of seven bits over the bytes of one word, and mark all but the last.
+    let length = (u64::BITS - value.leading_zeros()).div_ceil(7) as usize;
+    value = (value & 0x0fff_ffff) | ((value & 0x00ff_ffff_f000_0000) << 4);
+    value = (value & 0x0000_3fff_0000_3fff) | ((value & 0x0fff_c000_0fff_c000) << 2);
+    value = (value & 0x007f_007f_007f_007f) | ((value & 0x3f80_3f80_3f80_3f80) << 1);
+    value |= 0x0080_8080_8080_8080 >> (8 * (8 - length));
     // Appending a fixed number of bytes and truncating is faster than a variable-length copy.
     let end = out.len() + length;
-    out.extend_from_slice(&bytes);
+    out.extend_from_slice(&value.to_le_bytes());
     out.truncate(end);
 }
 
