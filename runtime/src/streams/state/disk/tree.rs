@@ -39,6 +39,8 @@ pub(super) struct Tree {
     sequence: SequenceNumberCounter,
     /// The estimated size of the active write buffer, in bytes.
     buffered: AtomicUsize,
+    /// The size of the largest buffer that was sealed. Only a commit seals one, so it can exceed the flush threshold.
+    largest_buffer: AtomicUsize,
     phase: Mutex<Phase>,
     fault: OnceLock<(ErrorKind, String)>,
     is_new: bool,
@@ -94,6 +96,7 @@ impl Tree {
             lsm,
             sequence,
             buffered: AtomicUsize::new(0),
+            largest_buffer: AtomicUsize::new(0),
             phase: Mutex::new(Phase::Idle),
             fault: OnceLock::new(),
             is_new,
@@ -190,7 +193,7 @@ impl Tree {
     /// Freezes the write buffer.
     pub(super) fn seal(&self) {
         self.attempt(|| Ok(self.lsm.rotate_memtable()));
-        self.buffered.store(0, Ordering::Relaxed);
+        self.largest_buffer.fetch_max(self.buffered.swap(0, Ordering::Relaxed), Ordering::Relaxed);
         *self.phase() = Phase::Sealed;
     }
 
@@ -232,8 +235,10 @@ impl Tree {
 
     /// The compaction strategy. The first level holds as many files as there are flushes per compaction, and each
     /// compaction rewrites that whole level. Files much larger than a write buffer would therefore multiply the work.
+    /// Much smaller files would make that level overflow at once, and each of them costs a synchronous write.
     fn strategy(&self) -> Leveled {
-        let file_size = (self.budget.write_buffer() as u64).max(self.lsm.disk_space() / FILES);
+        let buffer = self.budget.write_buffer().max(self.largest_buffer.load(Ordering::Relaxed));
+        let file_size = (buffer as u64).max(self.lsm.disk_space() / FILES);
         Leveled::default()
             .with_l0_threshold(FLUSHES_PER_COMPACTION)
             .with_table_target_size(file_size.clamp(MIN_FILE_SIZE, MAX_FILE_SIZE))
