@@ -236,7 +236,10 @@ impl KeyRows {
     /// The index of the first page in memory that does not end before a position.
     #[inline]
     fn index_of(&self, position: Position) -> usize {
-        self.pages.partition_point(|page| page.to < position)
+        match self.pages.back() {
+            Some(last) if last.from <= position => self.pages.len() - 1,
+            _ => self.pages.partition_point(|page| page.to < position),
+        }
     }
 
     /// The index of the page of a position, which is loaded if necessary.
