@@ -81,7 +81,8 @@ impl DistinctLogs {
             let Some(member) = member else { return };
             let added = hashes.extract_if(.., |hash| *hash != null);
             self.pending.extend(added.map(|hash| Entry { hash, bits: 1 << member.bit }));
-            hashes.shrink_to(4);
+            // With many keys, allocating again is cheaper than the CPU cache miss on a retained buffer.
+            hashes.shrink_to_fit();
             holder = member.log.take().map(|log| (position, log)).or(holder.take());
             functions += 1;
         });
