@@ -1,6 +1,6 @@
 //! No offset of a deleted topic skips or reorders the records of a new topic with the same name.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
@@ -178,8 +178,8 @@ pub(crate) fn a_broker_with_stale_metadata_confirms_no_transaction() {
     let copier = Service::start("copier once", current, &[]);
     let mut expected = write(current, "old", 5);
     wait_for_copies(current, &copier, &expected);
+    isolated.rejoin().expect("the broker can rejoin");
     for round in 1.. {
-        isolated.rejoin().expect("the broker can rejoin");
         // Each of the two clients learns in a transaction that the broker is back.
         for _ in 0..4 {
             expected.extend(write(current, &format!("single-{}", expected.len()), 1));
@@ -188,6 +188,14 @@ pub(crate) fn a_broker_with_stale_metadata_confirms_no_transaction() {
         isolated.isolate().expect("a broker can be isolated");
         recreate(current, 1);
         expected.extend(write(current, &format!("round-{round}"), 10 * round));
+        // The consumer cannot fetch at all while it gets its own metadata from the isolated broker.
+        let written = Instant::now();
+        poll::until("the new topic is read, or the consumer is stalled", 60, || {
+            let is_read = admin::committed_values(current, "copies").last() == expected.last();
+            let is_over = is_read || copier.output().contains(ABORTED) || written.elapsed() > Duration::from_secs(2);
+            if is_over { Ok(()) } else { Err(copier.output()) }
+        });
+        isolated.rejoin().expect("the broker can rejoin");
         wait_for_copies(current, &copier, &expected);
         if copier.output().contains(ABORTED) {
             break;
