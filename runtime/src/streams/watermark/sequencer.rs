@@ -28,6 +28,7 @@ use super::report::{Holder, Report};
 use super::shuffled::Shuffled;
 use super::tracker::Tracker;
 use super::{UNBOUNDED, UNKNOWN};
+use crate::client::producer::MAX_RECORDS;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::queue::merged::{Bound, Item, Kind, MergedBatch, MergedInputs};
 use crate::engine::queue::{Closed, RecordQueue};
@@ -324,8 +325,9 @@ impl MergedInputs for Sequencer {
         }
         let is_tracked = self.plan.is_tracked();
         if self.has_items() {
-            batch.items.reserve(limit);
-            batch.bounds.reserve(if is_tracked { limit * self.inputs.len() } else { 0 });
+            let expected = limit.min(MAX_RECORDS);
+            batch.items.reserve(expected);
+            batch.bounds.reserve(if is_tracked { expected * self.inputs.len() } else { 0 });
         }
         while batch.len() < limit
             && let Some(next) = self.next()
