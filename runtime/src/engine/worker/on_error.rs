@@ -146,17 +146,17 @@ impl TaskContext {
                 self.context.service().name,
                 offset + 1
             ),
+            _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => {
+                "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or more \
+                 source records, and skipping or dead-lettering it would drop all of them"
+                    .to_owned()
+            }
             _ if raw.in_pack().is_some() => {
                 "fix the cause and restart: the record was not committed and will be redelivered. To continue without \
                  it, set `on_error: { then: dead_letter }`. `topology offsets skip` cannot skip it, because it shares its \
                  offset with the other records of a pack"
                     .to_owned()
             }
-            _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => format!(
-                "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or more \
-                 source records, and `topology offsets skip {} {topic}:{partition}:{offset}` would drop all of them",
-                self.context.service().name
-            ),
             _ if !raw.is_in_order() => format!(
                 "fix the cause and restart: the record was not committed and will be redelivered. To continue without \
                  it, set `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` \
