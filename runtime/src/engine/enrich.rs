@@ -153,16 +153,6 @@ impl Enrichment {
         !self.enrich_config.enrichers.is_empty() && !std::mem::take(&mut self.is_retained)
     }
 
-    /// Prepares a record's results and headers.
-    #[cfg(feature = "streams")]
-    pub(crate) async fn take(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
-        if self.needs_calls() {
-            Box::pin(self.wait(raw, schemas)).await?;
-        }
-        self.expose_headers(raw);
-        Ok(())
-    }
-
     /// Lets the stages read a record's headers. They must run next, without an intervening `.await`.
     #[inline]
     pub(crate) fn expose_headers(&self, raw: &RawRecord<'_>) {

@@ -215,7 +215,10 @@ impl Task for StreamTask {
             // `on_error` applies to one record, and would lose all those of the pack.
             return Err(Failure::Handler(HandlerError::fatal(format!("it is {error}"))));
         }
-        task_state.output.enrichment.take(raw, self.input(raw).schemas()).await?;
+        if task_state.output.enrichment.needs_calls() {
+            Box::pin(task_state.output.enrichment.wait(raw, self.input(raw).schemas())).await?;
+        }
+        task_state.output.enrichment.expose_headers(raw);
         task_state.output.begin(raw);
         let timestamp = task_state.output.time();
         task_state.output.horizon.check(timestamp).map_err(Failure::Handler)?;
