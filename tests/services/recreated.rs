@@ -169,12 +169,12 @@ pub(crate) fn concurrent_handlers_start_over_in_an_empty_topic() {
 /// The transactional clients ask the first broker for topic ids unless they name another, and it misses each recreation.
 pub(crate) fn a_broker_with_stale_metadata_confirms_no_transaction() {
     let cluster = three_brokers();
-    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
     let (&first, _) = cluster.addresses().first_key_value().expect("the cluster has brokers");
     let (_, current) = cluster.addresses().last_key_value().expect("the cluster has brokers");
-    // An isolation moves the leaders away, so that later ones give the transactional clients no reason to refresh.
+    // The broker gets no replica, so that its isolation changes no leader, and gives no client a reason to refresh.
     let isolated = cluster.broker(first);
     isolated.isolate().expect("a broker can be isolated");
+    admin::create_all(current, &["orders", "copies"], 1, &[]);
     let copier = Service::start("copier once", current, &[]);
     let mut expected = write(current, "old", 5);
     wait_for_copies(current, &copier, &expected);
@@ -188,7 +188,7 @@ pub(crate) fn a_broker_with_stale_metadata_confirms_no_transaction() {
         isolated.isolate().expect("a broker can be isolated");
         recreate(current, 1);
         expected.extend(write(current, &format!("round-{round}"), 10 * round));
-        // The consumer cannot fetch at all while it gets its own metadata from the isolated broker.
+        // The isolation is bounded, because the consumer may get its own metadata from that broker too.
         let written = Instant::now();
         poll::until("the new topic is read, or the consumer is stalled", 60, || {
             let is_read = admin::committed_values(current, "copies").last() == expected.last();
