@@ -77,7 +77,7 @@ pub struct Backlog {
     pub(crate) may_have_lost_a_marker: bool,
     /// Whether the group has no committed offset, and may or may not start at the log start offset.
     pub(crate) has_unknown_start: bool,
-    /// Whether a Kafka record can be a pack of several records, as in the repartition topic of a declared processor.
+    /// Whether a Kafka record can be a pack of several records, as in a repartition topic.
     pub(crate) may_have_packs: bool,
 }
 

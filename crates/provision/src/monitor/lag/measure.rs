@@ -132,7 +132,6 @@ fn cursors<'a>(
 ) -> impl Iterator<Item = Cursor<'a>> + use<'a> {
     let GroupStatus { group, partitions, problem, .. } = status;
     let subscription = subscriptions.iter().find(|subscription| subscription.group.as_str() == group);
-    let is_declared = subscription.is_some();
     let starts_at_earliest = subscription.is_some_and(|subscription| subscription.start == Start::Earliest);
     let (group, is_complete, mut hasher) = (group.as_str(), problem.is_none(), DefaultHasher::new());
     group.hash(&mut hasher);
@@ -144,7 +143,7 @@ fn cursors<'a>(
             (backlog.problem, backlog.lost) = (Some(ReadProblem::Unavailable), Quantity::UNKNOWN);
             return None;
         };
-        backlog.may_have_packs = is_declared && codec::pack::may_hold_packs(&partition.topic);
+        backlog.may_have_packs = codec::pack::may_hold_packs(&partition.topic);
         backlog.has_unknown_start = partition.committed.is_none() && !starts_at_earliest;
         let position = Position { group: hasher.finish(), offset, previous: None, is_lost: false };
         (offset <= end).then_some(Cursor { group, partition, backlog, position })
