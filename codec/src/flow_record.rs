@@ -14,6 +14,7 @@
 //! * `replaced`: marks the offsets from which a rollback would repeat records.
 //! * `refusal`: marks the offsets of a flow whose service cannot see its conflict.
 //! * `unrecorded`: makes a new path wait until the stores downstream have recorded it.
+//! * `unchecked`: makes it wait if the changelog of such a store is hidden.
 //! * `history`: finds the earlier flows among the offsets and records of a cluster.
 //! * `search`: finds the last record in a changelog.
 
@@ -24,6 +25,7 @@ mod repeat;
 mod replaced;
 mod refusal;
 mod unrecorded;
+mod unchecked;
 mod history;
 mod search;
 
@@ -36,6 +38,7 @@ pub use refusal::Refusal;
 pub use repeat::Repeat;
 pub use replaced::{GroupInput, Replaced};
 pub use search::TailSearch;
+pub use unchecked::Unchecked;
 pub use unrecorded::Unrecorded;
 
 use crate::offset_metadata::PendingResults;
@@ -74,6 +77,10 @@ pub struct FlowRecord {
     pub links: BTreeSet<Link>,
     /// The current name of each renamed topic, by its earlier name.
     pub renames: BTreeMap<String, String>,
+    /// Pairs of a sink, and the first changelog of another processor that accumulates the records of that sink.
+    pub downstream_stores: BTreeSet<(String, String)>,
+    /// Whether it has such stores, and can use a new source, sink or group only after `apply` has granted ACLs.
+    pub has_derived_acls: bool,
     /// The prefix of its environment. The manifest does not determine this field and the following ones.
     pub prefix: String,
     /// For each store, by the name of its changelog after the group, the part of its identity that decides which rows
@@ -130,16 +137,23 @@ impl FlowRecord {
             Conflict::Replaced(replaced) => replaced.remedy(self),
             Conflict::Refused { topic, refusal } => refusal.remedy(self, topic),
             Conflict::Unrecorded(unrecorded) => unrecorded.remedy(),
+            Conflict::Unchecked(unchecked) => unchecked.remedy(self),
             _ => self.pending().remedy(),
         }
     }
 
     /// Tells the user how to make this flow start after the records that a source has now.
     fn skip_command(&self, topic: &str) -> String {
+        self.reset_command(topic, "latest")
+    }
+
+    fn reset_command(&self, topic: &str, point: &str) -> String {
         let service = &self.service;
         let replay =
             if self.changelogs.is_empty() { String::new() } else { format!(" and `topology replay {service}`") };
-        format!("run `topology offsets reset {service} --topic {topic} --to latest`{replay} before the new flow starts")
+        format!(
+            "run `topology offsets reset {service} --topic {topic} --to {point}`{replay} before the new flow starts"
+        )
     }
 
     /// The sinks that it derives from a topic on the cluster; `None` if that topic is not a source.

@@ -293,7 +293,13 @@ pub(crate) fn a_count_can_switch_to_other_records_but_not_to_a_copy() {
     let copier = processor("q", "b", COPY, "y");
     let shop = Shop::after(&[processor("p", "a", COUNT, "x")]);
     shop.write("b", 1);
-    shop.deploy(&[processor("p", "b", COUNT, "x"), copier.clone()]);
+    // A processor that no record lists may have copied `a`.
+    let other = [processor("p", "b", COUNT, "x"), copier.clone()];
+    shop.declare(&other, "");
+    binary::assert_contains(&shop.run(&["plan"]).expect_code(1).stderr, &["may have copies"]);
+    shop.expect_exit("p", &["may have copies of records of `a`", "offsets reset p --topic b"]);
+    shop.run(&["offsets", "reset", "p", "--topic", "b", "--to", "earliest"]).expect_code(0);
+    shop.deploy(&other);
     assert_eq!(shop.last_count(), 3);
     let new = [processor("p", "y", COUNT, "x"), copier];
     shop.expect_refusal(&new, ("p", "would process records twice"), &Remedy::Replay);
@@ -349,6 +355,7 @@ pub(crate) fn a_new_path_waits_until_the_store_has_recorded_it() {
     });
     let shop = Shop::after(&first);
     shop.declare(&other, "");
+    shop.run(&["offsets", "reset", "q", "--topic", "b", "--to", "earliest"]).expect_code(0);
     let writer = shop.start("q", &[]);
     writer.wait_for("deploy `p` with the same manifest", 1);
     let store = shop.start("p", &[]);
@@ -360,9 +367,15 @@ pub(crate) fn a_new_path_waits_until_the_store_has_recorded_it() {
 }
 
 pub(crate) fn a_sink_cannot_move_to_a_group_that_already_reads_its_source() {
-    let (copier, count) = (processor("r", "a", COPY, "y"), processor("p", "z", COUNT, "x"));
-    let shop = Shop::after(&[processor("q", "a", COPY, "z"), copier.clone(), count.clone()]);
-    let new = [with(copier, "      again: { from: all, sink: z }\n"), count];
+    let (copier, count) =
+        (with(processor("r", "a", COPY, "y"), "    start: latest\n"), processor("p", "z", COUNT, "x"));
+    let shop = Shop::after(&[processor("q", "a", COPY, "z"), copier, count.clone()]);
+    // The group starts again at the end, and processes nothing.
+    shop.expire_offsets("shop-r");
+    let idle = shop.start("r", &[]);
+    idle.wait_ready();
+    idle.stop();
+    let new = [with(processor("r", "a", COPY, "y"), "      again: { from: all, sink: z }\n    start: latest\n"), count];
     shop.declare(&new, "");
     shop.process_record("p");
     shop.expect_refusal(&new, ("r", "where any lag repeats"), &Remedy::Skip("a"));

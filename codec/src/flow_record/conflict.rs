@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{FlowRecord, Refusal, Repeat, Replaced, TopicGraph, Unrecorded};
+use super::{FlowRecord, Refusal, Repeat, Replaced, TopicGraph, Unchecked, Unrecorded};
 use crate::offset_metadata::{PendingResults, RetiredChangelogs, rows_of};
 #[cfg(feature = "admin")]
 use crate::state_identity::StateIdentity;
@@ -31,6 +31,8 @@ pub enum Conflict {
     Replaced(Replaced),
     /// It must wait for another processor. A service does so instead of refusing to start.
     Unrecorded(Unrecorded),
+    /// It has a new path that it cannot check. A service waits until that is resolved.
+    Unchecked(Unchecked),
     /// `apply` has found a conflict, and has marked its offsets.
     Refused {
         /// The source with the mark.
@@ -54,7 +56,9 @@ impl FlowRecord {
         let own = earlier.iter().flat_map(|earlier| self.repeats_since(earlier)).filter(|repeat| repeat.link.is_none());
         let mut repeats: Vec<Repeat> = own.chain(written).collect();
         // The remedy depends only on the topic, so one repeat for each is enough.
-        repeats.sort_by_key(|repeat| (repeat.topic.clone(), repeat.link.is_some(), !repeat.is_certain));
+        repeats.sort_by_key(|repeat| {
+            (repeat.topic.clone(), repeat.link.is_some(), !repeat.is_certain, repeat.is_suspected)
+        });
         repeats.dedup_by_key(|repeat| (repeat.topic.clone(), repeat.link.is_some()));
         found.extend(repeats.into_iter().map(Conflict::Repeated));
         found
@@ -144,7 +148,7 @@ impl Conflict {
     pub fn kind(&self) -> Refusal {
         match self {
             Self::Repeated(_) | Self::Replaced(_) => Refusal::Repeat,
-            Self::Unrecorded(_) => Refusal::Unrecorded,
+            Self::Unrecorded(_) | Self::Unchecked(_) => Refusal::Unrecorded,
             Self::Refused { refusal, .. } => *refusal,
             _ => Refusal::Loss,
         }
@@ -159,6 +163,7 @@ impl fmt::Display for Conflict {
             Self::Repeated(repeat) => repeat.fmt(f),
             Self::Replaced(replaced) => replaced.fmt(f),
             Self::Unrecorded(unrecorded) => unrecorded.fmt(f),
+            Self::Unchecked(unchecked) => unchecked.fmt(f),
             Self::Refused { topic, .. } => write!(
                 f,
                 "`topology apply` has found that in the changelogs of other flows, and has marked its offsets in `{topic}`"

@@ -23,6 +23,7 @@ impl FlowRecord {
         lines.extend((!self.prefix.is_empty()).then(|| format!("prefix {}", self.prefix)));
         lines.extend((self.started != 0).then(|| format!("started {}", self.started)));
         lines.extend(self.is_waiting.then(|| "waiting true".to_owned()));
+        lines.extend(self.has_derived_acls.then(|| "acls derived".to_owned()));
         for (keyword, names) in [
             ("source", &self.sources),
             ("sink", &self.sinks),
@@ -32,9 +33,12 @@ impl FlowRecord {
         ] {
             lines.extend(names.iter().map(|name| format!("{keyword} {name}")));
         }
-        for (keyword, pairs) in
-            [("holder", &self.holders), ("stage", &self.stage_sources), ("former-stage", &self.former_stage_sources)]
-        {
+        for (keyword, pairs) in [
+            ("holder", &self.holders),
+            ("stage", &self.stage_sources),
+            ("former-stage", &self.former_stage_sources),
+            ("downstream", &self.downstream_stores),
+        ] {
             lines.extend(pairs.iter().map(|(first, second)| format!("{keyword} {first} {second}")));
         }
         for (keyword, pairs) in [("renamed", &self.renames), ("deletions", &self.deletions)] {
@@ -94,6 +98,7 @@ impl FlowRecord {
             "prefix" => self.prefix = rest,
             "started" => self.started = rest.parse().ok()?,
             "waiting" => self.is_waiting = rest == "true",
+            "acls" => self.has_derived_acls = rest == "derived",
             "source" => self.sources.extend([rest]),
             "sink" => self.sinks.extend([rest]),
             "changelog" => self.changelogs.extend([rest]),
@@ -102,6 +107,7 @@ impl FlowRecord {
             "holder" => self.holders.extend(split(&rest)),
             "stage" => self.stage_sources.extend(split(&rest)),
             "former-stage" => self.former_stage_sources.extend(split(&rest)),
+            "downstream" => self.downstream_stores.extend(split(&rest)),
             "renamed" => self.renames.extend(split(&rest)),
             "deletions" => self.deletions.extend(split(&rest)),
             "removed-holder" => {

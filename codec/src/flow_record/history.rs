@@ -31,6 +31,9 @@ pub struct History {
 pub struct Continuation {
     /// Why it must not start.
     pub conflicts: Vec<Conflict>,
+    /// Conflicts that apply only to topics that have had records, which the caller must look up: [suspected
+    /// repeats](Repeat::is_suspected) and [unchecked](super::Unchecked) links.
+    pub suspected: Vec<Conflict>,
     /// The record to write from now on.
     pub record: FlowRecord,
     /// The sources that the state of the group is known not to include.
@@ -88,10 +91,16 @@ impl FlowRecord {
         });
         let written = readers.clone().flat_map(|reader| self.written_repeats(reader, &earlier, history)).collect();
         let mut conflicts = self.conflicts((!is_new).then_some(&earlier), &Vec::from_iter(others.values()), written);
+        let mut suspected = Vec::from_iter(self.unchecked(&earlier, history).into_iter().map(Conflict::Unchecked));
         conflicts.retain_mut(|conflict| {
             let Conflict::Repeated(repeat) = conflict else { return true };
             let offsets = self.metadata_in(&repeat.topic, history);
             repeat.lacks_offsets = offsets.is_empty();
+            if repeat.is_suspected {
+                let reads_old_records = repeat.lacks_offsets && !self.starts_at_end;
+                suspected.extend(reads_old_records.then(|| Conflict::Repeated(repeat.clone())));
+                return false;
+            }
             // Offsets that a tool has chosen do not depend on lag.
             repeat.is_certain || repeat.lacks_offsets || offsets.into_iter().any(describes_flow)
         });
@@ -121,7 +130,7 @@ impl FlowRecord {
             ..with_paths
         };
         let new_sources = if self.own_record(history).is_some() { &self.sources - &read } else { BTreeSet::new() };
-        Continuation { conflicts, record, new_sources }
+        Continuation { conflicts, suspected, record, new_sources }
     }
 
     /// The sources to [mark](Refusal), so that a service that reads only its own changelogs refuses these conflicts too.
@@ -137,7 +146,9 @@ impl FlowRecord {
             now: history.now,
             ..History::default()
         };
-        let (seen, earlier) = (self.continue_from(&own).conflicts, self.predecessor(history).unwrap_or_default());
+        let Continuation { conflicts: mut seen, suspected, .. } = self.continue_from(&own);
+        seen.extend(suspected);
+        let earlier = self.predecessor(history).unwrap_or_default();
         let mut marks = Vec::new();
         for conflict in conflicts.iter().filter(|conflict| !seen.contains(conflict)) {
             let applies = |topic: &&String| match conflict {
@@ -173,6 +184,11 @@ impl FlowRecord {
         paths
     }
 
+    /// The sinks that the last flow of this group did not write.
+    pub fn new_sinks(&self, history: &History) -> BTreeSet<String> {
+        &self.sinks - &self.predecessor(history).unwrap_or_default().sinks
+    }
+
     /// This flow, with the paths over which records have reached its stores in `earlier` and before.
     fn with_paths_of(&self, earlier: &Self) -> Self {
         let mut former_stage_sources = &(&earlier.stage_sources | &earlier.former_stage_sources) - &self.stage_sources;
@@ -205,26 +221,26 @@ impl FlowRecord {
     }
 
     /// Whether the last flow of this group had the link.
-    fn has_run(&self, link: &Link, earlier: &Self, history: &History) -> bool {
+    pub(super) fn has_run(&self, link: &Link, earlier: &Self, history: &History) -> bool {
         let lists = self.metadata_in(&link.input, history).into_iter().filter_map(sinks::reached_in);
         link.is_in(&earlier.links) || self.is_listed(&link.output, &Vec::from_iter(lists))
     }
 
     /// Whether one of these lists of sinks has a topic, under any of its names.
-    fn is_listed(&self, topic: &str, lists: &[Vec<u32>]) -> bool {
+    pub(super) fn is_listed(&self, topic: &str, lists: &[Vec<u32>]) -> bool {
         let earlier_names =
             self.renames.iter().filter(|(_, current)| *current == topic).map(|(earlier, _)| earlier.as_str());
         earlier_names.chain([topic]).any(|name| lists.iter().any(|list| list.contains(&hash(name.as_bytes()))))
     }
 
     /// Whether a tool has set the offsets in a topic, and no flow has committed any since.
-    fn has_chosen_offsets(&self, topic: &str, history: &History) -> bool {
+    pub(super) fn has_chosen_offsets(&self, topic: &str, history: &History) -> bool {
         let offsets = self.metadata_in(topic, history);
         !offsets.is_empty() && !offsets.into_iter().any(describes_flow)
     }
 
     /// The metadata of the group's offsets in a declared topic.
-    fn metadata_in<'h>(&self, topic: &str, history: &'h History) -> Vec<&'h str> {
+    pub(super) fn metadata_in<'h>(&self, topic: &str, history: &'h History) -> Vec<&'h str> {
         let offsets = history.committed().filter(|(name, _)| self.is_named(name, topic));
         offsets.map(|(_, metadata)| metadata.as_str()).collect()
     }

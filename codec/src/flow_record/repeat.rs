@@ -4,6 +4,9 @@
 //! to a path whose records have also come over a path that this edit or an earlier one has removed. A path that is only
 //! added is accepted, because a fresh computation would also read both. The last new step of a path is responsible: the
 //! stage itself if its source is new, and otherwise the processor that would write the repeats.
+//!
+//! A topic without a known relation to the removed path can still be a copy, whose writer no record lists. Reading its old
+//! records is therefore a suspected repeat.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -26,6 +29,8 @@ pub struct Repeat {
     /// Whether the step reads old records in any case. Otherwise it starts at the end or at the offsets of another
     /// stage, and repeats records only if some processor has lag, which no check can rule out.
     pub is_certain: bool,
+    /// Whether no link relates the topic to the origin.
+    pub is_suspected: bool,
     /// Whether the group of the step has no offsets in the topic, as far as that is known.
     pub lacks_offsets: bool,
     /// The inputs over which the same records have come before, and which their groups no longer read.
@@ -119,17 +124,21 @@ impl FlowRecord {
                 !old.shares_offsets_with(links)
                     && past.reachable([old.input.as_str()]).iter().any(|it| origins.contains(it))
             });
+            let known = origin.clone().or_else(|| origin_in(&possible));
+            let is_unrelated = present.reachable([topic]).is_disjoint(&fed);
+            let suspected = included.difference(&feeding).next().filter(|_| is_unrelated);
             Some(Repeat {
                 service: self.service.clone(),
                 stage: stage.to_owned(),
                 topic: topic.to_owned(),
                 link: link.cloned(),
                 is_certain: origin.is_some(),
+                is_suspected: known.is_none(),
                 lacks_offsets: false,
                 replaces: replaced
                     .map(|old| GroupInput { group: old.group.clone(), topic: old.input.clone() })
                     .collect(),
-                origin: origin.or_else(|| origin_in(&possible))?,
+                origin: known.or_else(|| suspected.map(ToString::to_string))?,
             })
         };
         added_sources.into_iter().map(|topic| (topic, None)).chain(last_steps).filter_map(repeat).collect()
@@ -140,6 +149,12 @@ impl Repeat {
     /// Tells the user how to start `flow`, which has the new step, with right results.
     pub(super) fn remedy(&self, flow: &FlowRecord) -> String {
         let (Self { topic, origin, .. }, service) = (self, &flow.service);
+        if self.is_suspected {
+            return format!(
+                "run `topology offsets reset {service} --topic {topic} --to POINT` before the new flow starts: `earliest` if \
+                 `{topic}` has no copies of those records, and otherwise the point after the last copy"
+            );
+        }
         let pause = format!(
             "pause the producers of `{origin}` until the old flows and all processors that write `{topic}` have no lag"
         );
@@ -165,8 +180,12 @@ impl Repeat {
 
 impl fmt::Display for Repeat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { service, stage, topic, link, origin, is_certain, .. } = self;
-        let effect = if *is_certain { "which repeats" } else { "where any lag repeats" };
+        let Self { service, stage, topic, link, origin, is_certain, is_suspected, .. } = self;
+        let effect = match (is_certain, is_suspected) {
+            (true, _) => "which repeats",
+            (false, false) => "where any lag repeats",
+            (false, true) => "which may have copies of",
+        };
         match link {
             None => write!(
                 f,

@@ -21,13 +21,21 @@ pub struct TailSearch {
     length: i64,
     count: usize,
     has_reserved_key: bool,
+    has_given_up: bool,
     value: Option<Vec<u8>>,
 }
 
 impl TailSearch {
     /// Starts a search in these offsets.
     pub fn new(offsets: Range<i64>) -> Self {
-        Self { unread: offsets, length: FIRST_RANGE, count: 0, has_reserved_key: false, value: None }
+        Self {
+            unread: offsets,
+            length: FIRST_RANGE,
+            count: 0,
+            has_reserved_key: false,
+            has_given_up: false,
+            value: None,
+        }
     }
 
     /// The offsets to read next; `None` if the search has ended.
@@ -53,7 +61,12 @@ impl TailSearch {
 
     /// Ends the search, because the partition cannot be read.
     pub fn give_up(&mut self) {
-        self.unread.end = self.unread.start;
+        (self.unread.end, self.has_given_up) = (self.unread.start, true);
+    }
+
+    /// Whether the partition could not be read.
+    pub fn has_given_up(&self) -> bool {
+        self.has_given_up
     }
 
     /// The record that was found.

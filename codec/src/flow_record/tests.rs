@@ -78,9 +78,9 @@ fn among(group: &str, links: &[&str]) -> FlowRecord {
 
 #[test]
 fn format_1_stays_readable() {
-    let text = "flow 1\ntopology shop\nservice p\ngroup g\nstart latest\nprefix dev-\nstarted 5\nwaiting true\nsource a\nsink x\n\
-                changelog g-s-changelog\nformer-source b\nreset q\nholder x stage `s`\nstage s a\nformer-stage s b\nrenamed old a\n\
-                deletions -s-changelog {\"a b\":1}\nremoved-holder 3 y stage `t`\nlink a x latest g\n\
+    let text = "flow 1\ntopology shop\nservice p\ngroup g\nstart latest\nprefix dev-\nstarted 5\nwaiting true\nacls derived\nsource a\nsink x\n\
+                changelog g-s-changelog\nformer-source b\nreset q\nholder x stage `s`\nstage s a\nformer-stage s b\n\
+                downstream x h-s-changelog\nrenamed old a\ndeletions -s-changelog {\"a b\":1}\nremoved-holder 3 y stage `t`\nlink a x latest g\n\
                 former-link b x earliest g\nrepeating-link a x latest g";
     let record = FlowRecord::read(text.as_bytes()).expect("the format is known");
     assert_eq!(record.to_bytes(), text.as_bytes());
@@ -221,6 +221,43 @@ fn a_stateful_writer_still_waits_after_a_replay() {
 }
 
 #[test]
+fn a_writer_in_a_loop_waits_for_a_store_that_does_not_wait_for_it() {
+    let pair = |source: &str| {
+        let links = format!("link {source} z earliest q;link x w earliest q;link z x earliest p");
+        let writer = flow("q", &format!("source {source};source x;sink z;stage s x;changelog q-s-changelog;{links}"));
+        (writer, flow("p", &format!("source z;sink x;stage n z;changelog p-n-changelog;{links}")))
+    };
+    let ((old, old_store), (new, store)) = (pair("a"), pair("b"));
+    assert_eq!(old_store.continue_from(&after(&[&old])).conflicts, []);
+    let history = after(&[&old, &old_store]);
+    assert!(matches!(&new.continue_from(&history).conflicts[..], [Conflict::Unrecorded(_)]));
+    assert_eq!(store.continue_from(&history).conflicts, []);
+    assert_eq!(new.continue_from(&after(&[&old, &old_store, &store])).conflicts, []);
+}
+
+#[test]
+fn a_hidden_store_stops_only_the_new_links_that_need_no_derived_acl() {
+    let writer = |links: &[&str], has_derived_acls| FlowRecord {
+        downstream_stores: [("z".to_owned(), "p-n-changelog".to_owned())].into(),
+        has_derived_acls,
+        ..among("q", links)
+    };
+    let stateful = format!("host -{CHANGELOGS_LABEL}0123456789abcdef");
+    for derived in [false, true] {
+        let new = writer(&["a z q", "b y q"], derived);
+        let waits = |metadata: Option<&str>| {
+            let offsets = Vec::from_iter(metadata.map(|metadata| ("a".to_owned(), metadata.to_owned())));
+            let suspected = new.continue_from(&History { offsets, ..History::default() }).suspected;
+            matches!(&suspected[..], [Conflict::Unchecked(_)])
+        };
+        assert!(waits(Some(&metadata(&writer(&["a y q", "b z q"], derived)))));
+        assert_eq!([waits(None), waits(Some(&metadata(&writer(&["a y q"], derived))))], [!derived; 2]);
+        // The offsets of this flow, of a tool, and of an earlier release.
+        assert!(![metadata(&new).as_str(), "", stateful.as_str()].into_iter().any(|metadata| waits(Some(metadata))));
+    }
+}
+
+#[test]
 fn restarts_added_paths_and_exact_continuations_repeat_nothing() {
     let old = ["a y q", "y z r", "z x p"];
     let edits: [&[&str]; 6] = [
@@ -237,6 +274,8 @@ fn restarts_added_paths_and_exact_continuations_repeat_nothing() {
             for group in ["p", "q", "r", "new"] {
                 let flow = among(group, new);
                 assert_eq!(conflict(&flow, &history, &[]), None, "{group} in {new:?}");
+                let reads_other_records = flow.sources.contains("b");
+                assert_eq!(flow.continue_from(&history).suspected.len(), usize::from(reads_other_records), "{flow:?}");
             }
         }
     }

@@ -3,7 +3,6 @@
 //! A stateless processor has no record, and its offsets expire. If a link could come and go while the processor of a
 //! store is not redeployed, nothing would show that the store includes its records, and a later edit could repeat them.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use super::{FlowRecord, Link, TopicGraph};
@@ -22,21 +21,15 @@ impl FlowRecord {
     pub(super) fn unrecorded_by(&self, reader: &Self, has_run: impl Fn(&Link) -> bool) -> Vec<Unrecorded> {
         let (reader, upstream) = (self.with_current_names(reader), TopicGraph::upstream(&self.links));
         let is_read_in = |group: &str, topic: &str| self.links.iter().any(|it| it.group == group && it.input == topic);
-        let feeding = |flow: &Self| -> BTreeSet<String> {
-            let sources = flow.stage_sources.iter().map(|(_, topic)| topic.as_str());
-            let topics = upstream.reachable(sources.filter(|topic| is_read_in(&flow.group, topic)));
-            topics.into_iter().map(str::to_owned).collect()
-        };
-        let (theirs, own) = (feeding(&reader), feeding(self));
-        // Stateful processors in a loop would wait for each other.
-        let is_loop = self.links.iter().any(|link| link.group == reader.group && own.contains(&link.output));
+        let sources = reader.stage_sources.iter().map(|(_, topic)| topic.as_str());
+        let feeding = upstream.reachable(sources.filter(|topic| is_read_in(&reader.group, topic)));
         // A record that is too long has no links.
-        if reader.group == self.group || reader.links.is_empty() || is_loop {
+        if reader.group == self.group || reader.links.is_empty() {
             return Vec::new();
         }
         let is_recorded =
             |link: &Link| link.is_in(&reader.links) || (link.is_in(&reader.former_links) && has_run(link));
-        let links = self.own_links().filter(|link| theirs.contains(&link.output) && !is_recorded(link));
+        let links = self.own_links().filter(|link| feeding.contains(link.output.as_str()) && !is_recorded(link));
         links.map(|link| Unrecorded { service: reader.service.clone(), link: link.clone() }).collect()
     }
 }
@@ -46,7 +39,7 @@ impl Unrecorded {
         let service = &self.service;
         format!(
             "deploy `{service}` with the same manifest, or rebuild it with `topology replay {service}`. If it is stateless now, \
-             delete its changelogs with `topology apply --delete`"
+             delete its changelogs with `topology apply --delete`. If both wait for each other, add one path at a time"
         )
     }
 }

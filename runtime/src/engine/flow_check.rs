@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 
 use auth::kafka::ClientConfig;
 use rdkafka::error::{KafkaError, KafkaResult};
-use topology_codec::flow_record::{Conflict, Continuation, FlowRecord, History, Repeat};
+use topology_codec::flow_record::{Conflict, Continuation, FlowRecord, History, Repeat, TopicGraph, Unchecked};
 
 use crate::client::config;
 use crate::client::standalone::for_bulk_reads;
@@ -108,7 +108,12 @@ impl FlowCheck {
             history = self.history(&flow, &reader, End::Written)?;
             continuation = flow.continue_from(&history);
         }
-        let Continuation { conflicts, mut record, new_sources } = continuation;
+        let Continuation { mut conflicts, suspected, mut record, new_sources } = continuation;
+        if conflicts.is_empty() {
+            for conflict in suspected {
+                conflicts.extend(is_confirmed(&flow, &conflict, &reader)?.then_some(conflict));
+            }
+        }
         adjust(&mut record);
         let recorded = flow.changelogs_on_cluster().filter_map(|changelog| history.records.get(&changelog));
         let last_changelogs =
@@ -181,7 +186,24 @@ impl FlowCheck {
 }
 
 fn is_unrecorded(conflict: &Conflict) -> bool {
-    matches!(conflict, Conflict::Unrecorded(_))
+    matches!(conflict, Conflict::Unrecorded(_) | Conflict::Unchecked(_))
+}
+
+/// Whether a suspected conflict applies to the cluster. Blocks.
+fn is_confirmed(flow: &FlowRecord, conflict: &Conflict, reader: &HistoryReader) -> KafkaResult<bool> {
+    let had_records = |topic: &str| reader.may_have_had_records(&format!("{}{topic}", prefix::of_topic(topic)));
+    match conflict {
+        Conflict::Repeated(repeat) => {
+            let upstream = TopicGraph::upstream(&flow.links);
+            let origins = upstream.reachable([repeat.topic.as_str()]);
+            origins.into_iter().try_fold(false, |found, origin| Ok(found || had_records(origin)?))
+        }
+        // An unchanged flow also lacks offsets in an input that has never had records.
+        Conflict::Unchecked(Unchecked { changelog, link }) => {
+            Ok(had_records(&link.input)? && had_records(&link.output)? && reader.is_hidden(changelog)?)
+        }
+        _ => Ok(false),
+    }
 }
 
 impl fmt::Debug for FlowCheck {

@@ -93,13 +93,32 @@ pub(crate) fn apply_marks_the_conflicts_that_acls_hide() {
 pub(crate) fn a_plan_without_read_refuses_only_a_path_with_records() {
     let old = [processor("q", "a", COPY, "y"), processor("p", "y", COUNT, "x")];
     let shop = Shop::with_acls(&old);
-    shop.declare(&[&old[..], &[processor("r", "b", COPY, "y")]].concat(), "");
+    let added = [&old[..], &[processor("r", "b", COPY, "y")]].concat();
+    shop.declare(&added, "");
     shop.run_as_ci(&["plan"]).expect_code(0);
     shop.write("b", 1);
     binary::assert_contains(&shop.run_as_ci(&["plan"]).expect_code(1).stderr, &["starts to read `b`"]);
-    let warns = |name, point| {
-        shop.run_as_ci(&["offsets", "reset", name, "--to", point]).expect_code(0).stderr.contains("rollback")
-    };
-    assert!(warns("r", "earliest") && !warns("q", "earliest"));
+    let reset = |name| shop.run_as_ci(&["offsets", "reset", name, "--to", "earliest"]);
+    binary::assert_contains(&reset("r").expect_code(3).stderr, &["rollback", "allow"]);
+    shop.declare(&added, ALLOW);
+    assert!(reset("r").expect_code(0).stderr.contains("rollback"));
+    shop.declare(&added, "");
+    reset("q").expect_code(0);
     shop.run_as_ci(&["plan"]).expect_code(0);
+    shop.declare(&[old[0].clone(), processor("r", "a", COPY, "x")], "");
+    shop.expire_offsets("shop-r");
+    binary::assert_contains(&shop.run_as_ci(&["plan"]).expect_code(1).stderr, &["starts to write `x`"]);
+
+    // Without `access`, the ACLs are no proof that `apply` has checked a path.
+    shop.declare(&old, "");
+    let path = shop.folder.path().join("topology.yaml");
+    let manifest = fs::read_to_string(&path).expect("the manifest is readable");
+    fs::write(path, manifest.replace(ACCESS, "")).expect("the manifest is writable");
+    shop.run(&["generate"]).expect_code(0);
+    shop.expire_offsets("shop-q");
+    let waiting = shop.start("q", &[]);
+    waiting.wait_for("grant it Read on that changelog", 1);
+    shop.run(&["offsets", "reset", "q", "--topic", "a", "--to", "+0"]).expect_code(0);
+    waiting.wait_ready();
+    waiting.stop();
 }

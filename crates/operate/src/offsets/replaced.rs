@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use codec::flow_record::{FlowRecord, GroupInput, Refusal, TopicGraph};
 use records::Partitions;
 use records::offsets::Commit;
+use topology::compatibility::{STATE_CHANGED, allows_stranded_results};
 use topology::name::GroupId;
 
 use super::Offsets;
@@ -21,6 +22,8 @@ pub(crate) struct ReplacedPaths {
     successors: BTreeMap<GroupInput, GroupInput>,
     /// The changelogs that may record further paths, if a source is new.
     unread: BTreeSet<String>,
+    /// Whether the manifest accepts that those paths stay unmarked.
+    is_allowed: bool,
     /// Whether the processor may be refused because of its offsets in those sources.
     pub(super) has_conflict: bool,
 }
@@ -41,8 +44,11 @@ impl ReplacedPaths {
         };
         let of_readers = flows.values().filter(is_related).flat_map(|reader| &reader.changelogs);
         let mut changelogs: Vec<String> = of_readers.map(|name| format!("{prefix}{name}")).collect();
+        let mut hidden = BTreeSet::new();
         if !changelogs.is_empty() {
             let existing = context.client.topics()?;
+            let is_hidden = |name: &&String| context.client.of(name).is_err_and(|error| error.is_unauthorized());
+            hidden.extend(changelogs.iter().filter(|name| !existing.contains(*name)).filter(is_hidden).cloned());
             changelogs.retain(|name| existing.contains(name));
         }
         let (committed, last) = interrupt::block_on(async {
@@ -53,16 +59,19 @@ impl ReplacedPaths {
         for reader in last.records.values().filter(|reader| flow.shares_manifest_with(reader)) {
             repeats.extend(flow.repeats_for(reader, flows.values().find(|other| other.group == reader.group)));
         }
-        let mut paths = Self { prefix: prefix.to_owned(), ..Self::default() };
+        let is_allowed = allows_stranded_results(topology, service);
+        let mut paths = Self { prefix: prefix.to_owned(), is_allowed, ..Self::default() };
         for topic in flow.sources.iter().filter(|topic| offsets.keys().any(|(name, _)| is_named(name, prefix, topic))) {
             let own = committed.values().flatten().filter(|(name, _)| is_named(name, prefix, topic));
             let own: Vec<&str> = own.map(|(_, metadata)| metadata.as_str()).collect();
             let marks: Vec<GroupInput> = own.iter().copied().filter_map(GroupInput::successor_in).collect();
             let is_refused = own.iter().any(|metadata| Refusal::of(metadata).is_some());
-            paths.has_conflict |=
-                is_refused || !marks.is_empty() || repeats.iter().any(|repeat| repeat.topic == *topic);
+            paths.has_conflict |= is_refused
+                || !marks.is_empty()
+                || own.iter().any(|metadata| flow.extends(topic, metadata))
+                || repeats.iter().any(|repeat| repeat.topic == *topic);
             if is_refused || own.is_empty() {
-                paths.unread.clone_from(&last.unread);
+                paths.unread = &last.unread | &hidden;
             }
             let recorded = repeats.iter().filter(|repeat| repeat.topic == *topic).flat_map(|repeat| &repeat.replaces);
             let is_retired = |old: &&GroupInput| {
@@ -77,6 +86,20 @@ impl ReplacedPaths {
 
     /// Marks the offsets of the paths. Call it before the new offsets are committed, which let the new flow start.
     pub(crate) fn mark(&self, context: &ClusterContext, observer: &dyn Observer) -> Result<(), Failure> {
+        if let Some(changelog) = self.unread.first() {
+            let problem = format!(
+                "cannot read changelog `{changelog}`: if this source replaces another path to that state, a rollback would \
+                 repeat records"
+            );
+            if !self.is_allowed {
+                return Err(Failure::environment(problem).help(format!(
+                    "run the command with Read on that changelog, or add `allow: {{ {STATE_CHANGED}: REASON }}` to the \
+                     processor; no offset was moved"
+                )));
+            }
+            observer
+                .notify(Event::Warning(&format!("{problem}. Run the command again with Read on it to prevent that")));
+        }
         for (old, successor) in &self.successors {
             let group = format!("{}{}", self.prefix, old.group);
             let reason = match self.mark_input(context, old, successor) {
@@ -88,12 +111,6 @@ impl ReplacedPaths {
                 "cannot mark the offsets of group `{group}`, from which a rollback would repeat records: {reason}"
             ))
             .help("stop the old flow, and run the command again with Read on that group; no offset was moved"));
-        }
-        if let Some(changelog) = self.unread.first() {
-            observer.notify(Event::Warning(&format!(
-                "cannot read changelog `{changelog}`. If this source replaces another path to that state, run the command \
-                 again with Read on it, so that the service refuses a rollback"
-            )));
         }
         Ok(())
     }

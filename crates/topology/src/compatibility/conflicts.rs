@@ -29,6 +29,10 @@ pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         }
         let written = readers.iter().flat_map(|(reader, declared)| flow.repeats_for(reader, Some(declared))).collect();
         for mut conflict in flow.conflicts(before, &others, written) {
+            // Only a cluster shows whether the topic has old records.
+            if matches!(conflict, Conflict::Repeated(Repeat { is_suspected: true, .. })) {
+                continue;
+            }
             if let Conflict::Repeated(Repeat { link: Some(_), topic, is_certain, .. }) = &mut conflict {
                 *is_certain &= before.is_none_or(|before| !before.sources.contains(topic));
             }

@@ -28,7 +28,17 @@ impl Topology {
         let (upstream, downstream) = (TopicGraph::upstream(&links), TopicGraph::downstream(&links));
         let renamed = topology.topics.iter().filter_map(|topic| Some((topic.was.as_ref()?, topic.name.as_str())));
         let renamed: Vec<(&str, &str)> = renamed.map(|(was, name)| (was.value.as_str(), name)).collect();
+        let mut stores = BTreeMap::<String, BTreeSet<(String, String)>>::new();
+        for (_, flow) in &flows {
+            let Some(changelog) = flow.changelogs.first() else { continue };
+            for topic in upstream.reachable(flow.stage_sources.iter().map(|(_, topic)| topic.as_str())) {
+                stores.entry(topic.to_owned()).or_default().insert((topic.to_owned(), changelog.clone()));
+            }
+        }
         let records = flows.into_iter().map(|(service, own)| {
+            let fed = own.sinks.iter().filter_map(|sink| stores.get(sink)).flatten();
+            let downstream_stores: BTreeSet<_> = fed.filter(|(_, it)| !own.changelogs.contains(it)).cloned().collect();
+            let has_derived_acls = self.access.is_some() && !downstream_stores.is_empty();
             let inputs = links.iter().filter(|link| link.group == own.group).map(|link| link.input.as_str());
             let origins = upstream.reachable(inputs.chain(own.stage_sources.iter().map(|(_, topic)| topic.as_str())));
             let related = downstream.reachable(origins.into_iter().chain(own.sinks.iter().map(String::as_str)));
@@ -37,7 +47,7 @@ impl Topology {
             let renames = renamed.iter().filter(|(_, name)| related.contains(name) || own.sources.contains(*name));
             let renames = renames.map(|&(was, name)| (was.to_owned(), name.to_owned())).collect();
             let links = links.cloned().collect();
-            (service.name.clone(), FlowRecord { links, renames, ..own })
+            (service.name.clone(), FlowRecord { links, renames, downstream_stores, has_derived_acls, ..own })
         });
         records.collect()
     }

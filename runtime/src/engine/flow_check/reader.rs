@@ -94,7 +94,39 @@ impl HistoryReader {
 
     /// The last flow record of each changelog that has one, and that the service may read.
     pub(super) fn records(&self, changelogs: &[String], end: End) -> KafkaResult<BTreeMap<String, FlowRecord>> {
-        let mut records = BTreeMap::new();
+        let searches = self.search(changelogs, end)?.into_iter();
+        Ok(searches.filter_map(|(search, topic)| Some((topic, search.record()?))).collect())
+    }
+
+    /// Whether the service may not read a changelog.
+    pub(super) fn is_hidden(&self, changelog: &str) -> KafkaResult<bool> {
+        let Some(partitions) = self.partitions(changelog)? else { return Ok(true) };
+        Ok(!partitions.is_empty()
+            && self.search(&[changelog.to_owned()], End::Stable)?.iter().any(|(search, _)| search.has_given_up()))
+    }
+
+    /// Whether anything was ever written to a topic, or the service may not describe it.
+    pub(super) fn may_have_had_records(&self, topic: &str) -> KafkaResult<bool> {
+        let Some(partitions) = self.partitions(topic)? else { return Ok(true) };
+        let end = |partition| self.probe.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map(|(_, end)| end);
+        partitions.into_iter().try_fold(false, |found, partition| Ok(found || end(partition)? > 0))
+    }
+
+    /// The partitions of a topic, if it exists; `None` if the service may not describe it.
+    fn partitions(&self, topic: &str) -> KafkaResult<Option<Vec<i32>>> {
+        let (metadata, mut numbers) = (self.probe.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?, Vec::new());
+        for found in metadata.topics() {
+            match found.error().map(RDKafkaErrorCode::from) {
+                Some(RDKafkaErrorCode::TopicAuthorizationFailed) => return Ok(None),
+                Some(code) if !is_unavailable(code) => return Err(KafkaError::MetadataFetch(code)),
+                _ => numbers.extend(found.partitions().iter().map(MetadataPartition::id)),
+            }
+        }
+        Ok(Some(numbers))
+    }
+
+    fn search(&self, changelogs: &[String], end: End) -> KafkaResult<Vec<(TailSearch, String)>> {
+        let mut all = Vec::new();
         for changelogs in changelogs.chunks(MAX_CONCURRENT_PARTITIONS) {
             let client = Arc::new(QuietContext::consumer(&self.config)?);
             let starts = offsets(&client, changelogs, Offset::Beginning)?;
@@ -102,9 +134,9 @@ impl HistoryReader {
             let search = |(topic, start): (String, i64)| Some((TailSearch::new(start..*ends.get(&topic)?), topic));
             let mut searches: Vec<(TailSearch, String)> = starts.into_iter().filter_map(search).collect();
             while self.read_next_ranges(&client, &mut searches)? {}
-            records.extend(searches.into_iter().filter_map(|(search, topic)| Some((topic, search.record()?))));
+            all.extend(searches);
         }
-        Ok(records)
+        Ok(all)
     }
 
     /// Returns `false` if all searches have ended.

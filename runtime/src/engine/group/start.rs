@@ -100,6 +100,10 @@ fn commit_ends(client: &Client, topics: &[&str]) -> Result<(), KafkaError> {
     if ends.count() == 0 {
         return Ok(());
     }
+    // Offsets without metadata count as those of a reset. A stateful processor adds its metadata once it has joined.
+    if client.context().checkpointer.is_none() {
+        ends.elements().iter_mut().for_each(|element| client.context().describe_offset(element, None));
+    }
     match client.commit(&ends, CommitMode::Sync) {
         // The group already has members, and the first of them has committed the offsets.
         Err(error) if is_alive(&error) => Ok(()),

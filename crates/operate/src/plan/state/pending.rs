@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, FlowRecord, History, Refusal, TopicGraph};
+use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, Continuation, FlowRecord, History, Refusal, TopicGraph};
 use codec::offset_metadata::{PendingResults, RetiredChangelogs, changelog_id};
 use provision::plan::Notice;
 use provision::{Connection, Observed};
@@ -80,7 +80,15 @@ pub(super) async fn conflicts(
             unread.extend(last.unread);
             topology.add_identities(&mut flow, Some(request.environment));
         }
-        let mut conflicts = flow.continue_from(&history).conflicts;
+        let Continuation { mut conflicts, suspected, .. } = flow.continue_from(&history);
+        conflicts.extend(suspected.into_iter().filter(|conflict| {
+            let Conflict::Repeated(repeat) = conflict else { return false };
+            may_have_had_records(
+                topology,
+                &TopicGraph::upstream(&flow.links).reachable([repeat.topic.as_str()]),
+                &cluster,
+            )
+        }));
         conflicts.retain(|conflict| match conflict {
             // A service that can read the other changelogs waits by itself.
             Conflict::Unrecorded(_) => has_derived_acls,
@@ -93,6 +101,13 @@ pub(super) async fn conflicts(
             let paths = unchecked_paths((topology, &flow), &history, &unread, (&committed, &cluster));
             hidden.extend(paths.iter().filter(|_| has_derived_acls).map(|(input, _)| (input.clone(), Refusal::Repeat)));
             notices.extend(paths.into_iter().map(|(_, notice)| notice));
+        }
+        if !unread.is_empty()
+            && is_checked()
+            && let Some(notice) = unchecked_takeover((topology, &flow), &history, &unread, &cluster)
+        {
+            hidden.extend(flow.sources.iter().filter(|_| has_derived_acls).map(|input| (input.clone(), Refusal::Loss)));
+            notices.push(notice);
         }
         let hidden = hidden.into_iter().map(|(topic, refusal)| (topology.topic_on_cluster(&topic), refusal));
         marks.add((&flow.service, &processor.reading.group), hidden, &history);
@@ -117,7 +132,7 @@ fn unchecked_paths(
     let may_repeat = |input: &str, source: &str| {
         let (origins, mut others) = (upstream.reachable([input]), upstream.reachable([source]));
         others.retain(|topic| *topic == source || !origins.contains(topic));
-        [origins, others].iter().all(|topics| block_in_place(|| had_records(topology, topics, cluster)).unwrap_or(true))
+        [origins, others].iter().all(|topics| may_have_had_records(topology, topics, cluster))
     };
     let mut paths = BTreeMap::new();
     for reader in history.declared.values().filter(|reader| reader.group != flow.group) {
@@ -133,6 +148,44 @@ fn unchecked_paths(
         }
     }
     paths.into_iter().collect()
+}
+
+/// Refuses a new sink that has records, if a changelog that could not be read may hold back results for it.
+fn unchecked_takeover(
+    (topology, flow): (&Topology, &FlowRecord),
+    history: &History,
+    unread: &BTreeSet<String>,
+    cluster: &Cluster,
+) -> Option<Notice> {
+    // A processor whose own changelog is in use has run before, with unknown sinks.
+    if flow.changelogs_on_cluster().any(|own| unread.contains(&own)) {
+        return None;
+    }
+    let own = format!("{}-", flow.topology);
+    flow.new_sinks(history).iter().find_map(|sink| {
+        let may_have_dropped_sink = |name: &str| {
+            let owner = history.declared.values().find(|other| other.changelogs.contains(name));
+            owner.map_or(name.starts_with(&own), |other| !other.sinks.contains(sink) && !other.sources.contains(sink))
+        };
+        let changelog = unread.iter().find(|name| name.strip_prefix(&flow.prefix).is_some_and(may_have_dropped_sink))?;
+        let topics = [BTreeSet::from([sink.as_str()]), flow.sources.iter().map(String::as_str).collect()];
+        topics.iter().all(|topics| may_have_had_records(topology, topics, cluster)).then(|| Notice::ResultsStranded {
+            processor: flow.service.clone(),
+            reason: format!(
+                "it starts to write `{sink}`, for which another processor may hold back results. That cannot be checked \
+                 without reading changelog `{changelog}`"
+            ),
+            remedy: format!(
+                "run `topology plan` as a principal with Read on that changelog, or choose the first offsets with \
+                 `topology processors reset {} --to POINT`",
+                flow.service
+            ),
+        })
+    })
+}
+
+fn may_have_had_records(topology: &Topology, topics: &BTreeSet<&str>, cluster: &Cluster) -> bool {
+    block_in_place(|| had_records(topology, topics, cluster)).unwrap_or(true)
 }
 
 /// Whether anything was ever written to one of these declared topics.

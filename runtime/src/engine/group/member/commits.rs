@@ -198,7 +198,11 @@ impl Member {
     }
 
     /// Sets the metadata of an offset in the topic with this id.
-    fn describe_offset(&self, element: &mut TopicPartitionListElem<'_>, id: Option<TopicId>) {
+    pub(in crate::engine::group) fn describe_offset(
+        &self,
+        element: &mut TopicPartitionListElem<'_>,
+        id: Option<TopicId>,
+    ) {
         let Offset::Offset(offset) = element.offset() else { return };
         let metadata = self.offset_metadata.of_offset((element.topic(), offset), id);
         if !metadata.is_empty() {
