@@ -168,6 +168,12 @@ impl Pack {
         PackedRecord { key: bytes(key), value: bytes(value), timestamp: *timestamp, stamp: *stamp }
     }
 
+    /// Whether there is a record with headers at an index.
+    #[inline]
+    pub fn has_headers(&self, index: usize) -> bool {
+        self.entries.get(index).is_some_and(|entry| entry.headers.is_some())
+    }
+
     /// The headers of the record at an index.
     ///
     /// # Panics

@@ -201,7 +201,7 @@ impl<K: Format, V: Format, H: Handler<K, V>> Task for HandlerTask<K, V, H> {
             let handling = pin!(async { self.handler.handle(message, context, output).await });
             bounded(handling, self.resources.deadline).await?;
         }
-        output.write(Some(raw), acks).await
+        Ok(output.write(Some(raw), acks).await?)
     }
 }
 
@@ -247,7 +247,7 @@ impl<K: Format, V: Format, H: BatchHandler<K, V>> Task for BatchTask<K, V, H> {
             let handling = pin!(async { self.handler.handle(messages, context, output).await });
             bounded(handling, self.resources.deadline).await?;
         }
-        output.write(None, acks).await
+        Ok(output.write(None, acks).await?)
     }
 
     async fn process(

@@ -461,11 +461,17 @@ impl fmt::Debug for Producer {
     }
 }
 
-/// The position of a key or a value in a buffer, or `None` for null.
+/// The position of a key or a value in a buffer, or null.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Span(Option<(usize, usize)>);
+pub(crate) struct Span {
+    start: usize,
+    end: usize,
+}
 
 impl Span {
+    /// No buffer has a range that ends before its start. An `Option` would enlarge every buffered record.
+    const NULL: Self = Self { start: 1, end: 0 };
+
     #[inline]
     pub(crate) fn copied(out: &mut Vec<u8>, bytes: Option<&[u8]>) -> Self {
         Self::written(out, |out| match bytes {
@@ -481,13 +487,13 @@ impl Span {
     pub(crate) fn written(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Presence) -> Self {
         let start = out.len();
         match write(out) {
-            Presence::Null => Self(None),
-            Presence::Bytes => Self(Some((start, out.len()))),
+            Presence::Null => Self::NULL,
+            Presence::Bytes => Self { start, end: out.len() },
         }
     }
 
     #[inline]
     pub(crate) fn of(self, buffer: &[u8]) -> Option<&[u8]> {
-        self.0.and_then(|(start, end)| buffer.get(start..end))
+        buffer.get(self.start..self.end)
     }
 }

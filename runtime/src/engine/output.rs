@@ -173,8 +173,8 @@ impl Output {
         let producer = self.producer.as_ref().ok_or_else(undeclared).map_err(HandlerError::reject)?;
         let encoded = producer.encode(topic, key, value, &mut self.bytes);
         let (topic, key, value) = encoded.map_err(HandlerError::reject)?;
-        let headers =
-            self.command.version.iter().map(|version| (VERSION.to_owned(), Some(version.to_string().into()))).collect();
+        let header = |version: u64| vec![(VERSION.to_owned(), Some(version.to_string().into()))];
+        let headers = self.command.version.map(header).unwrap_or_default();
         let staged = Staged {
             topic,
             key,
@@ -225,6 +225,7 @@ impl Output {
         self.enrichment.result(number).ok_or_else(|| HandlerError::retry(why))
     }
 
+    #[inline]
     pub(crate) fn clear(&mut self) {
         (self.time, self.extracted_time) = (None, None);
         self.bytes.clear();

@@ -128,7 +128,10 @@ impl PartitionState {
 
     /// Records that the task has read all offsets before `next`, in whatever order it processes them.
     pub(crate) fn read_up_to(&self, next: i64) {
-        self.last.fetch_max(next - 1, Ordering::Relaxed);
+        // The records of a pack share an offset, and a load costs far less than an atomic update.
+        if self.last.load(Ordering::Relaxed) < next - 1 {
+            self.last.fetch_max(next - 1, Ordering::Relaxed);
+        }
     }
 
     /// Records the timestamp of the record that the task has reached.

@@ -268,20 +268,36 @@ impl Records {
     }
 
     /// The record at `index`, or the error or event that the client delivered instead.
+    #[expect(clippy::inline_always, reason = "returning a record through memory costs more than finding it")]
+    #[inline(always)]
     pub(crate) fn get(&self, index: usize) -> Option<Result<RawRecord<'_>, RDKafkaErrorCode>> {
-        match &self.from {
-            RecordSource::Fetched(batch) => {
-                let fetched = batch.get(index)?;
-                Some(fetched.error().map_or_else(|| Ok(RawRecord::fetched(fetched)), Err))
-            }
-            RecordSource::Given(records) => records.get(index).map(|given| Ok(RawRecord::from_owned(given))),
-            RecordSource::Shared(shares) => {
-                let share = shares.get(index)?;
-                share.records.get(share.index)
-            }
-            RecordSource::Slice(records, indexes) => records.get(indexes.clone().nth(index)?),
-            RecordSource::Packed(pack, indexes) => Some(Ok(RawRecord::packed(pack, indexes.clone().nth(index)?))),
-            RecordSource::Sequenced(batch) => batch.get(index),
+        if let RecordSource::Sequenced(batch) = &self.from { batch.get(index) } else { self.get_unmerged(index) }
+    }
+
+    /// As [`get`](Self::get), for a batch of one input. It does not recurse, so that it can be inlined.
+    #[expect(clippy::inline_always, reason = "returning a record through memory costs more than finding it")]
+    #[inline(always)]
+    fn get_unmerged(&self, mut index: usize) -> Option<Result<RawRecord<'_>, RDKafkaErrorCode>> {
+        let mut records = self;
+        loop {
+            (records, index) = match &records.from {
+                RecordSource::Fetched(batch) => {
+                    let fetched = batch.get(index)?;
+                    return Some(match fetched.error() {
+                        None => Ok(RawRecord::fetched(fetched)),
+                        Some(code) => Err(code),
+                    });
+                }
+                RecordSource::Given(given) => return Some(Ok(RawRecord::from_owned(given.get(index)?))),
+                RecordSource::Packed(pack, indexes) => {
+                    return Some(Ok(RawRecord::packed(pack, indexes.clone().nth(index)?)));
+                }
+                RecordSource::Shared(shares) => shares.get(index).map(|share| (&*share.records, share.index))?,
+                RecordSource::Slice(whole, indexes) => (&**whole, indexes.clone().nth(index)?),
+                RecordSource::Sequenced(_) => {
+                    unreachable!("only a worker takes merged batches, and no queue wraps them")
+                }
+            };
         }
     }
 }

@@ -55,6 +55,7 @@ impl<'a> RawRecord<'a> {
         }
     }
 
+    #[inline]
     pub(crate) fn from_owned(record: &'a OwnedRecord) -> Self {
         let OwnedRecord { partition, offset, timestamp, key, value, headers } = record;
         Self {
@@ -90,10 +91,12 @@ impl<'a> RawRecord<'a> {
         self.offset + i64::from(!self.in_pack().is_some_and(|(pack, index)| pack.continues_after(index)))
     }
 
+    #[inline]
     pub(crate) fn headers(&self) -> Vec<Header<'a>> {
-        if self.lacks_headers() {
-            return Vec::new();
-        }
+        if self.lacks_headers() { Vec::new() } else { self.collect_headers() }
+    }
+
+    fn collect_headers(&self) -> Vec<Header<'a>> {
         let mut headers: Vec<Header<'a>> = match self.headers {
             RawHeaders::Fetched(headers) => headers.iter().collect(),
             RawHeaders::Given(headers) => {
@@ -105,10 +108,14 @@ impl<'a> RawRecord<'a> {
         headers
     }
 
-    /// Whether the record is known to have no headers, without a look at them.
+    /// Whether the record is known to have no headers, without parsing them.
     #[inline]
     fn lacks_headers(&self) -> bool {
-        matches!(self.headers, RawHeaders::Fetched(headers) if headers.is_empty())
+        match self.headers {
+            RawHeaders::Fetched(headers) => headers.is_empty(),
+            RawHeaders::Given(headers) => headers.is_empty(),
+            RawHeaders::Packed(pack, index) => !pack.records.has_headers(index),
+        }
     }
 
     /// The same record without the last `count` headers.
@@ -189,6 +196,7 @@ impl<'a> RawRecord<'a> {
 
 impl<'a> RawRecord<'a> {
     /// A placeholder record for a control item.
+    #[inline]
     pub(crate) fn empty(partition: i32, offset: i64) -> Self {
         let headers = RawHeaders::Given(&[]);
         Self {

@@ -242,15 +242,16 @@ impl Task for StreamTask {
             return Ok(Box::pin(router.forward(raw, partition, acks)).await?);
         }
         let outcome = match processed.inspect(|()| task_state.output.end_record(&mut task_state.stores.state)) {
-            Ok(()) if task_state.output.needs_write() => match task_state.output.write(Some(raw), acks).await {
-                Ok(()) => Ok(()),
-                Err(Failure::Undelivered(error @ SendError::Refused { .. })) if self.resources.calls.is_some() => {
-                    task_state.tracker.roll_back(&mut task_state.stores.state);
-                    task_state.output.refuse(&error);
-                    Ok(())
-                }
-                Err(failure) => Err(Box::new(failure)),
-            },
+            Ok(()) if task_state.output.needs_write() => {
+                task_state.output.write(Some(raw), acks).await.or_else(|failure| match &*failure {
+                    Failure::Undelivered(error @ SendError::Refused { .. }) if self.resources.calls.is_some() => {
+                        task_state.tracker.roll_back(&mut task_state.stores.state);
+                        task_state.output.refuse(error);
+                        Ok(())
+                    }
+                    _ => Err(failure),
+                })
+            }
             processed => processed,
         };
         let is_interrupted = task_state.tracker.is_interrupted();
@@ -336,9 +337,9 @@ impl StreamTask {
                 task_state.output.end_due(task_state.tracker.fired(), &mut task_state.stores.state);
                 task_state.output.write(None, acks).await
             }
-            Err(failure) => Err(failure),
+            Err(failure) => Err(Box::new(failure)),
         };
-        self.settle(None, task_state, outcome.map_err(Box::new))?;
+        self.settle(None, task_state, outcome)?;
         Ok(true)
     }
 

@@ -2,6 +2,7 @@
 
 use super::Output;
 use crate::client::producer::AckTracker;
+use crate::engine::failure::Attempt;
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::{Header, Outgoing};
 use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
@@ -21,10 +22,10 @@ impl Output {
     /// The output of a batch inherits no timestamp and no headers, unless
     /// [`Staged::follows`](super::Staged::follows) names its input record.
     #[inline]
-    pub(crate) async fn write(&mut self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Result<(), Failure> {
+    pub(crate) async fn write(&mut self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Attempt {
         let inherited = raw.map(|raw| self.inherited(raw)).unwrap_or_default();
         if self.has_combiners() && self.choose_held(&inherited) {
-            Box::pin(self.release(acks)).await?;
+            Box::pin(self.release(acks)).await.map_err(Failure::Undelivered)?;
         }
         let Some(producer) = &self.producer else { return Ok(()) };
         if self.checks.has_entries() {
@@ -87,9 +88,11 @@ impl Output {
             };
             // Discard the record's earlier output, so that it is all or nothing. Only buffered output can be discarded.
             acks.roll_back_to(before);
-            return Err(failure);
+            return Err(Box::new(failure));
         }
-        self.report_results(reports);
+        if !reports.is_empty() {
+            self.report_results(reports);
+        }
         if self.has_combiners() {
             self.absorb(raw, &inherited, acks);
         }

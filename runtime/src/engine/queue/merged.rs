@@ -171,12 +171,13 @@ impl MergedBatch {
         self.items.get(index).map_or(0, |item| item.input)
     }
 
-    #[inline]
+    #[expect(clippy::inline_always, reason = "returning a record through memory costs more than finding it")]
+    #[inline(always)]
     pub(crate) fn get(&self, index: usize) -> Option<Result<RawRecord<'_>, RDKafkaErrorCode>> {
         let item = self.items.get(index)?;
         let raw = match &item.payload {
             Payload::None => Ok(RawRecord::empty(self.partition, item.offset)),
-            Payload::Fetched(records, index) => records.get(*index)?,
+            Payload::Fetched(records, index) => records.get_unmerged(*index)?,
             Payload::Buffered(record) => Ok(RawRecord::from_owned(record)),
             Payload::Packed(pack, index) => Ok(RawRecord::packed(pack, *index)),
         };

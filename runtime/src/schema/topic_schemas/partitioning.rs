@@ -81,6 +81,10 @@ impl Partitioning {
     }
 
     pub(crate) fn partition_among(&self, key: &[u8], count: i32) -> i32 {
+        // Without a subject there is no pin, and all tasks would contend for the lock.
+        if self.subjects.is_empty() {
+            return partition_of(key, count);
+        }
         let pins = self.pins.read().unwrap_or_else(PoisonError::into_inner);
         let pinned = pins.iter().find_map(|pin| Some([&pin.hashed, key.strip_prefix(&*pin.written)?].concat()));
         partition_of(pinned.as_deref().unwrap_or(key), count)

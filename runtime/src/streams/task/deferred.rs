@@ -22,7 +22,7 @@ impl StreamTask {
             let (origin, emit) = (RawRecord::from_owned(&update.origin), update.emit);
             header::set_current(&origin);
             output.begin(&origin);
-            let mut outcome = self.guarded(|| emit(stores.state.as_any(), output).map_err(Failure::Handler));
+            let mut outcome = self.guarded(|| emit(stores.state.as_any(), output).map_err(Failure::of_handler));
             if outcome.is_ok() {
                 outcome = output.write(Some(&origin), acks).await;
             }
@@ -31,7 +31,7 @@ impl StreamTask {
                 continue;
             };
             stores.check_disks().map_err(service_error)?;
-            return Err(ServiceError::Lost(match failure {
+            return Err(ServiceError::Lost(match *failure {
                 Failure::Undelivered(error) => error,
                 failure => {
                     let mut topic = "";
