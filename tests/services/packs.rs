@@ -39,6 +39,11 @@ pub(crate) fn a_poison_record_in_a_pack_fails_alone() {
     counts::assert_exact(&emitted, ORDERS);
     assert_eq!(admin::committed_values(&cluster, DEAD_LETTERS), [POISON]);
 
+    // Earlier releases cannot restore this version, so they never dead-letter a whole pack.
+    let state_records = admin::committed_pairs(&cluster, changelogs[1]);
+    let checkpoint = state_records.iter().rfind(|(key, _)| key == b"\xff\xfftopology-checkpoint");
+    assert_eq!(checkpoint.map(|(_, value)| value[0]), Some(3));
+
     let written = admin::committed_messages(&cluster, BY_CUSTOMER.name());
     let pack = written.iter().find(|record| record.key().is_none()).expect("the topic has a pack");
     write_truncated(&admin::client(&cluster, &[]), pack);

@@ -71,14 +71,15 @@ fn after(context: &ClusterContext, group: &Group, record: &Place) -> Result<Offs
             Err(Failure::usage(format!("`{name}` has not reached {record}: its next record is {place}"))
                 .help(format!("to skip all records up to and including it, run {reset}")))
         }
-        Some(first) if first.is_pack() => {
-            let count = first.unpack().map_or_else(|| "several".to_owned(), |records| records.len().to_string());
-            Err(Failure::usage(format!("cannot skip {record} alone: it is a pack of {count} records")).help(format!(
-                "to continue without one record that fails, run `{name}` with `on_error: {{ then: dead_letter }}`; to \
-                 skip all unprocessed records of the pack, run {reset}"
-            )))
-        }
-        Some(_) => Ok(Offsets::from([(partition, to)])),
+        // A corrupt pack has no readable record, so it is skipped like any other.
+        Some(first) => match first.unpack().map(|records| records.len()) {
+            Some(count) => Err(Failure::usage(format!("cannot skip {record} alone: it is a pack of {count} records"))
+                .help(format!(
+                    "to continue without one record that fails, run `{name}` with `on_error: {{ then: dead_letter }}`; \
+                     to skip all unprocessed records of the pack, run {reset}"
+                ))),
+            None => Ok(Offsets::from([(partition, to)])),
+        },
         None => Err(Failure::usage(format!("record {record} does not exist: compaction or a transaction left a gap"))
             .help(format!("`topology topic tail {topic} --from {offset} --until-end` shows the following records"))),
     }

@@ -6,12 +6,7 @@ use crate::headers::Header;
 use crate::read::Record;
 
 impl Record {
-    /// Whether this Kafka record carries several records, which all have its offset.
-    pub fn is_pack(&self) -> bool {
-        self.pack_header().is_some()
-    }
-
-    /// The records of a pack. `None` for any other record, and for a pack that is corrupt.
+    /// The records of a pack, which all have its offset. `None` for any other record, and for a pack that is corrupt.
     pub fn unpack(&self) -> Option<Vec<Self>> {
         let pack = Pack::read(self.pack_header()?, self.value.as_deref()?).ok()?;
         let owned = |bytes: Option<&[u8]>| bytes.map(<[u8]>::to_vec);

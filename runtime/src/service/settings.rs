@@ -61,15 +61,16 @@ pub(crate) enum OnGap {
     Stop,
 }
 
-/// Which formats a processor writes to its repartition topics.
+/// Which formats a processor writes to its repartition topics and changelogs. It writes no new ones if it starts on an
+/// offset of an earlier release.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RepartitionFormat {
-    /// Packs, if an instance of an earlier release would stop at them, and none has committed an offset of the group.
+    /// All formats, but packs only if an instance of an earlier release would stop at them.
     #[default]
     Automatic,
     /// Only records that earlier releases can process.
     Plain,
-    /// Packs, because no instance of an earlier release will run.
+    /// All formats, with any `on_error`.
     Packed,
 }
 

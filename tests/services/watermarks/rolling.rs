@@ -51,6 +51,8 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     }
     group.stop(0);
     feed.run_freely();
+    // The fixture skips failed records, so it writes packs only on request. The other instance still writes none.
+    group.format = "packed";
     group.start(&kafka, 0, new);
     group.wait_for_restore(0);
     // Only a closing window can make a record late, so wait for several. Together they take longer than
@@ -88,12 +90,14 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
 struct Group {
     instances: [Option<Service>; 2],
     directories: [TempDir; 2],
+    /// The format that the next instance writes. The earlier release ignores it.
+    format: &'static str,
 }
 
 impl Group {
     fn new() -> Self {
         let directories = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory can be created"));
-        Self { instances: [None, None], directories }
+        Self { instances: [None, None], directories, format: "auto" }
     }
 
     fn start(&mut self, kafka: &Kafka, instance: usize, program: &Path) {
@@ -102,6 +106,7 @@ impl Group {
             ("TOPOLOGY_INSTANCE", number.as_str()),
             ("TOPOLOGY_STATE_DIR", self.directories[instance].path().to_str().expect("the path is UTF-8")),
             ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "400"),
+            ("TOPOLOGY_REPARTITION_FORMAT", self.format),
             DECLARED_DELAY[0],
         ];
         let service = self.instances[instance].insert(Service::start_program(program, kafka, &environment));

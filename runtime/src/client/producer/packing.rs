@@ -39,10 +39,15 @@ impl Producer {
         Arc::clone(&self.shared.packing.is_plain)
     }
 
-    /// Whether repartition topics get only records that earlier releases can process.
+    /// Whether repartition topics and changelogs get only records that earlier releases can process.
     #[inline]
     pub(crate) fn writes_plain_records(&self) -> bool {
         self.shared.packing.is_plain.load(Ordering::Relaxed)
+    }
+
+    /// Whether any topic gets packs.
+    pub(crate) fn writes_packs(&self) -> bool {
+        (0..self.shared.packing.limits.len()).any(|topic| self.pack_limit(topic).is_some())
     }
 
     /// The maximum size of a pack in a topic, or `None` if the topic gets no packs.

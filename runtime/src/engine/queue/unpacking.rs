@@ -33,7 +33,7 @@ impl Unpacking {
         loop {
             if let Some((pack, first)) = self.pack.take() {
                 self.pack_records = pack.records.count();
-                let end = self.pack_records.min(first + limit);
+                let end = self.pack_records.min(first.saturating_add(limit));
                 self.pack = (end < self.pack_records).then(|| (Arc::clone(&pack), end));
                 return RecordSource::Packed(pack, first..end);
             }

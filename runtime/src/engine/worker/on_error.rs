@@ -142,9 +142,8 @@ impl TaskContext {
             _ if ConsumedPack::error(topic, raw).is_some() => format!(
                 "none of its records was processed. Check that all instances run the same release, and that no other \
                  client writes this topic. `topology replay {0}` rebuilds the state from the source topics; to continue \
-                 without these records, run `topology offsets reset {0} --topic {topic} --partition {partition} --to {1}`",
-                self.context.service().name,
-                offset + 1
+                 without these records, run `topology offsets skip {0} {topic}:{partition}:{offset}`",
+                self.context.service().name
             ),
             _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => {
                 "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or more \

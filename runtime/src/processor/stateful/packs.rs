@@ -1,7 +1,9 @@
 //! Decides which repartition topics get [packs](topology_codec::pack).
 //!
-//! An instance of an earlier release takes a pack for one record whose key cannot be decoded. It must then stop, and
-//! not skip or dead-letter the pack. Every stateful task reads packs, whatever is decided here.
+//! An instance of an earlier release takes a pack for one record whose key cannot be decoded, and must not skip it. No
+//! packs are written while the group has an offset of such an instance. One that starts later cannot restore the
+//! checkpoints, and `then: stop` covers the time until those are written. Every stateful task reads packs, whatever is
+//! decided here.
 
 use std::sync::atomic::Ordering;
 
@@ -46,8 +48,9 @@ impl Processor {
 pub(super) fn start(producer: &Producer, topics: &[&'static str], format: RepartitionFormat, recovery: &Recovery) {
     topics.iter().for_each(|topic| producer.pack(topic, PACK_BYTES));
     match format {
-        RepartitionFormat::Automatic => recovery.set_on_upgrade(producer.plain_records_flag()),
+        RepartitionFormat::Automatic | RepartitionFormat::Packed => {
+            recovery.set_on_upgrade(producer.plain_records_flag());
+        }
         RepartitionFormat::Plain => producer.plain_records_flag().store(true, Ordering::Relaxed),
-        RepartitionFormat::Packed => {}
     }
 }

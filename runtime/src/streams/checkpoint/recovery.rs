@@ -163,7 +163,9 @@ impl Recovery {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
         if let Some(flag) = self.on_upgrade.get().filter(|_| offsets.iter().any(GroupOffset::is_of_earlier_release)) {
-            tracing::info!("taking over from an earlier release: repartitioned records are not packed until a restart");
+            tracing::info!(
+                "taking over from an earlier release: this instance writes its formats until it is restarted"
+            );
             flag.store(true, Ordering::Relaxed);
         }
         let lost = |before: &ChangelogIds| self.lost_changelog((before, ids), &offsets);

@@ -88,6 +88,11 @@ pub(crate) trait Operator {
     fn write_checkpoint(&mut self) {
         self.inner_mut().checkpoint();
     }
+
+    /// See [`Store::start_no_new_format`].
+    fn retain_formats(&mut self) {
+        self.inner_mut().start_no_new_format();
+    }
 }
 
 /// Expands to the methods of [`Store`] for an [`Operator`]. Both traits and `KeyLayout` must be in scope.
@@ -151,6 +156,9 @@ macro_rules! store_methods {
         }
         fn checkpoint(&mut self) {
             self.write_checkpoint();
+        }
+        fn start_no_new_format(&mut self) {
+            self.retain_formats();
         }
         fn has_clock(&self) -> bool {
             self.inner().has_clock()

@@ -315,6 +315,10 @@ impl<S: Aggregation<Kept: Stored>> Operator for Incremental<S> {
         self.spiller.elements.commit();
     }
 
+    fn retain_formats(&mut self) {
+        self.spiller.logs.starts_none = true;
+    }
+
     fn rollback_record(&mut self) {
         self.spiller.elements.rollback();
         self.store.undo();

@@ -81,6 +81,10 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn checkpoint(&mut self) {}
 
+    /// Keeps the entries that earlier releases can read in their format, because one may still restore the changelog.
+    #[doc(hidden)]
+    fn start_no_new_format(&mut self) {}
+
     /// Whether its content depends on stream time.
     #[doc(hidden)]
     fn has_clock(&self) -> bool {

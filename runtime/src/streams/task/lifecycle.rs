@@ -98,6 +98,9 @@ impl Lifecycle for StreamTask {
     fn open(&self, task_state: &mut StreamTaskState, partition: i32, mut inputs: Vec<RecordQueue>) -> RecordQueue {
         let topics: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
         task_state.output.enable_holding();
+        if task_state.output.writes_plain_records() {
+            task_state.stores.state.each(&mut |_, store| store.start_no_new_format());
+        }
         task_state.checkpoint.align(&topics, &mut inputs);
         task_state.tracker = Tracker::new(&self.plan, &self.resources, partition);
         task_state.tracker.restore(&mut task_state.stores);
@@ -184,7 +187,7 @@ impl Lifecycle for StreamTask {
         // A store has no time before its first watermark, and Kafka rejects negative timestamps.
         task_state.stores.emit_changes(|store, key, value, time| changes.push(store, key, value, time.max(0)));
         let markers = task_state.tracker.markers(&mut task_state.stores.state);
-        if task_state.tracker.needs_checkpoint() {
+        if task_state.tracker.needs_checkpoint(&task_state.stores.checkpoints) {
             task_state.tracker.checkpoint(&mut task_state.stores.checkpoints);
             for (store, checkpoint) in task_state.stores.checkpoints.iter().flatten().enumerate() {
                 changes.push(store, checkpoint::KEY, Some(&checkpoint.to_bytes()), time::now());

@@ -24,8 +24,9 @@ pub(crate) const KEY: &[u8] = b"\xff\xfftopology-checkpoint";
 const VERSION: u8 = 1;
 /// The version byte of a checkpoint with `is_interrupted` set. The other fields are the same.
 const INTERRUPTED: u8 = 2;
-/// A partly processed pack is stored as a channel of this task, which does not exist. Release 81ac2068 copies such a
-/// channel into its own checkpoints and snapshots, so the progress survives while that release owns the partition.
+/// Added to either version if `may_have_packs` is set.
+const WITH_PACKS: u8 = 2;
+/// A partly processed pack is stored as a channel of this task, which does not exist.
 const PACK_TASK: TaskId = TaskId { writer: 0, partition: -2 };
 
 /// The copy of the checkpoint in one changelog.
@@ -35,6 +36,9 @@ pub(crate) struct Checkpoint {
     pub(crate) watermark: Option<i64>,
     /// Whether results were due and not yet emitted, because there were too many for one commit.
     pub(crate) is_interrupted: bool,
+    /// Whether the processor has begun to use packs. An earlier release, whose `on_error` could skip a pack as one
+    /// record, cannot restore such a checkpoint.
+    pub(super) may_have_packs: bool,
     pub(super) sequence: i64,
     /// The progress of each input, by topic.
     pub(super) inputs: Vec<(String, InputProgress)>,
@@ -60,7 +64,8 @@ impl Default for InputProgress {
 
 impl Checkpoint {
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let mut out = vec![if self.is_interrupted { INTERRUPTED } else { VERSION }];
+        let version = if self.is_interrupted { INTERRUPTED } else { VERSION };
+        let mut out = vec![if self.may_have_packs { version + WITH_PACKS } else { version }];
         self.watermark.encode(&mut out);
         self.sequence.encode(&mut out);
         self.inputs.encode(&mut out);
@@ -69,13 +74,20 @@ impl Checkpoint {
     }
 
     pub(crate) fn read(bytes: &[u8]) -> Result<Self, IncompatibleState> {
-        let [version @ (VERSION | INTERRUPTED), fields @ ..] = bytes else { return Err(IncompatibleState) };
-        let (mut cursor, is_interrupted) = (Cursor::new(fields), *version == INTERRUPTED);
+        let (&version, fields) = bytes.split_first().ok_or(IncompatibleState)?;
+        let may_have_packs = version > INTERRUPTED;
+        let is_interrupted = match if may_have_packs { version - WITH_PACKS } else { version } {
+            VERSION => false,
+            INTERRUPTED => true,
+            _ => return Err(IncompatibleState),
+        };
+        let mut cursor = Cursor::new(fields);
         let read = |cursor: &mut Cursor<'_>| -> Result<Self, DecodeError> {
             let (watermark, sequence) = Decode::decode(cursor)?;
             Ok(Self {
                 watermark,
                 is_interrupted,
+                may_have_packs,
                 sequence,
                 inputs: Decode::decode(cursor)?,
                 markers: Decode::decode(cursor)?,
@@ -331,6 +343,7 @@ mod tests {
         let checkpoint = Checkpoint {
             watermark: Some(10),
             is_interrupted: false,
+            may_have_packs: false,
             sequence: 2,
             inputs: vec![(
                 "t".to_owned(),
@@ -341,8 +354,11 @@ mod tests {
         assert_eq!(checkpoint.to_bytes(), bytes);
         assert_eq!(Checkpoint::read(&bytes).as_ref(), Ok(&checkpoint));
         let with_version = |version| Checkpoint::read(&[&[version], &bytes[1..]].concat());
-        assert_eq!(with_version(2), Ok(Checkpoint { is_interrupted: true, ..checkpoint }));
-        assert_eq!(with_version(3), Err(IncompatibleState));
+        for (version, is_interrupted, may_have_packs) in [(2, true, false), (3, false, true), (4, true, true)] {
+            let other = Checkpoint { is_interrupted, may_have_packs, ..checkpoint.clone() };
+            assert_eq!((other.to_bytes()[0], with_version(version)), (version, Ok(other)));
+        }
+        assert_eq!([0, 5].map(with_version), [Err(IncompatibleState), Err(IncompatibleState)]);
     }
 
     #[test]

@@ -21,6 +21,7 @@ use super::plan::{Plan, Upstream};
 use super::report::Report;
 use super::skew::SkewGuard;
 use super::{UNBOUNDED, UNKNOWN};
+use crate::client::producer::Producer;
 use crate::engine::output::Output;
 use crate::engine::queue::merged::{Bound, Kind};
 use crate::engine::watermark::{Stamp, TaskId};
@@ -51,6 +52,8 @@ pub(crate) struct Tracker {
     current: Option<(usize, i64)>,
     /// The sequence number of the last checkpoint.
     sequence: i64,
+    /// See `Checkpoint::may_have_packs`. It is never cleared.
+    may_have_packs: bool,
     pub(super) horizon: EventTimeLimit,
     metrics: Arc<Metrics>,
     /// The clock skew check of a task without a sequencer.
@@ -105,6 +108,7 @@ impl Tracker {
             idle_floors: vec![UNKNOWN; plan.inputs.len()],
             current: None,
             sequence: 0,
+            may_have_packs: engine.producer.as_ref().is_some_and(Producer::writes_packs),
             horizon: *horizon,
             metrics: Arc::clone(&engine.metrics),
             skew: None,
@@ -372,6 +376,7 @@ impl Tracker {
     /// Marks an item as consumed, whether it succeeded or was skipped.
     #[inline]
     pub(crate) fn consume(&mut self, raw: &RawRecord<'_>) {
+        self.may_have_packs |= raw.in_pack().is_some();
         self.inputs[raw.input].packs.advance(raw);
         let Some(item) = raw.sequence.map(|sequence| sequence.item()) else { return };
         self.has_source_progress[raw.input] |= item.is_source_progress();

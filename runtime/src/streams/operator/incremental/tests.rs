@@ -259,6 +259,15 @@ fn hash_tables_of_format_1_are_continued_and_a_release_refuses_a_log() {
     assert_eq!(logged.result(), [120, 60, 40]);
     logged.encode(&mut bytes);
     assert!(Vec::<u64>::decode(&mut Cursor::new(&bytes)).is_err(), "a release must not misread it");
+
+    // During an upgrade, the store writes exactly what a release does.
+    let (mut upgrading, mut same) = (Incremental::new(Table::<Utf8, Sets>::new(1)).logging_distinct(), Vec::new());
+    upgrading.start_no_new_format();
+    upgrading.update("spilled", 1, add(0..300));
+    upgrading.update("inline", 1, add(0..90));
+    upgrading.keep();
+    commit(&mut upgrading, &mut same);
+    assert_eq!(BTreeSet::from_iter(same), BTreeSet::from_iter(log));
 }
 
 #[test]

@@ -29,6 +29,7 @@ impl Tracker {
 
     fn adopt(&mut self, checkpoint: &Checkpoint) {
         (self.sequence, self.pacer.is_partial) = (checkpoint.sequence, checkpoint.is_interrupted);
+        self.may_have_packs |= checkpoint.may_have_packs;
         for (input, plan) in self.inputs.iter_mut().zip(&self.plan.inputs) {
             let Some((_, restored)) = checkpoint.inputs.iter().find(|(topic, _)| topic == plan.schemas.topic) else {
                 continue;
@@ -69,9 +70,12 @@ impl Tracker {
         unpacked.collect()
     }
 
-    /// Whether the committed offsets alone do not describe the progress.
-    pub(crate) fn needs_checkpoint(&self) -> bool {
-        self.plan.is_tracked() || self.inputs.iter().any(|input| !input.packs.0.is_empty())
+    /// Whether the committed offsets and the `stored` checkpoints do not describe the progress.
+    pub(crate) fn needs_checkpoint(&self, stored: &[Option<Checkpoint>]) -> bool {
+        let has_packs = |stored: &Option<Checkpoint>| stored.as_ref().is_some_and(|stored| stored.may_have_packs);
+        self.plan.is_tracked()
+            || self.inputs.iter().any(|input| !input.packs.0.is_empty())
+            || (self.may_have_packs && !stored.iter().all(has_packs))
     }
 
     /// Replaces the checkpoints with the current progress.
@@ -87,6 +91,7 @@ impl Tracker {
         let shared = Checkpoint {
             watermark: None,
             is_interrupted: self.pacer.is_partial && self.pacer.is_limited(),
+            may_have_packs: self.may_have_packs,
             sequence: self.sequence,
             inputs: inputs.collect(),
             markers: markers.collect(),

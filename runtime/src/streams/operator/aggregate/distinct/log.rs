@@ -60,6 +60,8 @@ struct Entry {
 #[derive(Debug, Default)]
 pub(crate) struct DistinctLogs {
     pub(crate) policy: LogPolicy,
+    /// Whether no further log is started, because earlier releases cannot read one. Existing logs follow the policy.
+    pub(crate) starts_none: bool,
     /// A reusable buffer for the hashes that a record has added.
     pending: Vec<Entry>,
 }
@@ -110,8 +112,8 @@ impl DistinctLogs {
             functions += 1;
             inline += set.hashes.len();
         });
-        if has_log || has_table || self.policy == LogPolicy::Never || functions > MAX_FUNCTIONS || inline <= MAX_INLINE
-        {
+        let may_start = self.policy != LogPolicy::Never && !self.starts_none;
+        if has_log || has_table || !may_start || functions > MAX_FUNCTIONS || inline <= MAX_INLINE {
             return has_log;
         }
         let (mut log, mut bits) = (Some(Box::new(Log { origin, chunks: 0, tail: Vec::new() })), 0..);
