@@ -122,7 +122,10 @@ impl SortedRows {
         let mut last = positions.take_while(|position| *position <= end).last();
         // The previous row is in another page only if the page has no earlier row.
         if last.is_none() {
-            rows.scan(key, (time, 0)..=end, &mut self.backing, |position, _| {
+            // Start in the previous page in memory, because a key can have any number of rows with one time.
+            let previous = index.checked_sub(1).and_then(|index| rows.pages[index].rows().last());
+            let start = previous.map_or((time, 0), |(position, _)| position.max((time, 0)));
+            rows.scan(key, start..=end, &mut self.backing, |position, _| {
                 last = Some(position);
                 None::<()>
             });
