@@ -14,7 +14,7 @@ use super::pending::{PendingCommit, ProcessedOffset};
 use crate::client::producer::acks::AckBatch;
 use crate::client::producer::transactor::Transactor;
 use crate::engine::worker::RollbackCause;
-use crate::librdkafka::{TopicId, TopicIds};
+use crate::librdkafka::{NO_TOPIC_ID, TopicId, TopicIds};
 
 /// How long a response is awaited before all brokers are asked, because the one broker may have failed.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(300);
@@ -102,7 +102,7 @@ impl<'a> IdRequest<'a> {
         let reported = self.response(writer).unwrap_or_default();
         for ProcessedOffset { partition_state, topic, topic_id, .. } in &self.ends {
             match reported.get(*topic) {
-                Some(Some(id)) if Some(*id) == *topic_id => {}
+                Some(Some(id)) if Some(*id) == *topic_id || *id == NO_TOPIC_ID => {}
                 Some(Some(id)) => {
                     partition_state.topic.observe(*id);
                     // Even an old id counts here, because that broker may have served records of the deleted topic.
