@@ -43,9 +43,12 @@ impl Recovery {
         let is_deleted = |input: &InputOffset| differ(input.id, ids.get(input.topic.as_str()).copied());
         // The lost offset of an empty partition is never committed again, so it counts only until another one is.
         let has_own_offset = offsets.iter().any(GroupOffset::has_checkpoint);
+        // An offset that a tool has set may replace a lost one, unless its topic still has one of the processor's own.
+        let intact: BTreeSet<_> = offsets.iter().filter(|own| own.has_checkpoint()).map(|own| &own.topic).collect();
         let is_lost = |input: &InputOffset| {
             let own = by_partition.get(&(input.topic.as_str(), input.partition));
-            own.is_some_and(|own| !own.has_checkpoint()) && (input.offset > 0 || !has_own_offset)
+            own.is_some_and(|own| own.offset.is_none() || !intact.contains(&own.topic))
+                && (input.offset > 0 || !has_own_offset)
         };
         if !inputs().any(|input| is_lost(input) && !is_deleted(input)) {
             return Ok(Vec::new());
