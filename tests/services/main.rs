@@ -238,6 +238,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_topic_that_outgrows_the_old_one_is_copied_once_and_in_order(&admin::cluster()),
         at_least_once_ends_with_the_whole_new_topic_in_order,
         concurrent_handlers_start_over_in_an_empty_topic,
+        a_service_that_cannot_fetch_the_new_topic_exits,
         a_broker_with_stale_metadata_confirms_no_transaction,
         a_broker_with_stale_metadata_causes_no_record_to_be_read_again,
     }

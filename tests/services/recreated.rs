@@ -166,6 +166,25 @@ pub(crate) fn concurrent_handlers_start_over_in_an_empty_topic() {
     assert_eq!(consumer.stop().matches("handled new-").count(), 30);
 }
 
+/// The fault stands in for the leader epoch of the deleted partition, which the client retains.
+pub(crate) fn a_service_that_cannot_fetch_the_new_topic_exits() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    write(&cluster, "old", 2);
+    let reader = Service::start("reader", &cluster, &[]);
+    admin::wait_caught_up(&cluster, "readers", "orders");
+    let error = "UNKNOWN_LEADER_EPOCH".to_owned();
+    let failing = Fault::Requests(RequestFault::api("Fetch", FaultEffect::Fail { error }));
+    cluster.inject(failing.clone()).expect("a fault can be injected");
+    recreate(&cluster, 1);
+    write(&cluster, "new", 5);
+    expect_stop(reader, "the client may have its old leader epoch", "restart the service");
+    cluster.lift(&failing).expect("the fault is active");
+    let reader = Service::start("reader", &cluster, &[]);
+    reader.wait_for("handled new-", 5);
+    reader.stop();
+}
+
 /// The transactional clients ask the first broker for topic ids unless they name another, and it misses each recreation.
 pub(crate) fn a_broker_with_stale_metadata_confirms_no_transaction() {
     let cluster = three_brokers();
