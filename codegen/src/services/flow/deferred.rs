@@ -9,20 +9,34 @@ use quote::quote;
 use topology::ir::{Aggregate, Function, Operation, Outcome, Sink, StageId, Then};
 
 use super::Flow;
+use super::partial_aggregate::functions;
 
 impl Flow<'_> {
     /// Whether an aggregation emits its updates with `Output::defer`.
     pub(super) fn defers_updates(&self, index: usize) -> bool {
         // Any other policy continues without a record whose update fails, so each update has to be tried.
+        self.stops_on_error() && self.has_readers(index) && self.hides_intermediate_results(index)
+    }
+
+    /// Whether every failed record stops the service.
+    pub(super) fn stops_on_error(&self) -> bool {
         let on_error = self.service.reading().map(|reading| &reading.on_error);
-        let stops = on_error.is_some_and(|on_error| on_error.then == Then::Stop && on_error.retry_topics.is_empty());
-        stops && self.has_readers(index) && self.hides_intermediate_results(index)
+        on_error.is_some_and(|on_error| on_error.then == Then::Stop && on_error.retry_topics.is_empty())
+    }
+
+    /// The stages that have `stage` as an input, even if they have no effect or only look it up.
+    pub(super) fn declared_readers(&self, stage: usize) -> impl Iterator<Item = usize> {
+        let reads = move |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
+        (0..self.processor.flow.len()).filter(reads)
     }
 
     /// Whether a stage is an aggregation of which only the last result of each key has an effect.
     fn hides_intermediate_results(&self, index: usize) -> bool {
         let can_delete = self.is_empty_group(index).is_some() || self.has_rows(index).is_some();
-        matches!(self.processor.flow[index].operation, Operation::Aggregate(Aggregate { window: None, .. }))
+        let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return false };
+        aggregate.window.is_none()
+            // The output of a batch must fit in memory, and lists can be much larger than the changes of their state.
+            && functions(aggregate).all(|function| function != Function::Collect)
             // Where a result is out of range or its deletion is dropped, a sink retains the previous result.
             && self.stored_range(index).is_none()
             && (!can_delete || self.emits_changes(index))
@@ -30,8 +44,7 @@ impl Flow<'_> {
     }
 
     fn readers_need_only_last_row(&self, stage: usize, can_delete: bool) -> bool {
-        let reads = |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
-        (0..self.processor.flow.len()).filter(reads).all(|reader| {
+        self.declared_readers(stage).all(|reader| {
             let retracts = self.consumes_retractions(reader);
             let is_deleted = self.properties[stage].tombstones && self.retractions.stores_deletions(StageId(reader));
             let needs_only_last_row = match &self.processor.flow[reader].operation {

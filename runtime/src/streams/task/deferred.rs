@@ -40,6 +40,7 @@ impl StreamTask {
                 }
             }));
         }
+        output.publish_counts();
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Adding and retracting change only the accumulator. After each record, the store calls [`Collection::settle`], which
 //! moves those changes to the element store. The accumulator thus stays small, which bounds the cost of rollback copies
-//! and changelog writes. Spilling depends on the content and not on commits, so a replay produces the same bytes.
+//! and changelog writes. Spilling does not depend on commits, so a replay of the same sequence of records produces the same bytes.
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
