@@ -185,22 +185,31 @@ consumers: { reader: { topics: [totals] } }
 
 #[test]
 fn partial_aggregation_is_used_only_where_it_is_unobservable() {
+    let flow = |manifest: &str| {
+        let flow = super::files(&load(manifest)).into_iter().find(|file| file.path == "generated/adder/src/flow.rs");
+        flow.expect("it has a flow").text
+    };
     let pre_aggregates = |old: &str, new: &str| {
         assert!(ADDER.contains(old), "{old}");
-        let files = super::files(&load(&ADDER.replace(old, new)));
-        let flow = files.iter().find(|file| file.path == "generated/adder/src/flow.rs").expect("it has a flow");
-        flow.text.contains(".combine(")
+        flow(&ADDER.replace(old, new)).contains(".combine(")
     };
     for function in
         ["sum(event * 2)", "count(filter = event > 1)", "count_distinct(event)", "min(event)", "last(event)"]
     {
         assert!(pre_aggregates("sum(event)", &format!("'{function}'")), "{function}");
     }
-    assert!(pre_aggregates("aggregate:", "window: { tumbling: 1m }, aggregate:"));
+    assert!(pre_aggregates("aggregate:", "window: { tumbling: 1m, emit: final }, aggregate:"));
+    let eager = ADDER.replace("aggregate:", "window: { tumbling: 1m }, aggregate:");
+    assert!(!flow(&eager).contains(".combine("));
+    assert!(flow(&eager.replace("totals:   {", "totals: { cleanup: compact,")).contains(".combine("));
+    // A flow that gains a `late` stage writes whole records, and merges the partial aggregates in flight.
+    let late = "      too-late: { late: total }\n      late-out: { from: too-late, sink: raw }\nconsumers:";
+    let late = flow(&eager.replace("1m }", "1m, emit: final }").replace("consumers:", late));
+    assert!(!late.contains(".combine(") && late.contains("Subtotal::Of(partial)"), "{late}");
     for (old, new) in [
         ("then: stop", "then: skip"),
         ("then: stop", "retry_topics: [1m]"),
-        ("aggregate: sum(event)", "window: { tumbling: 1m }, aggregate: last(event)"),
+        ("aggregate: sum(event)", "window: { tumbling: 1m, emit: final }, aggregate: last(event)"),
         ("aggregate:", "window: { session: 1m, emit: final }, aggregate:"),
         ("into: long, map: event / 1000", "filter: event > 1000"),
         ("from: thousand, sink: totals", "from: thousand, sink: totals }\n      more: { from: by-unit, sink: totals"),

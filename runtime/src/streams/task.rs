@@ -19,6 +19,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use super::checkpoint::TaskCheckpoint;
 use super::checkpoint::placement::{Placement, moved_state};
 use super::erased::{AnyState, AnyTick, StateType};
+use super::operator::partial_aggregate::{is_total, unmergeable};
 use super::query::dispatch::PendingQuery;
 use super::resources::StreamResources;
 use super::state::changelog::Changelogs;
@@ -35,6 +36,7 @@ use crate::engine::pack::ConsumedPack;
 use crate::engine::queue::Records;
 use crate::engine::{Failure, RawRecord, Task};
 use crate::record::error::{HandlerError, SendError};
+use crate::record::partial_aggregate::is_subtotal;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;
 use crate::service::metrics::Metrics;
@@ -214,6 +216,13 @@ impl Task for StreamTask {
         {
             // `on_error` applies to one record, and would lose all those of the pack.
             return Err(Failure::Handler(HandlerError::fatal(format!("it is {error}"))));
+        }
+        // Such a partial aggregate has its functions in the order of the changelog, and its fingerprint may not show that.
+        if is_total(raw.value)
+            && task_state.stores.has_reordered_functions()
+            && is_subtotal(self.topic(raw.input), raw.value)
+        {
+            return Err(Failure::Handler(unmergeable()));
         }
         if task_state.output.enrichment.needs_calls() {
             Box::pin(task_state.output.enrichment.wait(raw, self.input(raw).schemas())).await?;

@@ -9,15 +9,15 @@
 use codec::state_identity::{AccumulatorField, DependencyKind};
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
-use syn::Expr;
 use topology::ir::{
-    Aggregate, Emit, FlowRole, Function, Gives, Lateness, Operation, Outcome, Payload, Sink, StageId, Then, WindowShape,
+    Aggregate, Emit, FlowRole, Function, Gives, Lateness, Operation, Outcome, Payload, Sink, StageId, WindowShape,
 };
 
 use super::Flow;
 use super::fingerprint::hash;
 use super::state::milliseconds;
 use crate::services::aggregate::AggregateResult;
+use crate::services::syntax::{bare_name, is_field_path};
 
 /// What a stage writes to its repartition topic, if not every record.
 enum Combining {
@@ -48,26 +48,31 @@ impl Flow<'_> {
     /// The aggregations that can merge partial aggregates from a stage's repartition topic.
     fn partial_readers(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
         let can_merge = |(index, aggregate): &(usize, &Aggregate)| {
-            let needs_late_records = !self.properties[*index].side_outputs.is_empty()
-                || aggregate.window.as_ref().is_some_and(|window| window.late.value != Lateness::Drop);
             !self.emits_changes(stage)
                 && !self.consumes_retractions(*index)
-                && !needs_late_records
                 && self.results(*index, aggregate).iter().all(is_mergeable)
         };
         self.repartitioned_aggregations(stage).into_iter().filter(can_merge).collect()
     }
 
+    /// Whether an aggregation forwards or dead-letters its late records, which a partial aggregate does not contain.
+    fn needs_late_records(&self, index: usize, aggregate: &Aggregate) -> bool {
+        !self.properties[index].side_outputs.is_empty()
+            || aggregate.window.as_ref().is_some_and(|window| window.late.value != Lateness::Drop)
+    }
+
     /// The aggregation for which a stage combines its records, and how.
     fn combining(&self, stage: usize) -> Option<(usize, &Aggregate, Combining)> {
         let [(index, aggregate)] = self.repartitioned_aggregations(stage)[..] else { return None };
-        let (properties, on_error) = (&self.properties[stage], &self.service.reading()?.on_error);
+        let properties = &self.properties[stage];
+        let reads_headers = self.processor.flow[index].expressions().iter().any(|(it, _)| it.text.contains("header"));
+        let needs_record = reads_headers
+            || self.contexts[index].has_window
+            || properties.tombstones
+            || self.needs_late_records(index, aggregate);
         // A failure must stop the service: a partial aggregate cannot be skipped or dead-lettered like one of its records, and
         // an instance of an earlier release cannot decode it.
-        let stops = on_error.then == Then::Stop && on_error.retry_topics.is_empty();
-        let reads_headers = self.processor.flow[index].expressions().iter().any(|(it, _)| it.text.contains("header"));
-        let needs_record = reads_headers || self.contexts[index].has_window || properties.tombstones;
-        if properties.repartitioned.len() > 1 || !stops || needs_record || self.emits_changes(stage) {
+        if properties.repartitioned.len() > 1 || !self.stops_on_error() || needs_record || self.emits_changes(stage) {
             return None;
         }
         let grouping = self.grouping(stage, index, aggregate);
@@ -108,11 +113,15 @@ impl Flow<'_> {
 
     /// Whether downstream stages observe only the last value, when a stage emits several values for a key and window at once.
     fn only_last_value_is_observed(&self, stage: usize, has_windows: bool) -> bool {
-        let reads = |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
-        (0..self.processor.flow.len()).filter(reads).all(|reader| match self.processor.flow[reader].operation {
+        self.declared_readers(stage).all(|reader| match &self.processor.flow[reader].operation {
             // A dynamically chosen topic or partition can depend on a skipped intermediate value.
-            Operation::Sink(Sink { choice: None, partition: None, .. }) => {
-                has_windows || self.processor.writes_updates(StageId(reader))
+            Operation::Sink(Sink { topics, choice: None, partition: None, .. }) => {
+                if has_windows {
+                    // A sink gets every result of a window, and only the consumers of a compacted topic cannot rely on that.
+                    topics.iter().all(|topic| self.names.topology[topic.value].tombstones)
+                } else {
+                    self.processor.writes_updates(StageId(reader))
+                }
             }
             Operation::Map { .. } => self.only_last_value_is_observed(reader, has_windows),
             _ => false,
@@ -193,7 +202,15 @@ impl Flow<'_> {
                     _ => quote!(kept.#name.merge(partial.functions.#name.clone());),
                 })
             });
-            let late = quote!(for _ in 0..partial.records { output.late(#stage_name); });
+            let late = if self.needs_late_records(index, aggregate) {
+                let reason = format!(
+                    "it is too late for stage `{stage_name}`, and was written by a flow that dropped late records. Run \
+                     that flow with TOPOLOGY_REPARTITION_FORMAT=plain until this topic has no lag, and then deploy the edit"
+                );
+                quote!(return Err(HandlerError::fatal(#reason));)
+            } else {
+                quote!(for _ in 0..partial.records { output.late(#stage_name); })
+            };
             let (_, merge) = self.aggregation_body((index, 0), aggregate, &quote!(|kept| { #(#merges)* }), Some(&late));
             let (merge, name) = (self.with_count(index, &merge), self.state.partial(index));
             let body = quote! {
@@ -278,7 +295,7 @@ impl Flow<'_> {
     }
 }
 
-fn functions(aggregate: &Aggregate) -> impl Iterator<Item = Function> {
+pub(super) fn functions(aggregate: &Aggregate) -> impl Iterator<Item = Function> {
     aggregate.results.iter().filter_map(|(_, outcome)| match outcome {
         Outcome::Function { function, .. } => Some(*function),
         Outcome::Shared(_) => None,
@@ -305,17 +322,9 @@ fn is_mergeable(result: &AggregateResult<'_>) -> bool {
 fn takes_last_record(result: &AggregateResult<'_>) -> bool {
     match result.outcome {
         Outcome::Function { function: Function::Last, filter: None, argument: Some(argument), .. } => {
-            !result.skips_nulls() && argument.parse().is_ok_and(|argument| is_plain(&argument))
+            !result.skips_nulls() && argument.parse().is_ok_and(|it| bare_name(&it).is_some() || is_field_path(&it))
         }
         Outcome::Function { .. } => false,
         Outcome::Shared(_) => true,
-    }
-}
-
-fn is_plain(expression: &Expr) -> bool {
-    match expression {
-        Expr::Path(_) => true,
-        Expr::Field(field) => is_plain(&field.base),
-        _ => false,
     }
 }

@@ -197,6 +197,12 @@ pub(crate) fn write_total<T: Total>(total: &T, out: &mut Vec<u8>) {
     total.encode(out);
 }
 
+/// Whether a value starts like a partial aggregate of version 1, which identifies functions of one type only by their positions.
+#[inline]
+pub(crate) fn is_total(value: Option<&[u8]>) -> bool {
+    value.and_then(|value| value.strip_prefix(&MARK)).is_some_and(|rest| rest.starts_with(&[1]))
+}
+
 /// Decodes a partial aggregate of version 1; `None` if the bytes are not one with the fingerprint of `T`.
 pub(crate) fn read_total<T: Total>(bytes: &[u8]) -> Option<T> {
     let mut cursor = read_head(1, T::FORM, bytes)?;
@@ -264,8 +270,9 @@ fn read_head(version: u8, id: u32, bytes: &[u8]) -> Option<Cursor<'_>> {
 /// The failure of a partial aggregate that no stage can merge. It stops the service, whatever its `on_error`.
 pub(crate) fn unmergeable() -> HandlerError {
     HandlerError::fatal(
-        "no stage can merge it, because it was written for other aggregate functions, windows or late records. Run the \
-         flow that wrote it with TOPOLOGY_REPARTITION_FORMAT=plain until this topic has no lag, and then deploy the edit",
+        "no stage can merge it, because it was written for other aggregate functions, another order of them, or other \
+         windows. Run the flow that wrote it with TOPOLOGY_REPARTITION_FORMAT=plain until this topic has no lag, and \
+         then deploy the edit. If all sinks are compacted, `topology replay` also recovers",
     )
 }
 

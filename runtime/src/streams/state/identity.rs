@@ -224,6 +224,11 @@ impl Checkpointed {
         self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.recorded.is_none())
     }
 
+    /// Whether the manifest lists the functions of an aggregation in another order than its changelog.
+    pub(crate) fn has_reordered_functions(&self) -> bool {
+        self.identities.iter().flatten().any(|one| !one.order.is_empty())
+    }
+
     /// Whether later records of a changelog show that its earlier values were read incorrectly.
     pub(crate) fn is_misread(&self, changelog: &str) -> bool {
         self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.order != one.recorded_order)

@@ -178,6 +178,7 @@ fn functions_are_found_by_their_ids() {
     let partial = read::<Functions<1>>(VERSION_2).expect("it has the same functions");
     assert_eq!((partial.records, partial.functions.sum.value()), (3, 5));
     assert!(read::<Functions<2>>(VERSION_2).is_none());
+    assert!(!is_total(Some(VERSION_2)) && is_total(Some(b"\xffsum\x01\0\0\0\x01\x04")));
     assert!((0..VERSION_2.len()).all(|length| read::<Functions<0>>(&VERSION_2[..length]).is_none()));
 }
 

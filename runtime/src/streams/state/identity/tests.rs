@@ -106,6 +106,7 @@ fn reordered_functions_retain_their_values_and_write_the_same_changelog() {
     run::<false>(&mut first, 0..0, &mut log);
     assert_eq!(run::<false>(&mut first, 0..400, &mut log), [4000, 400, 200, 400]);
     let (mut reversed, mut unedited) = (restored(empty::<true>(), &log), log.clone());
+    assert!(reversed.has_reordered_functions() && !restored(empty::<false>(), &log).has_reordered_functions());
     assert_eq!(run::<true>(&mut reversed, 200..600, &mut log), [8000, 600, 300, 800]);
     run::<false>(&mut first, 200..600, &mut unedited);
     let values =
