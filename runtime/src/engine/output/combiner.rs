@@ -16,7 +16,7 @@ use crate::client::producer::{AckTracker, Producer};
 use crate::librdkafka::{Header, Outgoing};
 use crate::record::error::SendError;
 
-/// The memory from which the held records are written, although their batch is still open.
+/// The held records are written, although their batch is still open, once their entries or their encoded values take this much memory.
 const MAX_MEMORY: usize = 8 << 20;
 /// The number of records from which a map shows whether their keys repeat.
 const SAMPLE: usize = 2000;
@@ -152,7 +152,7 @@ impl Combiner {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.entries.len() * self.entry_size + self.bytes.len() + self.sizes > MAX_MEMORY
+        (self.entries.len() * self.entry_size + self.bytes.len()).max(self.sizes) > MAX_MEMORY
     }
 
     /// Holds the next staged record, whose window ends at `window_end`. Returns whether it was combined with an earlier
@@ -165,7 +165,6 @@ impl Combiner {
         self.values.absorb(found);
         let index = found.unwrap_or_else(|| self.insert((hash, key, window_end), is_alone));
         self.scratch.clear();
-        encode::bytes(if self.replaces { value } else { &[] }, &mut self.scratch);
         for (name, value) in record.headers {
             encode::boolean(true, &mut self.scratch);
             encode::bytes(name, &mut self.scratch);
@@ -173,11 +172,14 @@ impl Combiner {
             encode::bytes(value.unwrap_or_default(), &mut self.scratch);
         }
         encode::boolean(false, &mut self.scratch);
-        let entry = &mut self.entries[index];
-        if let Some(space) = self.bytes[entry.last.clone()].get_mut(..self.scratch.len()) {
-            space.copy_from_slice(&self.scratch);
+        let (entry, held) = (&mut self.entries[index], if self.replaces { value } else { &[] });
+        encode::index(held.len(), &mut self.scratch);
+        if let Some(space) = self.bytes[entry.last.clone()].get_mut(..self.scratch.len() + held.len()) {
+            let (for_headers, for_value) = space.split_at_mut(self.scratch.len());
+            for_headers.copy_from_slice(&self.scratch);
+            for_value.copy_from_slice(held);
         } else {
-            entry.last = append(&mut self.bytes, &self.scratch);
+            entry.last = append(&mut self.bytes, &self.scratch).start..append(&mut self.bytes, held).end;
         }
         (entry.timestamp, entry.sequence) = (entry.timestamp.max(record.timestamp), self.records);
         (entry.size, self.sizes, self.records) = (entry.size + size, self.sizes + size, self.records + 1);
@@ -253,13 +255,12 @@ impl Combiner {
 /// Reads the headers of an entry, and returns the value that it holds as bytes.
 fn read_last<'b>(bytes: &'b [u8], headers: &mut Vec<Header<'b>>) -> Option<&'b [u8]> {
     let mut cursor = Cursor::new(bytes);
-    let value = cursor.byte_slice().ok()?;
     headers.clear();
     while cursor.boolean().ok()? {
         let (name, has_value) = (cursor.byte_slice().ok()?, cursor.boolean().ok()?);
         headers.push((name, has_value.then_some(cursor.byte_slice().ok()?)));
     }
-    Some(value)
+    cursor.byte_slice().ok()
 }
 
 fn append(bytes: &mut Vec<u8>, more: &[u8]) -> Range<usize> {

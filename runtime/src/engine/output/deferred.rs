@@ -100,7 +100,8 @@ impl DeferredUpdates {
 
     /// Takes the confirmed updates, in the order in which they are emitted.
     pub(crate) fn take(&mut self) -> Vec<DeferredUpdate> {
-        let mut updates = std::mem::take(&mut self.updates);
+        let next = Vec::with_capacity(self.updates.len());
+        let mut updates = std::mem::replace(&mut self.updates, next);
         self.by_name.clear();
         self.names.clear();
         self.pending.clear();

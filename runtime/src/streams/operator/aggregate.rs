@@ -262,6 +262,7 @@ ends! {
     Last >=;
 }
 
+#[inline]
 fn hash(value: impl Hash) -> u64 {
     let mut hasher = Fnv::default();
     value.hash(&mut hasher);
@@ -318,18 +319,21 @@ impl<T: Clone> Fold<T> {
 pub(crate) struct Fnv(u64);
 
 impl Default for Fnv {
+    #[inline]
     fn default() -> Self {
         Self(0xcbf2_9ce4_8422_2325)
     }
 }
 
 impl Hasher for Fnv {
+    #[inline]
     fn finish(&self) -> u64 {
         // Without this mixing, the last bytes of the input would affect only the low half of the hash.
         let hash = (self.0 ^ (self.0 >> 32)).wrapping_mul(0xd6e8_feb8_6659_fd93);
         hash ^ (hash >> 32)
     }
 
+    #[inline]
     fn write(&mut self, bytes: &[u8]) {
         self.0 = bytes.iter().fold(self.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3));
     }

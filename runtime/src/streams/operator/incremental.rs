@@ -23,7 +23,7 @@ use crate::streams::state::disk::Disk;
 use crate::streams::state::elements::ElementStore;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, Store, Visitor};
-use spiller::{Spiller, each, loaded, remove_elements};
+use spiller::{Spiller, each, has_list, loaded, remove_elements};
 
 /// Wraps a store of accumulators, and spills their large collections. It dereferences to the wrapped store.
 #[derive(Debug)]
@@ -128,7 +128,10 @@ impl<K: Key, V: Stored> Incremental<Table<K, V>> {
     /// See [`Table::row`].
     pub fn row(&mut self, key: &K::Borrowed) -> Option<(&V, i64)> {
         let (value, time) = self.store.row(key)?;
-        let Spiller { elements, current, key: buffer, .. } = &mut self.spiller;
+        let Spiller { elements, current, key: buffer, has_lists, .. } = &mut self.spiller;
+        if !*has_lists.get_or_insert_with(has_list::<V>) {
+            return Some((value, time));
+        }
         Some((current.insert(loaded(value.clone(), written::<K>(buffer, key), elements)), time))
     }
 

@@ -110,15 +110,14 @@ impl Output {
         (stage, grouping): (usize, Grouping),
         add: impl FnOnce(&mut P, i64),
     ) -> Result<(), HandlerError> {
-        let (time, mut functions) = (self.time(), P::default());
+        // The accumulators are filled in place, because each move would copy hundreds of bytes.
+        let (time, mut partial) = (self.time(), Subtotal::Of(Partial { records: 1, functions: P::default() }));
+        let Subtotal::Of(Partial { functions, .. }) = &mut partial else { unreachable!("it was just created") };
         // Kafka replaces a timestamp of 0. A record whose argument panics must fail in the aggregation, as a plain record does.
-        if self.writes_plain_records()
-            || time <= 0
-            || catch_unwind(AssertUnwindSafe(|| add(&mut functions, time))).is_err()
+        if self.writes_plain_records() || time <= 0 || catch_unwind(AssertUnwindSafe(|| add(functions, time))).is_err()
         {
             return self.send(topic, key, value);
         }
-        let partial = Subtotal::Of(Partial { records: 1, functions });
         self.stage(&topic.with_partials::<P>(), key, &partial)?;
         if self.unstage_if_large() {
             return self.send(topic, key, value);
@@ -222,7 +221,12 @@ impl<P: PartialFunctions> Combinable for Partial<P> {
     fn write(&self, out: &mut Vec<u8>) {
         write_head(2, P::STAGE, out);
         i64::try_from(P::FUNCTIONS.len()).unwrap_or_default().encode(out);
-        P::FUNCTIONS.iter().for_each(|ids| out.extend_from_slice(&ids[0].to_be_bytes()));
+        // Without a check of the capacity for each id, this compiles to the copy of a constant.
+        let start = out.len();
+        out.resize(start + size_of::<u32>() * P::FUNCTIONS.len(), 0);
+        for (bytes, ids) in out[start..].as_chunks_mut().0.iter_mut().zip(P::FUNCTIONS) {
+            *bytes = ids[0].to_be_bytes();
+        }
         self.records.encode(out);
         self.functions.encode(out);
     }

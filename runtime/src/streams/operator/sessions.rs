@@ -63,6 +63,8 @@ pub struct Sessions<K, V> {
     store: TimeIndexedStore<i64, V>,
     /// The sessions that were merged into another session, in descending order of time.
     merged: Vec<Window>,
+    /// A reusable buffer for the first and last times of the sessions that a record is near.
+    near: Vec<(i64, i64)>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -71,7 +73,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, gap: SessionWindows) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |_, last| last);
-        Self { gap, store, merged: Vec::new(), key: Vec::new(), keys: PhantomData }
+        Self { gap, store, merged: Vec::new(), near: Vec::new(), key: Vec::new(), keys: PhantomData }
     }
 
     pub(super) fn fingerprint(&self) -> StateFingerprint {
@@ -85,11 +87,19 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         self.store.pass(time);
         let (gap, open) = (self.gap.gap, self.open());
         let key = written::<K>(&mut self.key, key);
-        // Sessions do not overlap, so of those that start before `time - gap`, only the last can be within the gap.
-        let earliest = self.store.last(key, i64::MIN..=time.saturating_sub(gap)).map(|(first, ..)| first);
-        let near = self.store.range(key, earliest.unwrap_or(time.saturating_sub(gap))..=time.saturating_add(gap)).rev();
-        let near = near.take_while(|(.., last)| *last >= open && *last >= time.saturating_sub(gap));
-        let near: Vec<(i64, i64)> = near.map(|(first, _, last)| (first, last)).collect();
+        // Sessions do not overlap, so of those that start before `from`, only the last can be within the gap. On disk, the others
+        // must not be loaded.
+        let from = time.saturating_sub(gap);
+        let earliest = if self.store.is_on_disk() {
+            self.store.last(key, i64::MIN..=from).map_or(from, |(first, ..)| first)
+        } else {
+            i64::MIN
+        };
+        let sessions = self.store.range(key, earliest..=time.saturating_add(gap)).rev();
+        self.near.clear();
+        self.near
+            .extend(sessions.map(|(first, _, last)| (first, last)).take_while(|(_, last)| *last >= open.max(from)));
+        let near = self.near.as_slice();
         let first = near.last().map_or(time, |(first, _)| time.min(*first));
         let last = near.first().map_or(time, |(_, last)| time.max(*last));
         if last < open {

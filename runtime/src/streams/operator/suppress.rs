@@ -134,12 +134,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
     /// Merges a change into the pending one. `since` maps the time of the first change to the start of the wait.
     fn combine(&mut self, key: &K::Borrowed, window: W, mut change: Change<V>, since: impl FnOnce(i64) -> i64) {
         self.store.pass(change.time);
-        let key = written::<K>(&mut self.key, key);
-        let mut first = change.time;
-        if let Some((SuppressedUpdate(pending), time)) = self.store.get(key, window) {
-            (change.old, first) = (pending.old.clone(), time);
-        }
-        self.store.replace(key, window, since(first), Some(SuppressedUpdate(change)));
+        self.store.replace_with(written::<K>(&mut self.key, key), window, |pending| {
+            let mut first = change.time;
+            if let Some((SuppressedUpdate(pending), time)) = pending {
+                (change.old, first) = (pending.old.clone(), time);
+            }
+            (SuppressedUpdate(change), since(first))
+        });
     }
 
     /// Advances the stream time without a record.

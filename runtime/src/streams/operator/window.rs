@@ -1,5 +1,7 @@
 //! Assigns records to time windows.
 
+use std::iter::successors;
+
 use topology_codec::TimestampMillis;
 
 use super::local_time::LocalTime;
@@ -33,10 +35,10 @@ pub struct TimeWindows {
 
 impl TimeWindows {
     /// The starts of the windows that contain a time, the earliest first. None starts before 1970.
+    #[inline]
     pub(crate) fn starts(self, time: i64) -> impl Iterator<Item = i64> + use<> {
         let first = (time - self.size + self.every).max(0) / self.every * self.every;
-        let step = usize::try_from(self.every).unwrap_or(usize::MAX);
-        (first..=time).step_by(step)
+        successors(Some(first), move |start| start.checked_add(self.every)).take_while(move |start| *start <= time)
     }
 }
 
@@ -59,20 +61,24 @@ impl WindowGrid {
     }
 
     /// The window that starts at a time.
+    #[inline]
     pub(super) fn starting(self, start: i64) -> Window {
         self.between(start, self.local_start(start))
     }
 
     /// The stream time at which a window closes.
+    #[inline]
     pub(super) fn close_time(self, window: Window) -> i64 {
         window.end.0.saturating_add(self.windows.grace)
     }
 
+    #[inline]
     fn local_start(self, start: i64) -> i64 {
         let local = self.local.of(start);
         if self.local.transitions.is_empty() { local } else { local - local % self.windows.every }
     }
 
+    #[inline]
     fn between(self, start: i64, local_start: i64) -> Window {
         let end = self.local.instant(local_start.saturating_add(self.windows.size));
         Window { start: TimestampMillis(start), end: TimestampMillis(end) }
@@ -83,6 +89,7 @@ impl WindowGrid {
 mod tests {
     use super::*;
 
+    #[inline]
     fn starts(size: i64, every: i64, time: i64) -> Vec<i64> {
         TimeWindows { size, every, grace: 0 }.starts(time).collect()
     }

@@ -4,6 +4,8 @@ use std::hash::BuildHasher as _;
 
 use hashbrown::{DefaultHashBuilder, HashTable};
 
+use super::small_key::SmallKey;
+
 /// The id of a key, valid while the key is referenced.
 pub(crate) type KeyId = u32;
 
@@ -18,7 +20,7 @@ pub(crate) struct KeyInterner {
 
 #[derive(Default)]
 struct InternedKey {
-    key: Box<[u8]>,
+    key: SmallKey,
     uses: u32,
 }
 

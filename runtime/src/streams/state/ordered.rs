@@ -54,6 +54,8 @@ impl<P: Copy + Ord, T> OrderedEntries<P, T> {
         let found = entries.binary_search_by_key(&sort_key, |(sort_key, _)| *sort_key);
         let (Ok(at) | Err(at)) = found;
         if found.is_err() {
+            // Most keys never get a second entry, and the first allocation would have room for four.
+            entries.reserve_exact(usize::from(entries.capacity() == 0));
             entries.insert(at, (sort_key, make()));
         }
         (&mut entries[at].1, found.is_err())

@@ -21,6 +21,7 @@ impl Default for SmallKey {
 }
 
 impl From<&[u8]> for SmallKey {
+    #[inline]
     fn from(key: &[u8]) -> Self {
         let mut bytes = [0; MAX_INLINE];
         match (bytes.get_mut(..key.len()), u8::try_from(key.len())) {
@@ -36,6 +37,7 @@ impl From<&[u8]> for SmallKey {
 impl Deref for SmallKey {
     type Target = [u8];
 
+    #[inline]
     fn deref(&self) -> &[u8] {
         match self {
             Self::Short { length, bytes } => &bytes[..usize::from(*length)],

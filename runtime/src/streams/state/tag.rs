@@ -9,12 +9,14 @@ use hashbrown::DefaultHashBuilder;
 pub(crate) struct Tags(DefaultHashBuilder);
 
 impl Tags {
+    #[inline]
     pub(crate) fn of(&self, key: &[u8]) -> u32 {
         u32::try_from(self.0.hash_one(key) >> 32).unwrap_or_default()
     }
 }
 
 /// Expands a tag to a hash. The hash table uses only the lowest and the highest bits.
+#[inline]
 pub(crate) fn hash(tag: u32) -> u64 {
     u64::from(tag) << 32 | u64::from(tag)
 }

@@ -120,6 +120,10 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.fingerprint
     }
 
+    pub(crate) fn is_on_disk(&self) -> bool {
+        self.backing.is_some()
+    }
+
     /// Observes the event time of a record. Returns the stream time.
     pub(crate) fn pass(&mut self, time: i64) -> i64 {
         self.clock.observe(time)
@@ -175,6 +179,22 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.before.push(UndoEntry { id, value: std::mem::replace(&mut entry.value, value), time: entry.time });
         entry.time = time;
         if has_value {
+            self.schedule((self.due)(id.1, time), id);
+        }
+    }
+
+    /// Replaces a value and its timestamp with those that `make` derives from the old ones. If the due time stays the same, the time
+    /// index is not written, so this suits only stores whose values leave that index when they are removed.
+    pub(crate) fn replace_with(&mut self, key: &[u8], sort_key: P, make: impl FnOnce(Option<(&V, i64)>) -> (V, i64)) {
+        self.fetch_one(key, sort_key);
+        let (id, entry) = entry(&mut self.entries, &mut self.interner, key, sort_key);
+        entry.mark_changed(id, &mut self.changed);
+        let (value, time) = make(entry.value.as_ref().map(|value| (value, entry.time)));
+        let is_scheduled = entry.value.is_some() && entry.time == time;
+        self.len += usize::from(entry.value.is_none());
+        self.before.push(UndoEntry { id, value: entry.value.replace(value), time: entry.time });
+        entry.time = time;
+        if !is_scheduled {
             self.schedule((self.due)(id.1, time), id);
         }
     }

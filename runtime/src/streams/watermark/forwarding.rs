@@ -85,7 +85,7 @@ impl Task for Forwarding {
             output.write(Some(raw), acks).await?;
         }
         output.count_drops(&self.source.resources.metrics);
-        tracker.commit(&mut AnyState::stateless());
+        tracker.commit_progress();
         Ok(())
     }
 }

@@ -315,17 +315,23 @@ impl Tracker {
     /// Commits the changes of all stores, and the progress, after the item in flight has succeeded.
     #[inline]
     pub(crate) fn commit(&mut self, state: &mut AnyState) {
-        if let Some((input, time)) = self.current {
-            self.inputs[input].time = self.inputs[input].time.max(time);
-        }
-        self.stages.iter_mut().for_each(|stage| stage.watermark = stage.next);
-        self.outputs.iter_mut().for_each(|output| output.stamp = output.next);
+        self.commit_progress();
         if self.pacer.is_limited() {
             self.pacer.end_step();
             self.settle(state, Pacer::commit);
         } else {
             self.settle(state, |_, store| store.keep());
         }
+    }
+
+    /// As [`commit`](Self::commit), for a task without stores.
+    #[inline]
+    pub(super) fn commit_progress(&mut self) {
+        if let Some((input, time)) = self.current {
+            self.inputs[input].time = self.inputs[input].time.max(time);
+        }
+        self.stages.iter_mut().for_each(|stage| stage.watermark = stage.next);
+        self.outputs.iter_mut().for_each(|output| output.stamp = output.next);
     }
 
     pub(crate) fn roll_back(&mut self, state: &mut AnyState) {

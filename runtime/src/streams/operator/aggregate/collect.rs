@@ -156,6 +156,10 @@ impl<T: Encode + Decode + Clone> Collection for Collect<T> {
         self.chunks.iter_mut().for_each(|chunks| chunks.origin = origin);
     }
 
+    fn is_list(&self) -> bool {
+        true
+    }
+
     fn is_partial(&self) -> bool {
         self.chunks.is_some()
     }

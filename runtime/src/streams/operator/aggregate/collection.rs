@@ -34,6 +34,12 @@ pub trait Collection {
     #[doc(hidden)]
     fn set_origin(&mut self, origin: i64);
 
+    /// Whether a collection of this type can be [partial](Self::is_partial).
+    #[doc(hidden)]
+    fn is_list(&self) -> bool {
+        false
+    }
+
     /// Whether the collection must be [loaded](Self::load) before its result can be read.
     #[doc(hidden)]
     fn is_partial(&self) -> bool {

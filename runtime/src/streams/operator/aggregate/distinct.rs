@@ -8,9 +8,9 @@ mod log;
 use std::hash::Hash;
 use std::mem::take;
 
-use topology_codec::{Cursor, Decode, DecodeError, Encode};
+use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
 
-use super::collection::{Collection, Owner, encoded, read_element, read_spilled, write_spilled};
+use super::collection::{Collection, Owner, read_element, read_spilled, write_spilled};
 use super::{Number, PartialDistinct, hash};
 use crate::record::nullable::Nullable;
 use crate::streams::state::elements::ElementStore;
@@ -44,7 +44,10 @@ struct HashTable {
 impl CountDistinct {
     /// Adds a value.
     pub fn add(&mut self, value: impl Hash) {
-        insert(&mut self.hashes, hash(value));
+        let hash = hash(value);
+        if let Err(position) = self.hashes.binary_search(&hash) {
+            self.hashes.insert(position, hash);
+        }
     }
 
     /// Adds a value unless it is null.
@@ -77,9 +80,12 @@ impl CountDistinct {
         if partial.is_nullable() {
             self.add_nullable(Nullable::Optional(None::<()>));
         }
-        self.hashes.extend(partial.hashes());
-        self.hashes.sort();
-        self.hashes.dedup();
+        if partial.len() > 0 {
+            self.hashes.reserve(partial.len());
+            partial.each(|hash| self.hashes.push(hash));
+            self.hashes.sort_unstable();
+            self.hashes.dedup();
+        }
     }
 
     /// Returns the largest table after a merge, and moves the hashes of the other tables into `hashes`.
@@ -112,13 +118,9 @@ impl CountDistinct {
 }
 
 /// The hash of null. It never spills, so that `add_nullable` can remove it.
+#[inline]
 fn null() -> u64 {
     hash(None::<()>)
-}
-
-/// Inserts into a sorted set. Returns whether the hash is new.
-fn insert(hashes: &mut Vec<u64>, hash: u64) -> bool {
-    hashes.binary_search(&hash).map_err(|position| hashes.insert(position, hash)).is_err()
 }
 
 impl Collection for CountDistinct {
@@ -129,12 +131,10 @@ impl Collection for CountDistinct {
         }
         let mut table = self.largest_table(owner, elements).unwrap_or(HashTable { origin, len: 0 });
         let (mut buckets, null) = (Buckets::new(owner.prefix(table.origin), elements), null());
-        self.hashes.retain(|hash| {
-            if *hash != null {
-                table.insert(*hash, &mut buckets);
-            }
-            *hash == null
-        });
+        let has_null = self.hashes.extract_if(.., |hash| *hash == null).count() > 0;
+        table.insert(&mut self.hashes, &mut buckets);
+        self.hashes.clear();
+        self.hashes.extend(has_null.then_some(null));
         // Room for one record's hash saves an allocation per record.
         self.hashes.shrink_to(4);
         self.table = Some(table);
@@ -154,13 +154,14 @@ impl Collection for CountDistinct {
 }
 
 impl HashTable {
-    fn insert(&mut self, hash: u64, buckets: &mut Buckets<'_>) {
-        let count = self.bucket_count();
-        if !buckets.insert(bucket_of(hash, count), hash) {
-            return;
+    /// Adds hashes, with one read and one write for all those of a bucket.
+    fn insert(&mut self, hashes: &mut [u64], buckets: &mut Buckets<'_>) {
+        let before = self.bucket_count();
+        hashes.sort_unstable_by_key(|hash| bucket_of(*hash, before));
+        for added in hashes.chunk_by(|one, other| bucket_of(*one, before) == bucket_of(*other, before)) {
+            self.len += buckets.insert(bucket_of(added[0], before), added);
         }
-        self.len += 1;
-        if self.bucket_count() > count {
+        for count in before..self.bucket_count() {
             // Split a bucket: the new bucket, number `count`, takes over the hashes that now map to it.
             let mut moved = Vec::new();
             buckets.change(bucket_of(count, count), |hashes| {
@@ -197,17 +198,20 @@ impl<'e> Buckets<'e> {
         Self { prefix_length: prefix.len(), name: prefix, elements }
     }
 
-    /// Adds a hash to a bucket, and returns whether it is new. Most hashes are known, so the search avoids decoding.
-    fn insert(&mut self, number: u64, hash: u64) -> bool {
+    /// Adds hashes to a bucket, and returns how many are new. Most hashes are known, so the search avoids decoding.
+    fn insert(&mut self, number: u64, added: &[u64]) -> u64 {
         self.select(number);
         let stored = self.elements.get(&self.name);
-        if stored.as_deref().is_some_and(|bucket| contains(bucket, hash)) {
-            return false;
+        if stored.as_deref().is_some_and(|bucket| added.iter().all(|hash| contains(bucket, *hash))) {
+            return 0;
         }
-        let (existed, mut hashes) = (stored.is_some(), stored.as_deref().map(read_element).unwrap_or_default());
-        insert(&mut hashes, hash);
-        self.elements.set(self.name.clone(), Some(encoded(&hashes)), existed);
-        true
+        let mut hashes: Vec<u64> = stored.as_deref().map(read_element).unwrap_or_default();
+        let (existed, before) = (stored.is_some(), hashes.len());
+        hashes.extend_from_slice(added);
+        hashes.sort();
+        hashes.dedup();
+        self.elements.set(self.name.clone(), Some(bucket(&hashes)), existed);
+        (hashes.len() - before) as u64
     }
 
     /// Applies `change` to a bucket, and stores the bucket if `change` returns true.
@@ -216,7 +220,7 @@ impl<'e> Buckets<'e> {
         let stored = self.elements.get(&self.name);
         let (existed, mut hashes) = (stored.is_some(), stored.as_deref().map(read_element).unwrap_or_default());
         if change(&mut hashes) {
-            self.elements.set(self.name.clone(), (!hashes.is_empty()).then(|| encoded(&hashes)), existed);
+            self.elements.set(self.name.clone(), (!hashes.is_empty()).then(|| bucket(&hashes)), existed);
         }
     }
 
@@ -224,6 +228,13 @@ impl<'e> Buckets<'e> {
         self.name.truncate(self.prefix_length);
         number.cast_signed().encode(&mut self.name);
     }
+}
+
+/// Encodes a bucket in one allocation.
+fn bucket(hashes: &[u64]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(size_of_val(hashes) + 4);
+    encode::array(hashes, &mut out, u64::encode);
+    out
 }
 
 /// Whether an encoded bucket contains a hash. A bucket is one Avro array block: a count, the items, and a zero byte.

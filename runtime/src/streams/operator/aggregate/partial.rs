@@ -2,17 +2,22 @@
 
 use std::hash::Hash;
 
-use hashbrown::HashTable;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::{Number, hash};
 use crate::record::nullable::Nullable;
 
+/// The size of the smallest table of hashes, which is one line of the CPU cache.
+const MIN_SLOTS: usize = 8;
+
 /// The hashes of the values of a `count_distinct`. One value needs no allocation.
 #[derive(Clone, Debug, Default)]
 pub struct PartialDistinct {
-    first: Option<u64>,
-    others: HashTable<u64>,
+    /// The number of hashes.
+    len: u32,
+    first: u64,
+    /// The other hashes, in a table with linear probing that is at most half full. A free slot holds `first`.
+    others: Box<[u64]>,
     /// Whether the argument is an `Option`.
     is_nullable: bool,
 }
@@ -36,40 +41,75 @@ impl PartialDistinct {
     #[inline]
     pub fn merge(&mut self, later: Self) {
         self.is_nullable |= later.is_nullable;
-        let Some(first) = later.first else { return };
-        self.insert(first);
-        if !later.others.is_empty() {
-            later.others.into_iter().for_each(|hash| self.insert(hash));
+        later.each(|hash| self.insert(hash));
+    }
+
+    /// Visits the hashes, in no particular order.
+    #[inline]
+    pub(super) fn each(&self, mut visit: impl FnMut(u64)) {
+        if self.len > 0 {
+            visit(self.first);
+        }
+        for hash in &self.others {
+            if *hash != self.first {
+                visit(*hash);
+            }
         }
     }
 
     #[inline]
-    pub(super) fn hashes(&self) -> impl Iterator<Item = u64> {
-        self.first.iter().chain(&self.others).copied()
+    pub(super) fn len(&self) -> usize {
+        self.len as usize
     }
 
+    #[inline]
     pub(super) fn is_nullable(&self) -> bool {
         self.is_nullable
     }
 
     #[inline]
     fn insert(&mut self, hash: u64) {
-        if *self.first.get_or_insert(hash) != hash {
-            self.others.entry(hash, |other| *other == hash, |other| *other).or_insert(hash);
+        if self.len == 0 {
+            (self.first, self.len) = (hash, 1);
+        } else if hash != self.first {
+            self.insert_other(hash);
         }
     }
+
+    fn insert_other(&mut self, hash: u64) {
+        self.reserve(self.len());
+        self.len += u32::from(place(hash, &mut self.others, self.first));
+    }
+
+    /// Makes room for this many hashes besides the first, which must be set.
+    #[inline]
+    fn reserve(&mut self, others: usize) {
+        if 2 * others > self.others.len() {
+            let mut larger = vec![self.first; (2 * others).next_power_of_two().max(MIN_SLOTS)].into_boxed_slice();
+            for hash in self.others.iter().filter(|hash| **hash != self.first) {
+                place(*hash, &mut larger, self.first);
+            }
+            self.others = larger;
+        }
+    }
+}
+
+/// Puts a hash into a table that has a free slot. Returns whether the hash is new.
+#[inline]
+fn place(hash: u64, slots: &mut [u64], free: u64) -> bool {
+    let mask = slots.len() - 1;
+    let mut slot = usize::try_from(hash & mask as u64).unwrap_or_default();
+    while slots[slot] != free && slots[slot] != hash {
+        slot = (slot + 1) & mask;
+    }
+    std::mem::replace(&mut slots[slot], hash) == free
 }
 
 impl Encode for PartialDistinct {
     #[inline]
     fn encode(&self, out: &mut Vec<u8>) {
-        let count = self.others.len() + usize::from(self.first.is_some());
-        (2 * i64::try_from(count).unwrap_or_default() + i64::from(self.is_nullable)).encode(out);
-        let Some(first) = self.first else { return };
-        first.encode(out);
-        if !self.others.is_empty() {
-            self.others.iter().for_each(|hash| hash.encode(out));
-        }
+        (2 * i64::from(self.len) + i64::from(self.is_nullable)).encode(out);
+        self.each(|hash| hash.encode(out));
     }
 }
 
@@ -78,10 +118,11 @@ impl Decode for PartialDistinct {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let head = cursor.long()?;
         let count = usize::try_from(head / 2).unwrap_or(usize::MAX);
-        let others = HashTable::with_capacity(count.min(cursor.rest().len() / size_of::<u64>()).saturating_sub(1));
-        let mut distinct = Self { first: None, others, is_nullable: head % 2 == 1 };
+        let others = count.min(cursor.rest().len() / size_of::<u64>()).saturating_sub(1);
+        let mut distinct = Self { is_nullable: head % 2 == 1, ..Self::default() };
         for _ in 0..count {
             distinct.insert(u64::decode(cursor)?);
+            distinct.reserve(others);
         }
         Ok(distinct)
     }

@@ -25,6 +25,7 @@ macro_rules! ranked_as {
     )*};
     (@each [$($name:ty),+] $value:ident $rank:expr) => {$(
         impl Rank for $name {
+            #[inline]
             fn write_rank(&self, out: &mut Vec<u8>) {
                 let $value = self;
                 $rank.write_rank(out);
@@ -47,11 +48,15 @@ ranked_as! {
 
 impl Rank for i128 {
     /// Writes a length byte, inverted for a negative number, and then the significant bytes.
+    #[inline]
     fn write_rank(&self, out: &mut Vec<u8>) {
-        let (bytes, sign) = (self.to_be_bytes(), if *self < 0 { u8::MAX } else { 0 });
-        let significant = &bytes[bytes.iter().take_while(|byte| **byte == sign).count()..];
-        out.push((0x80 + significant.len().to_le_bytes()[0]) ^ sign);
-        out.extend_from_slice(significant);
+        let (sign, magnitude) = if *self < 0 { (u8::MAX, !*self) } else { (0, *self) };
+        let length = 16 - magnitude.leading_zeros() / 8;
+        out.push((0x80 + length.to_le_bytes()[0]) ^ sign);
+        // Appending a fixed number of bytes and truncating is faster than a variable-length copy.
+        let end = out.len() + length as usize;
+        out.extend_from_slice(&self.unbounded_shl(8 * (16 - length)).to_be_bytes());
+        out.truncate(end);
     }
 }
 
@@ -107,16 +112,15 @@ macro_rules! tuples {
 
 tuples!((A 0, B 1)(A 0, B 1, C 2)(A 0, B 1, C 2, D 3));
 
-pub(super) fn bytes(rank: &impl Rank) -> Vec<u8> {
-    // This fits two numbers, and is no larger than the smallest allocation.
-    let mut out = Vec::with_capacity(24);
-    rank.write_rank(&mut out);
-    out
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn bytes(rank: &impl Rank) -> Vec<u8> {
+        let mut out = Vec::new();
+        rank.write_rank(&mut out);
+        out
+    }
 
     /// Checks the order of the encoded values, also reversed, and with a suffix that must not affect the order.
     #[track_caller]
@@ -132,6 +136,7 @@ mod tests {
         assert_ascending(&[i128::MIN, -65_537, -65_536, -257, -256, -255, -2, -1, 0, 1, 255, 256, 65_536, i128::MAX]);
         assert_ascending(&[f64::NEG_INFINITY, -1.5, -1e-320, 0.0, 1e-320, 2.0, f64::INFINITY, -f64::NAN]);
         assert_ascending(&["", "\0", "\0\0", "\0a", "\u{1}", "a", "a\0", "aa", "b", "é"]);
+        assert_eq!([0, -1, 258, -256].map(|number| bytes(&number)), [&[0x80][..], &[0x7f], &[0x82, 1, 2], &[0x7e, 0]]);
         assert_eq!((bytes(&-0.0), bytes(&7_i32)), (bytes(&0.0), bytes(&7_u64)));
     }
 }

@@ -20,6 +20,8 @@ pub struct Spiller<V> {
     fingerprint: u32,
     /// Whether an update loads the spilled lists of the accumulator that it returns.
     pub(super) is_eager: bool,
+    /// Whether the accumulators have lists, without which a read needs no copy; `None` until the first read.
+    pub(super) has_lists: Option<bool>,
     /// Copies of the accumulator that was last returned, and of the accumulator that it replaced, with their lists
     /// loaded. `None` for an accumulator without spilled lists.
     pub(super) current: Option<V>,
@@ -36,7 +38,18 @@ impl<V: Accumulator> Spiller<V> {
     pub(super) fn new(fingerprint: u32) -> Self {
         let (elements, key, swept) = (ElementStore::default(), Vec::new(), (i64::MIN, Vec::new()));
         let logs = DistinctLogs::default();
-        Self { elements, logs, fingerprint, is_eager: true, current: None, previous: None, time: i64::MIN, swept, key }
+        Self {
+            elements,
+            logs,
+            fingerprint,
+            is_eager: true,
+            has_lists: None,
+            current: None,
+            previous: None,
+            time: i64::MIN,
+            swept,
+            key,
+        }
     }
 
     /// Moves the sweep position back to a window that may get new elements.
@@ -107,6 +120,12 @@ fn is_partial(value: &mut impl Accumulator) -> bool {
     let mut is_partial = false;
     value.collections(&mut |collection| is_partial |= collection.is_partial());
     is_partial
+}
+
+pub(super) fn has_list<V: Accumulator + Default>() -> bool {
+    let mut has_list = false;
+    V::default().collections(&mut |collection| has_list |= collection.is_list());
+    has_list
 }
 
 pub(super) fn loaded<V: Accumulator>(mut value: V, key: &[u8], elements: &ElementStore) -> V {

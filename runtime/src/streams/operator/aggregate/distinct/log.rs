@@ -20,6 +20,8 @@ const MAX_INLINE: usize = 64;
 const CHUNK_ENTRIES: usize = 32;
 /// The length of a bounded log, for each of its functions. Scanning that many chunks costs about as much as rewriting one bucket.
 const MAX_CHUNKS: i64 = 8;
+/// Up to this many chunks are read one by one. On disk, a scan costs more, because it seeks in every file.
+const MAX_LOOKUPS: i64 = 6;
 const MAX_FUNCTIONS: usize = u16::BITS as usize;
 
 /// Whether the accumulators of a store log their distinct values.
@@ -157,7 +159,7 @@ impl Log {
                 None => {}
             }
             if self.tail.len() >= CHUNK_ENTRIES {
-                elements.set([prefix, &self.chunks.to_be_bytes()].concat(), Some(encoded(&self.tail)), false);
+                elements.set(chunk_name(prefix, self.chunks), Some(encoded(&self.tail)), false);
                 self.tail.drain(..).for_each(|entry| index.add(entry.hash, entry.bits));
                 self.chunks += 1;
             }
@@ -172,9 +174,14 @@ impl Log {
     fn index(&self, prefix: &[u8], elements: &mut ElementStore) -> HashIndex {
         elements.take_index(prefix).unwrap_or_else(|| {
             let mut index = HashIndex::new(prefix, usize::try_from(self.chunks).unwrap_or_default() * CHUNK_ENTRIES);
-            if self.chunks > 0 {
-                let entries = elements.scan(prefix, prefix).flat_map(|(_, chunk)| read_element::<Vec<Entry>>(&chunk));
-                entries.for_each(|entry| index.add(entry.hash, entry.bits));
+            let mut add = |chunk: &[u8]| {
+                read_element::<Vec<Entry>>(chunk).into_iter().for_each(|entry| index.add(entry.hash, entry.bits));
+            };
+            if self.chunks > MAX_LOOKUPS {
+                elements.scan(prefix, prefix).for_each(|(_, chunk)| add(&chunk));
+            } else {
+                let chunks = (0..self.chunks).filter_map(|number| elements.get(&chunk_name(prefix, number)));
+                chunks.for_each(|chunk| add(&chunk));
             }
             index
         })
@@ -193,13 +200,19 @@ impl Log {
     }
 }
 
+fn chunk_name(prefix: &[u8], number: i64) -> Vec<u8> {
+    [prefix, &number.to_be_bytes()].concat()
+}
+
 impl Encode for Entry {
+    #[inline]
     fn encode(&self, out: &mut Vec<u8>) {
         (self.hash, i32::from(self.bits.cast_signed())).encode(out);
     }
 }
 
 impl Decode for Entry {
+    #[inline]
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let (hash, bits) = <(u64, i32)>::decode(cursor)?;
         let [low, high, ..] = bits.to_le_bytes();
