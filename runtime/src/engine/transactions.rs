@@ -29,6 +29,7 @@ mod writers;
 pub(crate) use pending::ProcessedOffset;
 
 use std::fmt;
+use std::sync::atomic::AtomicUsize;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread;
@@ -64,6 +65,8 @@ pub(crate) struct Transactions {
     /// Held by the commit thread from its last check of partition ownership until the coordinator has the offsets.
     sending_offsets: Arc<Mutex<()>>,
     pub(crate) memory: PendingMemory,
+    /// How many tasks are far behind their input.
+    pub(crate) tasks_behind: Arc<AtomicUsize>,
 }
 
 impl fmt::Debug for Transactions {
@@ -123,7 +126,7 @@ impl Transactions {
         }
         let sending_offsets = Arc::clone(&commit_loop.sending_offsets);
         let (producer, memory) = (producer.clone(), PendingMemory::default());
-        Ok((Self { producer, requests, group, sending_offsets, memory }, commit_loop))
+        Ok((Self { producer, requests, group, sending_offsets, memory, tasks_behind: Arc::default() }, commit_loop))
     }
 
     /// Blocks until no offsets of lost partitions are being sent to the group coordinator.

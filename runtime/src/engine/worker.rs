@@ -42,6 +42,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
+use topology_codec::pack::may_hold_packs;
 
 use super::EngineTask;
 use super::latency::LatencySampler;
@@ -126,6 +127,10 @@ impl<H: EngineTask> Worker<H> {
         let task_context = Arc::clone(&topics[0]);
         let context = task_context.context.detached();
         let (in_flight, settled) = (VecDeque::new(), Arc::default());
+        let tasks_behind =
+            task_context.transactions.as_ref().map(|transactions| Arc::clone(&transactions.tasks_behind));
+        let reads_repartition = (0..partition_states.len()).any(|input| may_hold_packs(task.topic(input)));
+        let backlog = Backlog::new(tasks_behind.unwrap_or_default(), reads_repartition);
         Self {
             task,
             task_state,
@@ -144,7 +149,7 @@ impl<H: EngineTask> Worker<H> {
             has_skipped_record: false,
             settled,
             latency: LatencySampler::new(),
-            backlog: Backlog::NONE,
+            backlog,
             idle_timer,
             has_failed: false,
             outage: None,
@@ -226,6 +231,8 @@ impl<H: EngineTask> Worker<H> {
         if tick.is_some_and(|tick| tick <= Instant::now()) {
             return Box::pin(self.tick()).await;
         }
+        // Nothing wakes the task when a backlog that it shares has ended.
+        let lingers = lingers.map(|until| until.min(Instant::now() + LINGER));
         let wake = lingers.or(tick).into_iter().chain(self.report_overdue()).min();
         tokio::select! {
             biased;

@@ -3,23 +3,36 @@
 //! Its results are late anyway, so the task takes more records at once, and collects the changes of a key for longer before it
 //! writes them. It also releases its input records before their commit, while they are still in the CPU's cache. If a topic then
 //! refuses an output, the task is rolled back to find the record, and stays with short batches from then on.
+//!
+//! A task that reads a repartition topic can keep up with it while the tasks that write it are far behind. Its results are as late
+//! as theirs, so it shares the backlog of the other tasks of its instance.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 /// The maximum processing time of one batch. It bounds how much of the batch is reprocessed after a crash.
 const BATCH_TIME: Duration = Duration::from_millis(100);
 /// The limit to which `BATCH_TIME` grows during a backlog.
-const MAX_BATCH_TIME: Duration = Duration::from_millis(400);
+const MAX_BATCH_TIME: Duration = Duration::from_millis(800);
+/// The batches of a task without state grow up to this size even with a memory budget, because its combiners bound what it holds.
+pub(super) const STATELESS_BATCH_BYTES: usize = 4 << 20;
 
 #[derive(Debug)]
 pub(super) struct Backlog {
     exists: bool,
     batch_time: Duration,
     has_refusal: bool,
+    /// How many tasks of the instance are behind, and this task's share of that number: 0 or 1.
+    tasks_behind: Arc<AtomicUsize>,
+    share: usize,
+    reads_repartition: bool,
 }
 
 impl Backlog {
-    pub(super) const NONE: Self = Self { exists: false, batch_time: BATCH_TIME, has_refusal: false };
+    pub(super) fn new(tasks_behind: Arc<AtomicUsize>, reads_repartition: bool) -> Self {
+        Self { exists: false, batch_time: BATCH_TIME, has_refusal: false, share: 0, tasks_behind, reads_repartition }
+    }
 
     pub(super) fn exists(&self) -> bool {
         self.exists
@@ -30,7 +43,13 @@ impl Backlog {
     }
 
     pub(super) fn update(&mut self, is_behind: bool) {
-        self.exists = is_behind && !self.has_refusal;
+        match (std::mem::replace(&mut self.share, usize::from(is_behind)), is_behind) {
+            (0, true) => _ = self.tasks_behind.fetch_add(1, Ordering::Relaxed),
+            (1, false) => _ = self.tasks_behind.fetch_sub(1, Ordering::Relaxed),
+            _ => {}
+        }
+        let is_shared = self.reads_repartition && self.tasks_behind.load(Ordering::Relaxed) > 0;
+        self.exists = (is_behind || is_shared) && !self.has_refusal;
         if !self.exists {
             self.batch_time = BATCH_TIME;
         }
@@ -44,6 +63,36 @@ impl Backlog {
     }
 
     pub(super) fn note_refusal(&mut self) {
-        *self = Self { has_refusal: true, ..Self::NONE };
+        self.has_refusal = true;
+        self.update(false);
+    }
+}
+
+impl Drop for Backlog {
+    fn drop(&mut self) {
+        self.update(false);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_readers_of_a_repartition_topic_share_a_backlog_and_only_while_it_lasts() {
+        let tasks_behind = Arc::default();
+        let [mut source, mut other, mut reader] =
+            [false, false, true].map(|reads| Backlog::new(Arc::clone(&tasks_behind), reads));
+        let mut exist = || {
+            [&mut other, &mut reader].map(|backlog| {
+                backlog.update(false);
+                backlog.exists()
+            })
+        };
+        source.update(true);
+        source.update(true);
+        assert_eq!(exist(), [false, true]);
+        drop(source);
+        assert_eq!(exist(), [false, false]);
     }
 }

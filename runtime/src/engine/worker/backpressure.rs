@@ -15,6 +15,9 @@ const MAX_IN_FLIGHT: usize = 2000;
 const MAX_UNCOMMITTED: usize = 20_000;
 /// Records that only change state or partial aggregates buffer no output, so this many of them count as one towards `MAX_UNCOMMITTED`.
 const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
+/// During a backlog, this many output records of a stateful task count as one, because each batch writes all its changed keys again.
+/// The limit on bytes still applies.
+const BACKLOG_WEIGHT_DIVISOR: usize = 4;
 /// How long output may be unacknowledged before the service is unready. A leader election takes less.
 const ACK_OVERDUE: Duration = Duration::from_secs(15);
 
@@ -46,7 +49,8 @@ impl<H: EngineTask> Worker<H> {
         if self.retains_input(batch) {
             batch.count
         } else {
-            batch.acks.buffered().clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
+            let divisor = if self.backlog.exists() && self.task.is_stateful() { BACKLOG_WEIGHT_DIVISOR } else { 1 };
+            (batch.acks.buffered() / divisor).clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
         }
     }
 

@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use tokio::sync::Notify;
 
+use super::backlog::STATELESS_BATCH_BYTES;
 use super::batch::PendingBatch;
 use super::{Halted, Origins, RollbackCause, Worker};
 use crate::client::producer::AckTracker;
@@ -69,7 +70,9 @@ impl<H: EngineTask> Worker<H> {
                 let ends: Vec<ProcessedOffset> = ends.collect();
                 self.task.checkpoint(&mut self.task_state, &ends, &mut batch.acks);
                 if batch.count > 0 {
-                    self.backlog.note_batch(batch.acks.buffered_bytes(), transactions.memory.batch_limit());
+                    let limit =
+                        if self.task.is_stateful() { transactions.memory.batch_limit() } else { STATELESS_BATCH_BYTES };
+                    self.backlog.note_batch(batch.acks.buffered_bytes(), limit);
                 }
                 let origins = self.origins(&batch);
                 if origins.is_none() {
