@@ -13,12 +13,12 @@ const OPTIONS: &[&str] = &[
     "table.local-time-zone=UTC",
     "execution.checkpointing.mode=EXACTLY_ONCE",
     "execution.checkpointing.interval=1 s",
-    // The tuning of Nexmark's own configuration for Flink.
+    // The tuning of Nexmark's own configuration for Flink, without its distinct splitting. That spreads a hot key over
+    // many cores, and only costs CPU time on a few.
     "pipeline.object-reuse=true",
     "table.exec.mini-batch.enabled=true",
     "table.exec.mini-batch.allow-latency=2 s",
     "table.exec.mini-batch.size=50000",
-    "table.optimizer.distinct-agg.split.enabled=true",
 ];
 
 const ROCKSDB: &[&str] = &[
