@@ -171,6 +171,17 @@ impl ::topology_codec::Record for Credit {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Credit","namespace":"bank","doc":"Credits money that another account has sent.","fields":[{"name":"from","type":"string"},{"name":"to","type":"string"},{"name":"amount","type":"long"}]}"#;
 
     const FINGERPRINT: u64 = 0xf2e0_8115_24d2_355c;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        let [from, to] = cursor.strs()?;
+        from.clone_into(&mut self.from);
+        to.clone_into(&mut self.to);
+        self.amount = cursor.long()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Credit {
@@ -376,6 +387,14 @@ impl ::topology_codec::Record for Open {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Open","namespace":"bank","doc":"Opens an account.","fields":[{"name":"owner","type":"string"}]}"#;
 
     const FINGERPRINT: u64 = 0x0a94_c99b_354f_26c2;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.owner);
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Open {
@@ -464,6 +483,14 @@ impl ::topology_codec::Record for Opened {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Opened","namespace":"bank","fields":[{"name":"owner","type":"string"}]}"#;
 
     const FINGERPRINT: u64 = 0x24a0_c752_99ef_cd92;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.owner);
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Opened {
@@ -615,6 +642,15 @@ impl ::topology_codec::Record for Received {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Received","namespace":"bank","fields":[{"name":"from","type":"string"},{"name":"amount","type":"long"}]}"#;
 
     const FINGERPRINT: u64 = 0xcf55_a0eb_8542_48eb;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.from);
+        self.amount = cursor.long()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Received {
@@ -719,6 +755,15 @@ impl ::topology_codec::Record for Refused {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Refused","namespace":"bank","doc":"A credit arrived for an unopened account and will be refunded.","fields":[{"name":"from","type":"string"},{"name":"amount","type":"long"}]}"#;
 
     const FINGERPRINT: u64 = 0xbc21_9cc0_01b5_3b05;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.from);
+        self.amount = cursor.long()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Refused {
@@ -823,6 +868,15 @@ impl ::topology_codec::Record for Sent {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Sent","namespace":"bank","doc":"The money has left this account, and is on its way to another.","fields":[{"name":"to","type":"string"},{"name":"amount","type":"long"}]}"#;
 
     const FINGERPRINT: u64 = 0xc324_f5f7_03b9_0f85;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.to);
+        self.amount = cursor.long()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Sent {
@@ -927,6 +981,15 @@ impl ::topology_codec::Record for Transfer {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Transfer","namespace":"bank","doc":"Sends money to another account.","fields":[{"name":"to","type":"string"},{"name":"amount","type":"long"}]}"#;
 
     const FINGERPRINT: u64 = 0x6de1_fe4f_ebe8_6461;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.to);
+        self.amount = cursor.long()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Transfer {

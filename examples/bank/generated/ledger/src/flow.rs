@@ -5,6 +5,7 @@
     unused_variables,
     clippy::clone_on_copy,
     clippy::collapsible_if,
+    clippy::type_complexity,
     reason = "every stage takes the state and has the same shape, whatever its types and functions"
 )]
 
@@ -42,8 +43,21 @@ fn stage_balances(
             },
         );
     kept.value.check("the sum of stage `balances`").map_err(HandlerError::reject)?;
-    let event = stage_balances_made(key, kept);
-    output.at(time, |output| { stage_out(key, &event, state, output) })
+    output
+        .defer::<
+            format::Utf8,
+            _,
+            _,
+        >(
+            (1, key, time),
+            state,
+            |_| (),
+            |key, (), state, output| {
+                let Some(kept) = state.stage_balances.get(key) else { return Ok(()) };
+                let event = stage_balances_made(key, kept);
+                stage_out(key, &event, state, output)
+            },
+        )
 }
 
 /// Stage `balances`: builds the result from the accumulator.

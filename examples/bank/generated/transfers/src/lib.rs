@@ -36,6 +36,7 @@ const FLOW_RECORD: &[&str] = &[
     "start earliest",
     "source account-events",
     "sink account-commands",
+    "downstream account-commands bank-ledger-balances-changelog",
     "link account-commands account-events earliest bank-account",
     "link account-events account-commands earliest bank-transfers",
     "link account-events balances earliest bank-ledger",

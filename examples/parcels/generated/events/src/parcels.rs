@@ -59,6 +59,17 @@ impl ::topology_codec::Record for Lost {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Lost","namespace":"parcels","doc":"A parcel was lost.","fields":[{"name":"parcel","type":"string"},{"name":"customer","type":"string"},{"name":"reason","type":"string"}]}"#;
 
     const FINGERPRINT: u64 = 0xac72_74fe_8914_4bd0;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        let [parcel, customer, reason] = cursor.strs()?;
+        parcel.clone_into(&mut self.parcel);
+        customer.clone_into(&mut self.customer);
+        reason.clone_into(&mut self.reason);
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Lost {
@@ -177,6 +188,18 @@ impl ::topology_codec::Record for Sent {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Sent","namespace":"parcels","doc":"A parcel is on its way.","fields":[{"name":"parcel","type":"string"},{"name":"city","type":"string"},{"name":"express","type":"boolean","default":false},{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}}]}"#;
 
     const FINGERPRINT: u64 = 0x538b_60f2_abf9_40d9;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        let [parcel, city] = cursor.strs()?;
+        parcel.clone_into(&mut self.parcel);
+        city.clone_into(&mut self.city);
+        self.express = cursor.boolean()?;
+        self.at = ::topology_codec::Decode::decode(cursor)?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Sent {

@@ -235,6 +235,22 @@ impl ::topology_codec::Record for Order {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Order","namespace":"shop","doc":"An order as the customer placed it.","fields":[{"name":"id","type":"string","doc":"The order's id, unique in the shop."},{"name":"customer","type":"string","doc":"The customer's id."},{"name":"region","type":{"type":"enum","name":"Region","doc":"Where the customer lives.","symbols":["EU","US","APAC"]}},{"name":"status","type":{"type":"enum","name":"Status","doc":"The order status.","symbols":["NEW","PAID","CANCELLED"],"default":"NEW"},"default":"NEW"},{"name":"amount","type":"double","doc":"The order total, in euros."},{"name":"lines","type":{"type":"array","items":{"type":"record","name":"Line","doc":"One article of an order.","fields":[{"name":"sku","type":"string","doc":"The article."},{"name":"quantity","type":"int","doc":"The number of units."},{"name":"price","type":"double","doc":"The unit price, in euros."}]}},"default":[]},{"name":"note","type":["null","string"],"doc":"An optional note from the customer.","default":null},{"name":"created_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"When the order was placed."}]}"#;
 
     const FINGERPRINT: u64 = 0x1826_b38f_79c8_5dfd;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        let [id, customer] = cursor.strs()?;
+        id.clone_into(&mut self.id);
+        customer.clone_into(&mut self.customer);
+        self.region = ::topology_codec::Decode::decode(cursor)?;
+        self.status = ::topology_codec::Decode::decode(cursor)?;
+        self.amount = cursor.double()?;
+        self.lines = cursor.array(::topology_codec::Decode::decode)?;
+        self.note = cursor.option("shop.Order.note", ::topology_codec::Cursor::string)?;
+        self.created_at = ::topology_codec::Decode::decode(cursor)?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Order {
@@ -405,6 +421,19 @@ impl ::topology_codec::Record for Payment {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Payment","namespace":"shop","doc":"A paid order.","fields":[{"name":"order_id","type":"string","doc":"The order that was paid."},{"name":"customer","type":"string","doc":"The customer's id."},{"name":"region","type":{"type":"enum","name":"Region","doc":"Where the customer lives.","symbols":["EU","US","APAC"]}},{"name":"amount","type":"double","doc":"The amount paid, in euros, rounded to cents."},{"name":"paid_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"The time of the payment."}]}"#;
 
     const FINGERPRINT: u64 = 0x0677_c9e8_44c6_e8a0;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        let [order_id, customer] = cursor.strs()?;
+        order_id.clone_into(&mut self.order_id);
+        customer.clone_into(&mut self.customer);
+        self.region = ::topology_codec::Decode::decode(cursor)?;
+        self.amount = cursor.double()?;
+        self.paid_at = ::topology_codec::Decode::decode(cursor)?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Payment {
@@ -614,6 +643,17 @@ impl ::topology_codec::Record for Revenue {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Revenue","namespace":"shop","doc":"The revenue of one region in one minute.","fields":[{"name":"region","type":"string","doc":"Where the customers live."},{"name":"minute","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"The start of the window."},{"name":"total","type":"double","doc":"The sum, in euros."},{"name":"payments","type":"long","doc":"The number of payments."}]}"#;
 
     const FINGERPRINT: u64 = 0xcf32_cb1c_90bc_7fa5;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.region);
+        self.minute = ::topology_codec::Decode::decode(cursor)?;
+        self.total = cursor.double()?;
+        self.payments = cursor.long()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Revenue {

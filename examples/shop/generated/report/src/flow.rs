@@ -5,6 +5,7 @@
     unused_variables,
     clippy::clone_on_copy,
     clippy::collapsible_if,
+    clippy::type_complexity,
     reason = "every stage takes the state and has the same shape, whatever its types and functions"
 )]
 
@@ -191,19 +192,41 @@ fn stage_count(
 /// Receives the records of stage `by-word` after repartitioning by key.
 pub(crate) fn stage_by_word_again(
     key: &str,
-    event: &stream::Subtotal<String, state::CountsKept>,
+    event: &stream::Subtotal<
+        stream::Subtotal<String, state::CountsKept>,
+        stream::Partial<state::CountsPartial>,
+    >,
     state: &mut state::CountsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     match event {
-        stream::Subtotal::One(event) => stage_counts(key, event, state, output),
-        stream::Subtotal::Of(other) => {
+        stream::Subtotal::One(event) => {
+            match event {
+                stream::Subtotal::One(event) => stage_counts(key, event, state, output),
+                stream::Subtotal::Of(other) => {
+                    let (kept, time) = state
+                        .stage_counts
+                        .update(
+                            key,
+                            output.time(),
+                            |kept| stream::Total::merge(kept, other.clone()),
+                        );
+                    let event = stage_counts_made(key, kept);
+                    output.at(time, |output| { stage_count(key, &event, state, output) })
+                }
+            }
+        }
+        stream::Subtotal::Of(partial) => {
+            output.count(7);
+            let time = output.time();
             let (kept, time) = state
                 .stage_counts
                 .update(
                     key,
-                    output.time(),
-                    |kept| stream::Total::merge(kept, other.clone()),
+                    time,
+                    |kept| {
+                        kept.value.merge(partial.functions.value.clone());
+                    },
                 );
             let event = stage_counts_made(key, kept);
             output.at(time, |output| { stage_count(key, &event, state, output) })

@@ -72,7 +72,9 @@ pub fn processor() -> Processor {
         .part(
             topology_runtime::stream::SubTopology::<state::CountsState>::new()
                 .input(
-                    state::STAGE_BY_WORD.with_subtotals::<state::CountsKept>(),
+                    state::STAGE_BY_WORD
+                        .with_subtotals::<state::CountsKept>()
+                        .with_partials::<state::CountsPartial>(),
                     flow::stage_by_word_again,
                 ),
         )

@@ -74,6 +74,39 @@ impl Decode for CountsKept {
     }
 }
 
+/// The accumulators in a partial aggregate for stage `counts`.
+#[derive(Debug, Default)]
+pub(crate) struct CountsPartial {
+    pub(crate) value: aggregate::Count,
+}
+
+impl stream::PartialFunctions for CountsPartial {
+    const STAGE: u32 = 1509931909;
+
+    const FUNCTIONS: &'static [&'static [u32]] = &[&[1912254404]];
+
+    fn merge(&mut self, later: Self) {
+        self.value.merge(later.value);
+    }
+
+    fn decode_function(
+        &mut self,
+        position: usize,
+        cursor: &mut Cursor<'_>,
+    ) -> Result<(), DecodeError> {
+        match position {
+            0 => Decode::decode(cursor).map(|decoded| self.value = decoded),
+            _ => unreachable!("the stage has no such function"),
+        }
+    }
+}
+
+impl Encode for CountsPartial {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.value.encode(out);
+    }
+}
+
 /// The per-partition state of the sub-topology that starts at `counts`.
 #[derive(Debug)]
 pub(crate) struct CountsState {

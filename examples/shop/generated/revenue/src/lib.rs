@@ -34,6 +34,7 @@ const FLOW_RECORD: &[&str] = &[
     "start earliest",
     "source orders",
     "sink payments",
+    "downstream payments shop-report-counts-changelog",
     "link orders note-words earliest shop-report",
     "link orders payments earliest shop-revenue",
     "link payments revenue-per-minute earliest shop-report",

@@ -5,6 +5,7 @@
     unused_variables,
     clippy::clone_on_copy,
     clippy::collapsible_if,
+    clippy::type_complexity,
     reason = "every stage takes the state and has the same shape, whatever its types and functions"
 )]
 
@@ -263,8 +264,21 @@ fn stage_repricings(
                 kept.value.add();
             },
         );
-    let event = stage_repricings_made(key, kept);
-    output.at(time, |output| { stage_counted(key, &event, state, output) })
+    output
+        .defer::<
+            format::Utf8,
+            _,
+            _,
+        >(
+            (9, key, time),
+            state,
+            |_| (),
+            |key, (), state, output| {
+                let Some(kept) = state.stage_repricings.get(key) else { return Ok(()) };
+                let event = stage_repricings_made(key, kept);
+                stage_counted(key, &event, state, output)
+            },
+        )
 }
 
 /// Stage `repricings`: builds the result from the accumulator.

@@ -5,6 +5,7 @@
     unused_variables,
     clippy::clone_on_copy,
     clippy::collapsible_if,
+    clippy::type_complexity,
     reason = "every stage takes the state and has the same shape, whatever its types and functions"
 )]
 

@@ -5,6 +5,7 @@
     unused_variables,
     clippy::clone_on_copy,
     clippy::collapsible_if,
+    clippy::type_complexity,
     reason = "every stage takes the state and has the same shape, whatever its types and functions"
 )]
 
@@ -82,7 +83,7 @@ fn stage_by_town(
         output.dropped("by-town", topology_runtime::DropReason::NullKey);
         return Ok(());
     };
-    output.send(&state::STAGE_BY_TOWN, &key, event)
+    stage_loads_subtotal(&key, event, output)
 }
 
 /// Stage `loads`: aggregates records by key and window, and emits the result when the window closes.
@@ -228,14 +229,75 @@ fn stage_days_out(
     output.send(&topics::DAYS, key, event)
 }
 
+/// Stage `loads`: combines a record with others before repartitioning.
+fn stage_loads_subtotal(
+    key: &str,
+    event: &events::Delivery,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let add = |kept: &mut state::LoadsPartial, time: i64| {
+        expressions::stage_loads(key, event).unless_null(|value| kept.value.add(value));
+    };
+    output
+        .combine(&state::STAGE_BY_TOWN, (key, event), (5, stream::Grouping::Record), add)
+}
+
 /// Receives the records of stage `by-town` after repartitioning by key.
 pub(crate) fn stage_by_town_again(
     key: &str,
-    event: &events::Delivery,
+    event: &stream::Subtotal<events::Delivery, stream::Partial<state::LoadsPartial>>,
     state: &mut state::LoadsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    stage_loads(key, event, state, output)
+    match event {
+        stream::Subtotal::One(event) => stage_loads(key, event, state, output),
+        stream::Subtotal::Of(partial) => {
+            output.count(5);
+            let time = output.time();
+            let mut windows = state.stage_loads.of(time).peekable();
+            if windows.peek().is_none() {
+                for _ in 0..partial.records {
+                    output.late("loads");
+                }
+            }
+            for window in windows {
+                let (kept, _) = state
+                    .stage_loads
+                    .update(
+                        key,
+                        window,
+                        time,
+                        |kept| {
+                            kept.value.merge(partial.functions.value.clone());
+                        },
+                    );
+                kept.value
+                    .check("the sum of stage `loads`")
+                    .map_err(HandlerError::reject)?;
+            }
+            while let Some(closed) = state.stage_loads.next_final() {
+                let (key, window, kept, time) = (
+                    closed.key.as_str(),
+                    closed.window,
+                    &closed.value,
+                    closed.time,
+                );
+                kept.value
+                    .check("the sum of stage `loads`")
+                    .map_err(HandlerError::reject)?;
+                let event = stage_loads_made(key, window, kept);
+                output
+                    .at(
+                        time,
+                        |output| {
+                            stage_days(key, &event, state, output)?;
+                            stage_loads_out(key, &event, state, output)
+                        },
+                    )?;
+            }
+            Ok(())
+        }
+    }
 }
 
 /// Stage `loads`: emits the results that are due at the watermark `time`.

@@ -94,7 +94,10 @@ pub fn processor(handler: impl Shipping) -> Processor {
         .flow(topics::DELIVERIES, flow::stage_deliveries)
         .part(
             topology_runtime::stream::SubTopology::<state::LoadsState>::new()
-                .input(state::STAGE_BY_TOWN, flow::stage_by_town_again)
+                .input(
+                    state::STAGE_BY_TOWN.with_partials::<state::LoadsPartial>(),
+                    flow::stage_by_town_again,
+                )
                 .watermark(topology_runtime::stream::Watermark {
                     stage: "loads",
                     changelog: Some("warehouse-shipping-loads-changelog"),

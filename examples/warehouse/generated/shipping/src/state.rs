@@ -38,6 +38,39 @@ impl Decode for LoadsKept {
     }
 }
 
+/// The accumulators in a partial aggregate for stage `loads`.
+#[derive(Debug, Default)]
+pub(crate) struct LoadsPartial {
+    pub(crate) value: aggregate::Sum<i64>,
+}
+
+impl stream::PartialFunctions for LoadsPartial {
+    const STAGE: u32 = 3193269103;
+
+    const FUNCTIONS: &'static [&'static [u32]] = &[&[1693821420]];
+
+    fn merge(&mut self, later: Self) {
+        self.value.merge(later.value);
+    }
+
+    fn decode_function(
+        &mut self,
+        position: usize,
+        cursor: &mut Cursor<'_>,
+    ) -> Result<(), DecodeError> {
+        match position {
+            0 => Decode::decode(cursor).map(|decoded| self.value = decoded),
+            _ => unreachable!("the stage has no such function"),
+        }
+    }
+}
+
+impl Encode for LoadsPartial {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.value.encode(out);
+    }
+}
+
 /// The per-key accumulator of stage `days`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DaysKept {

@@ -5,6 +5,7 @@
     unused_variables,
     clippy::clone_on_copy,
     clippy::collapsible_if,
+    clippy::type_complexity,
     reason = "every stage takes the state and has the same shape, whatever its types and functions"
 )]
 
@@ -157,8 +158,21 @@ fn stage_usual(
                 kept.value.add(|before| expressions::stage_usual(key, *event, before));
             },
         );
-    let event = stage_usual_made(key, kept);
-    output.at(time, |output| { stage_demand(key, &event, state, output) })
+    output
+        .defer::<
+            format::Utf8,
+            _,
+            _,
+        >(
+            (10, key, time),
+            state,
+            |_| (),
+            |key, (), state, output| {
+                let Some(kept) = state.stage_usual.get(key) else { return Ok(()) };
+                let event = stage_usual_made(key, kept);
+                stage_demand(key, &event, state, output)
+            },
+        )
 }
 
 /// Stage `usual`: builds the result from the accumulator.

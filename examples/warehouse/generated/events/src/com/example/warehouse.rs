@@ -65,6 +65,16 @@ impl ::topology_codec::Record for Article {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Article","namespace":"com.example.warehouse","doc":"An article for sale.","fields":[{"name":"title","type":"string"},{"name":"supplier","type":"long","doc":"The key of a supplier."},{"name":"is_listed","type":"boolean","doc":"Whether customers can buy it.","default":true}]}"#;
 
     const FINGERPRINT: u64 = 0x12fd_7cc2_e29d_ed21;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.title);
+        self.supplier = cursor.long()?;
+        self.is_listed = cursor.boolean()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Article {
@@ -179,6 +189,16 @@ impl ::topology_codec::Record for Delivery {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Delivery","namespace":"com.example.warehouse","doc":"Pieces of an article have left the warehouse.","fields":[{"name":"town","type":"string"},{"name":"pieces","type":"long"},{"name":"left_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"The event time. Scanners upload it later, when they are docked."}]}"#;
 
     const FINGERPRINT: u64 = 0xb40d_658e_9a0b_ed05;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.town);
+        self.pieces = cursor.long()?;
+        self.left_at = ::topology_codec::Decode::decode(cursor)?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Delivery {
@@ -412,6 +432,17 @@ impl ::topology_codec::Record for Offer {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Offer","namespace":"com.example.warehouse","doc":"An article as shown to customers.","fields":[{"name":"title","type":"string"},{"name":"supplier","type":"string"},{"name":"days","type":"int"}]}"#;
 
     const FINGERPRINT: u64 = 0x6268_c03d_da97_0c0a;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        let [title, supplier] = cursor.strs()?;
+        title.clone_into(&mut self.title);
+        supplier.clone_into(&mut self.supplier);
+        self.days = cursor.int()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Offer {
@@ -521,6 +552,15 @@ impl ::topology_codec::Record for Shelf {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Shelf","namespace":"com.example.warehouse","doc":"The contents of a shelf.","fields":[{"name":"article","type":"string"},{"name":"pieces","type":"long"}]}"#;
 
     const FINGERPRINT: u64 = 0xb678_cd23_2735_6689;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.article);
+        self.pieces = cursor.long()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Shelf {
@@ -684,6 +724,15 @@ impl ::topology_codec::Record for Supplier {
     const SCHEMA: &'static str = r#"{"type":"record","name":"Supplier","namespace":"com.example.warehouse","fields":[{"name":"name","type":"string"},{"name":"days","type":"int","doc":"How long a delivery takes."}]}"#;
 
     const FINGERPRINT: u64 = 0xa518_ff34_a454_7bfe;
+
+    fn decode_into(
+        &mut self,
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
+        cursor.str()?.clone_into(&mut self.name);
+        self.days = cursor.int()?;
+        Ok(())
+    }
 }
 
 impl ::topology_codec::Viewable for Supplier {
