@@ -109,8 +109,12 @@ fn a_read_only_plan_reports_that_it_could_not_check_state() {
         shop.expect("admin", "topic produce shop-sift-once-changelog --key a b", 0, &[]);
         let skipped = ["needs Read on these topics: shop-sift-once-changelog"];
         shop.expect("alice", "plan", 0, &skipped);
-        // Once the store is in use, neither this principal nor the service could check a new path to it.
+        // Once the store is in use, neither this principal nor the service could check a new path with records to it.
         shop.expect("admin", "offsets reset sift --to earliest", 0, &[]);
+        shop.expect("alice", "plan", 0, &skipped);
+        for topic in ["raw", "words"] {
+            shop.expect("admin", &format!("topic produce {topic} --key a b"), 0, &[]);
+        }
         shop.expect("alice", "plan", 1, &["topology offsets reset feed --topic raw"]);
         shop.expect("admin", "offsets reset feed --topic raw --to earliest", 0, &[]);
         shop.expect("alice", "plan", 0, &skipped);
