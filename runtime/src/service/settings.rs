@@ -43,7 +43,7 @@ pub(crate) struct Settings {
     rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
     on_gap: OnGap,
-    repartition_format: RepartitionFormat,
+    write_format: WriteFormat,
     max_producer_delay: Option<Duration>,
     state_dir: Option<PathBuf>,
     state_memory: usize,
@@ -64,7 +64,7 @@ pub(crate) enum OnGap {
 /// Which formats a processor writes to its repartition topics and changelogs. It writes no new ones if it starts on an
 /// offset of an earlier release.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum RepartitionFormat {
+pub(crate) enum WriteFormat {
     /// All formats, but packs only if an instance of an earlier release would stop at them.
     #[default]
     Automatic,
@@ -165,7 +165,7 @@ impl Settings {
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
             on_gap: env.on_gap(),
-            repartition_format: env.repartition_format(),
+            write_format: env.write_format(),
             max_producer_delay: env.max_producer_delay(),
             state_dir: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
             state_memory: env.state_memory(),
@@ -225,8 +225,8 @@ impl Settings {
         self.on_gap
     }
 
-    pub(crate) fn repartition_format(&self) -> RepartitionFormat {
-        self.repartition_format
+    pub(crate) fn write_format(&self) -> WriteFormat {
+        self.write_format
     }
 
     /// Overrides the `max_producer_delay` of a processor.

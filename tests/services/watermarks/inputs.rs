@@ -30,7 +30,7 @@ fn start_around(write_bad: impl FnOnce(&BaseProducer)) -> (Cluster, Input, Servi
     write(&producer, &input.during(&(..START + HOUR)));
     write_bad(&producer);
     write(&producer, &input.during(&(START + HOUR..)));
-    let service = Project::shared().start(&cluster, &[("TOPOLOGY_REPARTITION_FORMAT", "packed")]);
+    let service = Project::shared().start(&cluster, &[("TOPOLOGY_WRITE_FORMAT", "packed")]);
     (cluster, input, service)
 }
 

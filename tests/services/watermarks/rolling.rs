@@ -106,7 +106,7 @@ impl Group {
             ("TOPOLOGY_INSTANCE", number.as_str()),
             ("TOPOLOGY_STATE_DIR", self.directories[instance].path().to_str().expect("the path is UTF-8")),
             ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "400"),
-            ("TOPOLOGY_REPARTITION_FORMAT", self.format),
+            ("TOPOLOGY_WRITE_FORMAT", self.format),
             DECLARED_DELAY[0],
         ];
         let service = self.instances[instance].insert(Service::start_program(program, kafka, &environment));

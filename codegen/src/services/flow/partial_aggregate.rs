@@ -205,7 +205,7 @@ impl Flow<'_> {
             let late = if self.needs_late_records(index, aggregate) {
                 let reason = format!(
                     "it is too late for stage `{stage_name}`, and was written by a flow that dropped late records. Run \
-                     that flow with TOPOLOGY_REPARTITION_FORMAT=plain until this topic has no lag, and then deploy the edit"
+                     that flow with TOPOLOGY_WRITE_FORMAT=plain until this topic has no lag, and then deploy the edit"
                 );
                 quote!(return Err(HandlerError::fatal(#reason));)
             } else {

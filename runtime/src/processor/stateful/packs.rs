@@ -17,7 +17,7 @@ use crate::processor::Processor;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
-use crate::service::settings::RepartitionFormat;
+use crate::service::settings::WriteFormat;
 use crate::streams::checkpoint::Recovery;
 
 impl Definition {
@@ -32,10 +32,10 @@ impl Definition {
 
 impl Processor {
     /// The topics whose records are packed.
-    pub(crate) fn packed_topics(&self, format: RepartitionFormat) -> Vec<&'static str> {
+    pub(crate) fn packed_topics(&self, format: WriteFormat) -> Vec<&'static str> {
         let Self { application, streams, .. } = self;
         let stops = application.on_error.then == Then::Stop && application.failure_topics.is_empty();
-        let is_allowed = format == RepartitionFormat::Packed || (format == RepartitionFormat::Automatic && stops);
+        let is_allowed = format == WriteFormat::Packed || (format == WriteFormat::Automatic && stops);
         // Only a stateful task has a checkpoint for its progress within a pack.
         let is_stateful = |topic: &&str| {
             streams.topics.iter().any(|topics| topics.inputs.contains(topic) && !topics.changelogs.is_empty())
@@ -45,12 +45,12 @@ impl Processor {
 }
 
 /// Makes `producer` pack the records of `topics`, unless the processor turns out to take over from an earlier release.
-pub(super) fn start(producer: &Producer, topics: &[&'static str], format: RepartitionFormat, recovery: &Recovery) {
+pub(super) fn start(producer: &Producer, topics: &[&'static str], format: WriteFormat, recovery: &Recovery) {
     topics.iter().for_each(|topic| producer.pack(topic, PACK_BYTES));
     match format {
-        RepartitionFormat::Automatic | RepartitionFormat::Packed => {
+        WriteFormat::Automatic | WriteFormat::Packed => {
             recovery.set_on_upgrade(producer.plain_records_flag());
         }
-        RepartitionFormat::Plain => producer.plain_records_flag().store(true, Ordering::Relaxed),
+        WriteFormat::Plain => producer.plain_records_flag().store(true, Ordering::Relaxed),
     }
 }

@@ -63,7 +63,7 @@ impl Processor {
         let config = for_bulk_reads(config::consumer_config(service, self.application.group));
         let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.shutdown()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
-        let format = service.settings().repartition_format();
+        let format = service.settings().write_format();
         let packed = self.packed_topics(format);
         let Self { mut application, streams, .. } = self;
         let has_state = !streams.catalogs.is_empty() || !streams.globals.is_empty();

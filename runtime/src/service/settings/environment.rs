@@ -10,7 +10,7 @@ use auth::{Credentials, Server, Url};
 use ureq::http::Uri;
 
 use super::{
-    OnGap, Problem, RegistrySettings, RepartitionFormat, Secret, Security, StateAccess, log_filter, properties, suggest,
+    OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, WriteFormat, log_filter, properties, suggest,
 };
 use crate::schema::prefix;
 use crate::service::logging::LogFormat;
@@ -316,15 +316,15 @@ impl Environment {
         })
     }
 
-    pub(super) fn repartition_format(&mut self) -> RepartitionFormat {
-        const FORMAT: &str = "TOPOLOGY_REPARTITION_FORMAT";
+    pub(super) fn write_format(&mut self) -> WriteFormat {
+        const FORMAT: &str = "TOPOLOGY_WRITE_FORMAT";
         match self.take(FORMAT).map(|text| text.to_ascii_lowercase()).as_deref() {
-            None | Some("auto") => RepartitionFormat::Automatic,
-            Some("plain") => RepartitionFormat::Plain,
-            Some("packed") => RepartitionFormat::Packed,
+            None | Some("auto") => WriteFormat::Automatic,
+            Some("plain") => WriteFormat::Plain,
+            Some("packed") => WriteFormat::Packed,
             Some(other) => {
                 self.problem(FORMAT, format!("expected auto, plain or packed, found `{other}`"));
-                RepartitionFormat::Automatic
+                WriteFormat::Automatic
             }
         }
     }

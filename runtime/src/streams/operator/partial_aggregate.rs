@@ -277,7 +277,7 @@ pub(crate) fn unmergeable() -> HandlerError {
         "no stage can merge it, because it was written for aggregate functions with other names, types, inputs or windows, \
          or in another order. Keep the edited flow, and run `topology replay PROCESSOR --restart` if all its sinks are \
          compacted, or else `topology processors reset PROCESSOR --restart`, which repeats earlier results. Both rebuild \
-         the state from the records that the sources still have. To avoid this, set TOPOLOGY_REPARTITION_FORMAT=plain \
+         the state from the records that the sources still have. To avoid this, set TOPOLOGY_WRITE_FORMAT=plain \
          before such an edit, and wait until this topic has no lag",
     )
 }

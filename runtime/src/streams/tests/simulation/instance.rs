@@ -34,7 +34,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::Shutdown;
 use crate::service::metrics::Metrics;
 use crate::service::readiness::Readiness;
-use crate::service::settings::RepartitionFormat;
+use crate::service::settings::WriteFormat;
 use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::restore::ClusterChangelogs;
 use crate::streams::watermark::ends::{Ends, History};
@@ -138,8 +138,7 @@ impl Instance {
         };
         // Some processes write no packs, as during an upgrade.
         let has_packs = world.has_packs && !number.is_multiple_of(5);
-        let packed =
-            service.packed_topics(if has_packs { RepartitionFormat::Packed } else { RepartitionFormat::Plain });
+        let packed = service.packed_topics(if has_packs { WriteFormat::Packed } else { WriteFormat::Plain });
         let parts = service.max_producer_delay(PRODUCER_DELAY).into_offline(
             connect,
             OfflineConfig {
