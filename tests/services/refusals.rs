@@ -114,7 +114,7 @@ fn refused_timestamps(cluster: &dyn Servers, kinds: &[&str]) {
         let log = scribe.stop();
         assert_eq!(
             dead_letter_offsets(cluster),
-            Vec::from_iter(bad.iter().map(|(offset, _)| *offset)),
+            bad.iter().map(|(offset, _)| *offset).collect::<Vec<_>>(),
             "{kind}: {log}"
         );
         assert!(count == 300 || log.contains("rolling back to the last commit"), "{kind}: {log}");

@@ -147,7 +147,7 @@ impl Settings {
                 "--alone" => sides = Sides::Alone,
                 "--flink" => sides = Sides::Flink,
                 name if WITHOUT_WINDOWS.iter().chain(&WITH_WINDOWS).any(|query| query.name == name) => {
-                    queries.push(arg)
+                    queries.push(arg);
                 }
                 _ => panic!("`{arg}` is neither a query nor an option"),
             }

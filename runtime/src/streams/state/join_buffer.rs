@@ -35,6 +35,9 @@ pub(crate) struct JoinBuffer {
 
 type OwnedRow = Row<Box<[u8]>>;
 
+/// A row with its record key and its time.
+type DueRow<'a> = (&'a [u8], i64, Row<&'a [u8]>);
+
 /// Receives a record key, a position, and the row there or `None` for a deletion.
 pub(crate) type RowSink<'a> = &'a mut dyn FnMut(&[u8], Position, Option<Row<&[u8]>>);
 
@@ -99,7 +102,7 @@ impl JoinBuffer {
     }
 
     /// Removes the earliest row if it is before `horizon`, and returns it with its key and time.
-    pub(crate) fn next_due(&mut self, horizon: i64) -> Option<(&[u8], i64, Row<&[u8]>)> {
+    pub(crate) fn next_due(&mut self, horizon: i64) -> Option<DueRow<'_>> {
         let (key, position, row) = self.pop(horizon, |row| row.to_owned())?;
         let (key, _, row) = self.undo_log.push_mut((key, position, Some(row)));
         Some((&**key, position.0, row.as_ref()?.borrowed()))
