@@ -211,8 +211,10 @@ impl FlowRecord {
                 return true;
             }
             repeat.is_certain &= own.former_sources.contains(&link.input);
+            // Only `plan` knows the declared flows, and it runs before the store records a new link.
+            let is_planned = !history.declared.is_empty() && !link.is_in(&known.links);
             // The group has read the topic for another purpose, or before this link was removed.
-            repeat.is_certain || !self.has_run(link, earlier, history) || link.is_in(&known.former_links)
+            repeat.is_certain || !self.has_run(link, earlier, history) || link.is_in(&known.former_links) || is_planned
         };
         let mut found = self.repeats_for(reader, history.declared.get(&reader.group));
         found.retain_mut(is_ahead);

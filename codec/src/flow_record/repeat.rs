@@ -2,8 +2,8 @@
 //!
 //! Records reach a stage over a path of links, which ends at one of its sources. An edit repeats records if it adds a step
 //! to a path whose records have also come over a path that this edit or an earlier one has removed. A path that is only
-//! added is accepted, because a fresh computation would also read both. The last new step of a path is responsible: the
-//! stage itself if its source is new, and otherwise the processor that would write the repeats.
+//! added is accepted, because a fresh computation would also read both. The stage is responsible if its source is new.
+//! Otherwise every new step of the path is, because the offsets of a later step do not skip what an earlier one has yet to write.
 //!
 //! A topic without a known relation to the removed path can still be a copy, whose writer no record lists. Reading its old
 //! records is therefore a suspected repeat.
@@ -58,6 +58,8 @@ impl FlowRecord {
         let unconfirmed: Vec<Link> =
             self.own_links().filter(|own| own.is_in(&reader.repeating_links)).cloned().collect();
         reader.links.retain(|link| !link.is_in(&unconfirmed));
+        // Nor does it prove that they have not.
+        reader.former_links.extend(unconfirmed);
         if self.own_links().all(|own| own.is_in(&reader.links)) {
             return Vec::new();
         }
@@ -98,18 +100,20 @@ impl FlowRecord {
         }
 
         // A step that replaces one with the same group and input continues exactly where that one has stopped.
+        let last = TopicGraph::upstream(&self.links);
+        let last_fed = last.reachable(last_sources.iter().copied());
+        let ended = || self.links.iter().filter(is_removed).filter(|link| last_fed.contains(link.output.as_str()));
         let continues = |group: &str, topic: &str| {
             (group == self.group && last_sources.contains(topic) && !sources.contains(topic))
-                || self.links.iter().filter(is_removed).any(|link| link.group == group && link.input == topic)
+                || ended().any(|link| link.group == group && link.input == topic)
         };
-        let (kept, added): (Vec<&Link>, Vec<&Link>) =
-            links.iter().partition(|link| link.is_in(&self.links) || continues(&link.group, &link.input));
+        let is_kept = |link: &Link| link.is_in(&self.links) || continues(&link.group, &link.input);
+        let added: Vec<&Link> = links.iter().filter(|link| !is_kept(link)).collect();
         let (kept_sources, added_sources): (Vec<&str>, Vec<&str>) =
             sources.iter().partition(|topic| last_sources.contains(*topic) || continues(&self.group, topic));
-        let unchanged = TopicGraph::upstream(kept);
-        let unchanged = unchanged.reachable(kept_sources);
-        let last_links = added.iter().filter(|link| unchanged.contains(link.output.as_str()));
-        let last_steps = last_links.map(|link| (link.input.as_str(), Some(*link)));
+        let upstream = present.reachable(kept_sources);
+        let new_links = added.iter().filter(|link| upstream.contains(link.output.as_str()));
+        let new_steps = new_links.map(|link| (link.input.as_str(), Some(*link)));
 
         // A new link passes on the old records of its input only if it reads that topic from the beginning.
         let backfills = added.iter().filter(|link| !link.starts_at_end && !link.shares_offsets_with(&self.links));
@@ -125,8 +129,12 @@ impl FlowRecord {
                     && past.reachable([old.input.as_str()]).iter().any(|it| origins.contains(it))
             });
             let known = origin.clone().or_else(|| origin_in(&possible));
-            let is_unrelated = present.reachable([topic]).is_disjoint(&fed);
-            let suspected = included.difference(&feeding).next().filter(|_| is_unrelated);
+            let lost = included.difference(&feeding).next();
+            let suspected = match link {
+                Some(_) => lost.or(included.first()),
+                // A source that is derived from an earlier path continues that path.
+                None => lost.filter(|_| present.reachable([topic]).is_disjoint(&fed)),
+            };
             Some(Repeat {
                 service: self.service.clone(),
                 stage: stage.to_owned(),
@@ -141,7 +149,7 @@ impl FlowRecord {
                 origin: known.or_else(|| suspected.map(ToString::to_string))?,
             })
         };
-        added_sources.into_iter().map(|topic| (topic, None)).chain(last_steps).filter_map(repeat).collect()
+        added_sources.into_iter().map(|topic| (topic, None)).chain(new_steps).filter_map(repeat).collect()
     }
 }
 
@@ -164,11 +172,19 @@ impl Repeat {
         }
         let replay = format!(
             "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds the state \
-             from `{topic}`"
+             from only the records that its new sources still have"
         );
+        let rebuild =
+            format!("{replay}. `topology processors reset {service}` does so too, but repeats earlier results");
         // `offsets reset` keeps the metadata of a stateful processor, so it resolves nothing in a topic that has offsets.
-        if self.is_certain || !self.lacks_offsets {
-            format!("{replay}. `topology processors reset {service}` does so too, but repeats earlier results")
+        if !self.lacks_offsets {
+            rebuild
+        } else if self.is_certain {
+            format!(
+                "{rebuild}. To keep the state instead, if the processor has never read `{topic}`, give it `start: latest`, let \
+                 the old flow finish its sources, stop it, and run `topology offsets reset {service} --topic {topic} --to POINT` \
+                 with the point after the last record that the state includes (`earliest` if there is none)"
+            )
         } else {
             format!(
                 "{pause}, stop the old flow, and run `topology offsets reset {service} --topic {topic} --to latest` before the new flow \

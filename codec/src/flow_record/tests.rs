@@ -1,6 +1,8 @@
 //! Tests of the stored format, and of the decisions that depend on what a cluster has recorded. The crate `topology`
 //! tests the comparison of two flows.
 
+mod model;
+
 use super::*;
 use crate::offset_metadata::{CHANGELOGS_LABEL, RetiredChangelogs, changelog_id, sinks};
 
@@ -167,7 +169,8 @@ fn the_writer_of_repeats_is_refused_until_its_group_has_offsets() {
     for (group, new) in [
         ("q", &["a y copy", "y z q", "z x p"][..]),
         ("new", &["a y copy", "a z new", "z x p"]),
-        // Only the last new step of a path is refused.
+        // Every new step of a path is refused.
+        ("other", &["a w other", "w z q", "z x p"]),
         ("q", &["a w other", "w z q", "z x p"]),
     ] {
         let (before, reader) = (among("p", &old), among("p", new));
@@ -196,6 +199,15 @@ fn a_writer_that_continues_from_other_offsets_may_repeat_records() {
     assert_eq!(repeats(&writer, &history, &[&metadata(&among("r", &old)), ""]), Some(false));
     history.offsets.push(("a".to_owned(), metadata(&returned)));
     assert!(matches!(&returned.continue_from(&history).conflicts[..], [Conflict::Repeated(_)]));
+}
+
+#[test]
+fn a_plan_does_not_trust_the_offsets_of_a_link_that_the_store_has_not_recorded() {
+    let (old, new) = (["a z q", "z x p"], ["a z r", "z x p"]);
+    let (mut history, writer) = (after(&[&among("p", &old)]), among("r", &new));
+    history.offsets.push(("a".to_owned(), metadata(&writer)));
+    history.declared.insert("p".to_owned(), among("p", &new));
+    assert!(matches!(&writer.continue_from(&history).conflicts[..], [Conflict::Repeated(it), ..] if !it.is_certain));
 }
 
 #[test]

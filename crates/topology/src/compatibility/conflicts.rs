@@ -27,7 +27,10 @@ pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         if before.is_none() {
             new.add_identities(&mut flow, None);
         }
-        let written = readers.iter().flat_map(|(reader, declared)| flow.repeats_for(reader, Some(declared))).collect();
+        let mut written: Vec<Repeat> =
+            readers.iter().flat_map(|(reader, declared)| flow.repeats_for(reader, Some(declared))).collect();
+        // A link that is only new to the store continues from its offsets.
+        written.retain(|repeat| repeat.link.as_ref().zip(before).is_none_or(|(link, old)| !old.links.contains(link)));
         for mut conflict in flow.conflicts(before, &others, written) {
             // Only a cluster shows whether the topic has old records.
             if matches!(conflict, Conflict::Repeated(Repeat { is_suspected: true, .. })) {
