@@ -94,8 +94,9 @@ pub struct FlowRecord {
     pub former_stage_sources: BTreeSet<(String, String)>,
     /// The links of its earlier flows. Their records remain in their output topics.
     pub former_links: BTreeSet<Link>,
-    /// Those of its links that [repeat](Repeat) records unless their group starts after them.
-    pub repeating_links: BTreeSet<Link>,
+    /// Those of its links that [repeat](Repeat) records unless their group starts after them. Each has the time
+    /// before which a committed offset does not show that the link runs.
+    pub repeating_links: BTreeMap<Link, i64>,
     /// Whether a replay wrote the record while one of its links was [unrecorded](Unrecorded).
     pub is_waiting: bool,
     /// The holders that were removed together with their sink, each with the time of the removal.
@@ -198,7 +199,7 @@ impl FlowRecord {
             stage_sources: earlier.stage_sources.iter().map(read).collect(),
             former_stage_sources: earlier.former_stage_sources.iter().map(read).collect(),
             former_links: earlier.former_links.iter().map(link).collect(),
-            repeating_links: earlier.repeating_links.iter().map(link).collect(),
+            repeating_links: earlier.repeating_links.iter().map(|(old, since)| (link(old), *since)).collect(),
             links: earlier.links.iter().map(link).collect(),
             former_sources: names(&earlier.former_sources),
             removed_holders: earlier.removed_holders.iter().map(|(holder, time)| (held(holder), *time)).collect(),

@@ -47,13 +47,14 @@ impl FlowRecord {
         for ((topic, holder), time) in &self.removed_holders {
             lines.push(format!("removed-holder {time} {topic} {holder}"));
         }
-        for (keyword, links) in
-            [("link", &self.links), ("former-link", &self.former_links), ("repeating-link", &self.repeating_links)]
-        {
-            for Link { input, output, group, starts_at_end } in links {
-                lines.push(format!("{keyword} {input} {output} {} {group}", start(*starts_at_end)));
-            }
+        let fields =
+            |link: &Link| format!("{} {} {} {}", link.input, link.output, start(link.starts_at_end), link.group);
+        for (keyword, links) in [("link", &self.links), ("former-link", &self.former_links)] {
+            lines.extend(links.iter().map(|link| format!("{keyword} {}", fields(link))));
         }
+        lines.extend(
+            self.repeating_links.iter().map(|(link, since)| format!("repeating-link {since} {}", fields(link))),
+        );
         lines
     }
 
@@ -116,7 +117,10 @@ impl FlowRecord {
             }
             "link" => self.links.extend(link(&rest)),
             "former-link" => self.former_links.extend(link(&rest)),
-            "repeating-link" => self.repeating_links.extend(link(&rest)),
+            "repeating-link" => {
+                let (since, fields) = split(&rest)?;
+                self.repeating_links.insert(link(&fields)?, since.parse().ok()?);
+            }
             _ => return None,
         }
         Some(())

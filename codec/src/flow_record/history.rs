@@ -70,7 +70,13 @@ impl FlowRecord {
         let may_repeat = |own: &Link| {
             self.links.iter().any(|link| link.input == own.output) && !self.has_run(own, &earlier, history)
         };
-        earlier.is_waiting || self.own_links().any(may_repeat) || !self.sinks.is_subset(&earlier.sinks)
+        // Only the stores know whether a stateless link was absent. `plan` has their records anyway.
+        let may_have_returned =
+            self.changelogs.is_empty() && !self.downstream_stores.is_empty() && history.declared.is_empty();
+        may_have_returned
+            || earlier.is_waiting
+            || self.own_links().any(may_repeat)
+            || !self.sinks.is_subset(&earlier.sinks)
     }
 
     /// Compares this flow with the flows that have run before.
@@ -97,7 +103,8 @@ impl FlowRecord {
             let offsets = self.metadata_in(&repeat.topic, history);
             repeat.lacks_offsets = offsets.is_empty();
             if repeat.is_suspected {
-                let reads_old_records = repeat.lacks_offsets && !self.starts_at_end;
+                // A link is only reported if its offsets are not trusted.
+                let reads_old_records = if repeat.lacks_offsets { !self.starts_at_end } else { repeat.link.is_some() };
                 suspected.extend(reads_old_records.then(|| Conflict::Repeated(repeat.clone())));
                 return false;
             }
@@ -116,7 +123,7 @@ impl FlowRecord {
         if conflicts.is_empty() {
             conflicts.extend(self.refusal(history));
         }
-        let with_paths = self.with_paths_of(&earlier);
+        let with_paths = self.with_paths_of(&earlier, history.now);
         let (mut removed_holders, read) = (earlier.removed_holders, &earlier.sources | &earlier.former_sources);
         let held = earlier.holders.into_iter().filter(|(topic, _)| earlier.sinks.contains(topic));
         removed_holders.extend(held.map(|holder| (holder, history.now)));
@@ -190,14 +197,27 @@ impl FlowRecord {
     }
 
     /// This flow, with the paths over which records have reached its stores in `earlier` and before.
-    fn with_paths_of(&self, earlier: &Self) -> Self {
+    fn with_paths_of(&self, earlier: &Self, now: i64) -> Self {
         let mut former_stage_sources = &(&earlier.stage_sources | &earlier.former_stage_sources) - &self.stage_sources;
         former_stage_sources.retain(|(stage, _)| self.stage_sources.iter().any(|(own, _)| own == stage));
         let mut former_links = &earlier.links | &earlier.former_links;
         former_links.retain(|link| !link.is_in(&self.links));
         let mut repeating_links = earlier.repeating_links.clone();
-        repeating_links.retain(|link| link.is_in(&self.links));
-        repeating_links.extend(self.repeats_since(earlier).into_iter().filter_map(|repeat| repeat.link));
+        repeating_links.retain(|link, _| link.is_in(&self.links));
+        let upstream = TopicGraph::upstream(&self.links);
+        for repeat in self.repeats_since(earlier) {
+            if repeat.link.is_none() && !repeat.is_suspected {
+                // The offsets of a new source do not skip what its new writers have yet to write.
+                let feeding = upstream.reachable([repeat.topic.as_str()]);
+                let writers = self.links.iter().filter(|link| feeding.contains(link.output.as_str()));
+                for link in writers.filter(|link| !link.shares_offsets_with(&earlier.links)) {
+                    // Such a writer is meant to run before the store records it.
+                    let since = if link.is_in(&earlier.former_links) { now } else { 0 };
+                    repeating_links.entry(link.clone()).or_insert(since);
+                }
+            }
+            repeating_links.extend(repeat.link.map(|link| (link, now)));
+        }
         Self { former_stage_sources, former_links, repeating_links, ..self.clone() }
     }
 
@@ -211,10 +231,11 @@ impl FlowRecord {
                 return true;
             }
             repeat.is_certain &= own.former_sources.contains(&link.input);
-            // Only `plan` knows the declared flows, and it runs before the store records a new link.
-            let is_planned = !history.declared.is_empty() && !link.is_in(&known.links);
-            // The group has read the topic for another purpose, or before this link was removed.
-            repeat.is_certain || !self.has_run(link, earlier, history) || link.is_in(&known.former_links) || is_planned
+            // Offsets are trusted only if this link has committed them since the store last recorded it as new.
+            let committed = self.metadata_in(&link.input, history).into_iter().map(sinks::time_in).max().unwrap_or(0);
+            let is_current = known.repeating_links.iter().any(|(it, since)| link.is_in([it]) && *since <= committed);
+            // A record that is too long has no links.
+            repeat.is_certain || !(is_current || known.links.is_empty()) || !self.has_run(link, earlier, history)
         };
         let mut found = self.repeats_for(reader, history.declared.get(&reader.group));
         found.retain_mut(is_ahead);

@@ -56,7 +56,7 @@ impl FlowRecord {
         let mut reader = self.with_current_names(reader);
         // The reader may have been deployed before this flow, so its record does not prove that these links have run.
         let unconfirmed: Vec<Link> =
-            self.own_links().filter(|own| own.is_in(&reader.repeating_links)).cloned().collect();
+            self.own_links().filter(|own| own.is_in(reader.repeating_links.keys())).cloned().collect();
         reader.links.retain(|link| !link.is_in(&unconfirmed));
         // Nor does it prove that they have not.
         reader.former_links.extend(unconfirmed);
@@ -157,6 +157,13 @@ impl Repeat {
     /// Tells the user how to start `flow`, which has the new step, with right results.
     pub(super) fn remedy(&self, flow: &FlowRecord) -> String {
         let (Self { topic, origin, .. }, service) = (self, &flow.service);
+        if self.is_suspected && !self.lacks_offsets {
+            return format!(
+                "{}: `+0` if the unread records of `{topic}` have no copies of those records, and otherwise the point after the \
+                 last copy",
+                flow.reset_command(topic, "POINT")
+            );
+        }
         if self.is_suspected {
             return format!(
                 "run `topology offsets reset {service} --topic {topic} --to POINT` before the new flow starts: `earliest` if \

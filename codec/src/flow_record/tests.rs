@@ -29,6 +29,7 @@ fn metadata(flow: &FlowRecord) -> String {
         sinks::append(&mut metadata, &flow.sinks);
         let first = flow.sources.first().and_then(|source| flow.sinks_from(source));
         sinks::append_reached(&mut metadata, &first.unwrap_or_default());
+        sinks::append_time(&mut metadata, 100 * DAY);
     }
     metadata
 }
@@ -75,7 +76,14 @@ fn among(group: &str, links: &[&str]) -> FlowRecord {
         lines.extend((owner == group).then(|| format!("source {input};sink {output}")));
         lines.extend((owner == group && group == "p").then(|| format!("stage n {input};changelog p-n-changelog")));
     }
-    flow(group, &lines.join(";"))
+    let mut flow = flow(group, &lines.join(";"));
+    if group != "p" {
+        let upstream = TopicGraph::upstream(&flow.links);
+        let feeding = upstream.reachable(flow.links.iter().filter(|it| it.group == "p").map(|it| it.input.as_str()));
+        let sinks = flow.sinks.iter().filter(|sink| feeding.contains(sink.as_str()));
+        flow.downstream_stores = sinks.map(|sink| (sink.clone(), "p-n-changelog".to_owned())).collect();
+    }
+    flow
 }
 
 #[test]
@@ -83,7 +91,7 @@ fn format_1_stays_readable() {
     let text = "flow 1\ntopology shop\nservice p\ngroup g\nstart latest\nprefix dev-\nstarted 5\nwaiting true\nacls derived\nsource a\nsink x\n\
                 changelog g-s-changelog\nformer-source b\nreset q\nholder x stage `s`\nstage s a\nformer-stage s b\n\
                 downstream x h-s-changelog\nrenamed old a\ndeletions -s-changelog {\"a b\":1}\nremoved-holder 3 y stage `t`\nlink a x latest g\n\
-                former-link b x earliest g\nrepeating-link a x latest g";
+                former-link b x earliest g\nrepeating-link 4 a x latest g";
     let record = FlowRecord::read(text.as_bytes()).expect("the format is known");
     assert_eq!(record.to_bytes(), text.as_bytes());
     assert_eq!(FlowRecord::read(format!("{text}\nlater line\nlink a\n\nstarted é").as_bytes()), Some(record));
@@ -101,6 +109,7 @@ fn format_1_stays_readable() {
     let refused = Refusal::Repeat.mark(&Refusal::Loss.mark(&metadata));
     assert_eq!(refused, " changelogs1= sinks1=e40c292ce70c2de5 reached1=e40c292c refused1=repeat");
     assert_eq!((Refusal::of(&refused), GroupInput::unmark(&refused)), (Some(Refusal::Repeat), metadata));
+    assert_eq!(sinks::time_in(" changelogs1= sinks1=e40c292c time1=17 refused1=repeat"), 17);
     assert!(Refusal::is_placeholder(" refused1=loss") && !Refusal::is_placeholder(&refused));
 }
 
@@ -176,10 +185,10 @@ fn the_writer_of_repeats_is_refused_until_its_group_has_offsets() {
         let (before, reader) = (among("p", &old), among("p", new));
         let writer = among(group, new);
         assert_eq!(repeats(&reader, &after(&[&before]), &[&metadata(&before)]), None);
-        for mut history in [after(&[&before]), after(&[&before, &reader, &reader])] {
+        for (mut history, is_recorded) in [(after(&[&before]), false), (after(&[&before, &reader, &reader]), true)] {
             assert_eq!(repeats(&writer, &history, &[]), Some(true));
             assert_eq!(repeats(&writer, &history, &[""]), None);
-            assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
+            assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]).is_none(), is_recorded);
             assert_eq!(repeats(&among("copy", new), &history, &[]), None);
             assert_eq!(repeats(&FlowRecord { starts_at_end: true, ..writer.clone() }, &history, &[]), Some(false));
             history.declared.insert("p".to_owned(), flow("p", "source z;sink x"));
@@ -193,8 +202,8 @@ fn a_writer_that_continues_from_other_offsets_may_repeat_records() {
     let (old, moved) = (["a y r", "a z q", "z x p"], ["a y r", "a z r", "z x p"]);
     let (history, writer) = (after(&[&among("p", &old)]), among("r", &moved));
     assert_eq!(repeats(&writer, &history, &[&metadata(&among("r", &old))]), Some(false));
-    assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
     let (mut history, returned) = (after(&[&among("p", &old), &among("p", &moved)]), among("q", &old));
+    assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
     // The record of the store does not show that the link has run, and an idle partition does not hide the edit.
     assert_eq!(repeats(&writer, &history, &[&metadata(&among("r", &old)), ""]), Some(false));
     history.offsets.push(("a".to_owned(), metadata(&returned)));
@@ -208,6 +217,41 @@ fn a_plan_does_not_trust_the_offsets_of_a_link_that_the_store_has_not_recorded()
     history.offsets.push(("a".to_owned(), metadata(&writer)));
     history.declared.insert("p".to_owned(), among("p", &new));
     assert!(matches!(&writer.continue_from(&history).conflicts[..], [Conflict::Repeated(it), ..] if !it.is_certain));
+}
+
+#[test]
+fn a_link_that_returns_cannot_continue_from_its_old_offsets() {
+    let old = ["a z q", "z x p"];
+    let (store, writer) = (among("p", &old), among("q", &old));
+    // The second path reads a copy that no link relates to `a`.
+    for (other, is_suspected) in [("a z r", false), ("b z r", true)] {
+        let history = after(&[&store, &among("p", &[other, "z x p"]), &store, &store]);
+        let counts = |metadata: String| {
+            let history = History { offsets: vec![("a".to_owned(), metadata)], ..history.clone() };
+            assert!(writer.needs_other_changelogs(&history));
+            let found = writer.continue_from(&history);
+            (found.conflicts.len(), found.suspected.len())
+        };
+        let committed = |time| {
+            let mut metadata = String::new();
+            sinks::append(&mut metadata, &writer.sinks);
+            sinks::append_time(&mut metadata, time);
+            metadata
+        };
+        assert_eq!(counts(committed(DAY)), (usize::from(!is_suspected), usize::from(is_suspected)));
+        assert_eq!([committed(3 * DAY + 1), String::new()].map(counts), [(0, 0); 2]);
+    }
+}
+
+#[test]
+fn the_offsets_of_a_new_source_do_not_cover_its_new_writer() {
+    let new = ["a y q", "y x p"];
+    let (mut history, writer) = (after(&[&among("p", &["a x p"]), &among("p", &new)]), among("q", &new));
+    assert_eq!(repeats(&writer, &history, &[]), Some(true));
+    assert_eq!(repeats(&writer, &history, &[&metadata(&writer)]), None);
+    // A replay has rebuilt the store.
+    history.records.values_mut().for_each(|record| record.former_stage_sources.clear());
+    assert_eq!(repeats(&writer, &history, &[]), None);
 }
 
 #[test]

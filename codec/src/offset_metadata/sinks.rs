@@ -3,6 +3,7 @@
 //! Such a processor has no changelog for a [flow record](crate::flow_record). The list tells a later flow which of its
 //! sinks are new, so that only then does it search the changelogs of other processors. If the topic of an
 //! offset reaches only some sinks, a second list has those, so that a new path between existing topics is noticed too.
+//! Upstream of a store, the time of the commit follows, which tells a path that runs from one that has come back.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -13,6 +14,8 @@ use super::{CHANGELOGS_LABEL, hash};
 pub(super) const SINKS_LABEL: &str = " sinks1=";
 /// Precedes the second list.
 const REACHED_LABEL: &str = " reached1=";
+/// Precedes the time, in milliseconds since the Unix epoch.
+const TIME_LABEL: &str = " time1=";
 /// The second list is omitted from longer metadata, because brokers accept 4096 bytes by default.
 const MAX_LENGTH: usize = 3600;
 /// A longer list is omitted, because it would not fit beside the retired changelogs.
@@ -33,6 +36,18 @@ pub fn append_reached(metadata: &mut String, reached: &BTreeSet<String>) {
     if metadata.len() <= MAX_LENGTH && listed_in(metadata).is_some_and(|all| all.len() > reached.len()) {
         write_list(metadata, REACHED_LABEL, reached);
     }
+}
+
+/// Appends the time of the commit, after the lists.
+pub fn append_time(metadata: &mut String, now: i64) {
+    if metadata.contains(SINKS_LABEL) {
+        write!(metadata, "{TIME_LABEL}{now}").ok();
+    }
+}
+
+/// The time of the commit; 0 if the metadata has none.
+pub(crate) fn time_in(metadata: &str) -> i64 {
+    metadata.split_once(TIME_LABEL).and_then(|(_, rest)| rest.split(' ').next()?.parse().ok()).unwrap_or(0)
 }
 
 fn write_list(metadata: &mut String, label: &str, sinks: &BTreeSet<String>) {

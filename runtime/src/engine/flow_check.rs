@@ -2,7 +2,8 @@
 //! joins its group.
 //!
 //! A usual start reads the committed offsets and the end of one partition of each own changelog. Other changelogs are
-//! searched only after an edit or at a first start, and only as far as the ACLs of the service allow.
+//! searched only after an edit, at a first start, or by a stateless processor upstream of a store, and only as far as the
+//! ACLs of the service allow.
 
 mod reader;
 

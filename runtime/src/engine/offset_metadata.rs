@@ -9,6 +9,7 @@ use topology_codec::flow_record::FlowRecord;
 use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs, sinks};
 
 use crate::librdkafka::TopicId;
+use crate::record::time::now;
 use topic_id::TopicIdPart;
 
 /// The service's own metadata, which is set at startup, and the retired changelogs: those that the metadata of assigned
@@ -22,6 +23,8 @@ pub(crate) struct OffsetMetadata {
     sinks: Option<BTreeSet<String>>,
     /// Those that each of its sources reaches.
     reached: BTreeMap<&'static str, BTreeSet<String>>,
+    /// Whether a store of another processor accumulates the records of those sinks.
+    feeds_store: bool,
     pub(crate) topic_ids: TopicIdPart,
 }
 
@@ -34,7 +37,7 @@ impl OffsetMetadata {
     pub(crate) fn with_sinks(self, flow: Option<&FlowRecord>, inputs: impl Iterator<Item = &'static str>) -> Self {
         let Some(flow) = flow.filter(|flow| flow.changelogs.is_empty()) else { return self };
         let reached = inputs.filter_map(|topic| Some((topic, flow.sinks_from(topic)?))).collect();
-        Self { sinks: Some(flow.sinks.clone()), reached, ..self }
+        Self { sinks: Some(flow.sinks.clone()), reached, feeds_store: !flow.downstream_stores.is_empty(), ..self }
     }
 
     /// Whether the metadata describes this instance.
@@ -52,6 +55,9 @@ impl OffsetMetadata {
         let mut text = self.text();
         if let Some(reached) = self.reached.get(topic_offset.0) {
             sinks::append_reached(&mut text, reached);
+        }
+        if self.feeds_store {
+            sinks::append_time(&mut text, now());
         }
         self.topic_ids.insert(text, topic_offset, id)
     }

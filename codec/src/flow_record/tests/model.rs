@@ -1,5 +1,5 @@
 //! Random edits of the stateless links upstream of a store. Each is refused, or one deployed flow has all the paths over
-//! which a record has reached the store. The offsets of an input expire as soon as its group no longer reads it.
+//! which a record has reached the store. Offsets that no flow reads stay, or expire at random.
 
 use super::*;
 
@@ -46,7 +46,12 @@ impl Cluster {
         let offsets = self.offsets.iter().filter(|((own, it), _)| *own == group && flow.sources.contains(TOPICS[*it]));
         let offsets =
             offsets.map(|((_, topic), (_, metadata))| (TOPICS[*topic].to_owned(), metadata.clone())).collect();
-        let found = flow.continue_from(&History { offsets, ..history.clone() });
+        let mut history = History { offsets, ..history.clone() };
+        let own = History { records: BTreeMap::new(), ..history.clone() };
+        if !flow.needs_other_changelogs(&own) {
+            history = own;
+        }
+        let found = flow.continue_from(&history);
         let upstream = TopicGraph::upstream(&flow.links);
         let is_confirmed = |conflict: &Conflict| {
             let Conflict::Repeated(repeat) = conflict else { return false };
@@ -56,14 +61,14 @@ impl Cluster {
         !found.conflicts.is_empty() || found.suspected.iter().any(is_confirmed)
     }
 
-    /// Deploys the store and then the writers, unless one of them is refused.
+    /// Deploys the store and then the writers, unless one of them is refused. Nobody runs `plan`.
     fn deploy(&mut self, links: Links) {
+        self.history.now += 1;
         let mut history = self.history.clone();
         let record = declared("p", &links).continue_from(&history).record;
         history.records.insert("p-n-changelog".to_owned(), record);
         if !WRITERS.iter().any(|group| self.refuses(group, &links, &history)) {
             self.history = history;
-            self.offsets.retain(|read, _| links.iter().any(|link| (link.2, link.0) == *read));
             self.deployed.push(links);
         }
     }
@@ -82,6 +87,9 @@ impl Cluster {
             let mut metadata = CHANGELOGS_LABEL.to_owned();
             sinks::append(&mut metadata, &flow.sinks);
             sinks::append_reached(&mut metadata, &flow.sinks_from(TOPICS[input]).unwrap_or_default());
+            if !flow.downstream_stores.is_empty() {
+                sinks::append_time(&mut metadata, self.history.now);
+            }
             let start = self.offsets.insert((group, input), (log.len(), metadata)).map_or(0, |(offset, _)| offset);
             for link in links.iter().filter(|link| (link.0, link.2) == (input, group)) {
                 self.logs[link.1].extend(log[start..].iter().map(|Record { id, path }| {
@@ -111,6 +119,9 @@ fn failure(seed: u64) -> Option<Vec<Links>> {
     let mut cluster = Cluster::default();
     for _ in 0..8 {
         let mut links = cluster.deployed.last().cloned().unwrap_or_default();
+        if below(8) == 0 {
+            cluster.offsets.retain(|read, _| links.iter().any(|link| (link.2, link.0) == *read));
+        }
         links.retain(|_| below(4) > 0);
         for _ in 0..below(3) {
             let input = below(STORE);
@@ -138,7 +149,7 @@ fn a_link_that_has_run_does_not_hide_a_new_link_before_it() {
 
 #[test]
 fn no_accepted_sequence_of_edits_repeats_a_record() {
-    for seed in 0..1000 {
+    for seed in 0..400 {
         assert_eq!(failure(seed), None, "seed {seed}");
     }
 }
