@@ -1,4 +1,4 @@
-//! The records inside a [pack](codec::pack), which a processor writes to a repartition topic.
+//! The records inside a [pack], which a processor writes to a repartition topic.
 
 use codec::pack::{self, Pack};
 

@@ -1,4 +1,4 @@
-//! Reads the records of a [pack](topology_codec::pack), and tracks the packs that are partly processed.
+//! Reads the records of a [pack], and tracks the packs that are partly processed.
 //!
 //! All records of a pack have its offset, so the committed offset stays at a pack until its last record is processed.
 //! The task's checkpoint stores how many of its records are processed, and a reader skips those after a restore.
