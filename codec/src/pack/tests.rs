@@ -1,3 +1,5 @@
+//! Tests of the pack format.
+
 use super::*;
 
 const FORMAT_1_HEADER: &[u8] = &[1, 4, 248, 137, 244, 230, 150, 251, 152, 136, 7];

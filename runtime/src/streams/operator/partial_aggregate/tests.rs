@@ -1,3 +1,5 @@
+//! Tests of partial aggregates.
+
 use std::convert::Infallible;
 use std::sync::Arc;
 
