@@ -1,5 +1,7 @@
 //! Deferred updates: each commit has one change for each key, with the time, the headers and the position of its last record.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use super::sales::{input, of_sales, read};
 use super::*;
 
@@ -25,6 +27,7 @@ fn change(key: &str, value: &i64, state: &mut SalesState, output: &mut Output) -
 
 #[test]
 fn deferred_changes_add_up_to_those_of_single_records() {
+    let [seeds, without_failure, deferring] = [0; 3].map(AtomicUsize::new);
     with_seeds(SEEDS, |seed| {
         let mut sales = input();
         // After a failed update, a process no longer defers any.
@@ -40,8 +43,11 @@ fn deferred_changes_add_up_to_those_of_single_records() {
         let service = || processor(SubTopology::new().input(SALES, change)).sink(CHANGES);
         let simulation = Simulation { input: of_sales(sales), ..Simulation::new(seed, service, &[SALES.name()]) };
         let changes = simulation.run(&[CHANGES.name()]).remove(CHANGES.name()).unwrap_or_default();
-        // Not every schedule puts two updates of a key into one batch.
-        assert!(seed != 1 || changes.len() < times.len(), "no update was deferred");
+        seeds.fetch_add(1, Ordering::Relaxed);
+        if seed % 3 != 0 {
+            without_failure.fetch_add(1, Ordering::Relaxed);
+            deferring.fetch_add(usize::from(changes.len() < times.len()), Ordering::Relaxed);
+        }
         let (mut totals, mut latest) = (BTreeMap::new(), BTreeMap::new());
         for OwnedRecord { partition, key, value, timestamp, headers, .. } in changes {
             let [shop, change] = [key, value].map(|bytes| String::from_utf8(bytes.unwrap_or_default()).unwrap());
@@ -55,4 +61,7 @@ fn deferred_changes_add_up_to_those_of_single_records() {
         }
         assert_eq!(totals, expected);
     });
+    // Not every schedule puts two updates of a key into one batch, so a seed that is repeated alone is exempt.
+    let [seeds, without_failure, deferring] = [seeds, without_failure, deferring].map(AtomicUsize::into_inner);
+    assert!(seeds == 1 || 2 * deferring > without_failure, "{deferring} of {without_failure} seeds deferred an update");
 }
