@@ -275,7 +275,10 @@ impl SchemaCatalog {
 
     /// Logs why values cannot be read. This is not fatal yet, because later records may overwrite those values.
     fn refuse(&self, reason: &str) -> IncompatibleState {
-        tracing::warn!(topic = self.own.changelog, "cannot read the values of another schema: {reason}");
+        // Functions may only have been reordered. The search that follows finds their order, and then tries again.
+        if self.is_complete || self.own.functions.len() < 2 {
+            tracing::warn!(topic = self.own.changelog, "cannot read the values of another schema: {reason}");
+        }
         IncompatibleState
     }
 }

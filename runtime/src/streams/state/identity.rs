@@ -6,7 +6,8 @@
 //!
 //! The identity also fixes the order of the functions in stored accumulators, so every version of a manifest writes the
 //! same bytes. A version with another order [translates](super::evolution) the accumulators. The last identity in a
-//! changelog also applies to the values before it, so a restore starts again if it has read those in another order.
+//! changelog also applies to the values before it. So a restore first looks for it near the end, and starts again if it
+//! has nevertheless read values in another order.
 
 use std::sync::Once;
 
@@ -26,6 +27,8 @@ pub(crate) const LOCAL_ORDER_KEY: &[u8] = b"\xff\xfftopology-order\x01";
 
 /// The identity is rewritten at this interval, in offsets, so that `plan` finds it near the end of the changelog.
 const REPEAT_INTERVAL: usize = 100;
+/// How many offsets at the end of a changelog are searched for the identity before a restore.
+pub(super) const TAIL_LENGTH: i64 = 1000;
 /// The offsets that a commit uses in addition to its changes: checkpoints, the schema id, and the transaction marker.
 const OFFSETS_PER_COMMIT: usize = 4;
 
@@ -50,7 +53,7 @@ pub(crate) struct IdentityRecord {
     recorded: Option<Vec<u8>>,
     /// The manifest position of each function of a stored accumulator; empty if both orders are equal.
     recorded_order: Vec<usize>,
-    /// The order in which the values were read. `is_order_known` is set if an earlier restore has determined it.
+    /// The order in which the values were read. `is_order_known` is set if it was determined before the restore.
     order: Vec<usize>,
     is_order_known: bool,
     /// The identity that the task writes, set once it has verified the state.
@@ -222,6 +225,19 @@ impl Checkpointed {
     /// Whether the store of a changelog declares an identity, but the restore has found none.
     pub(crate) fn lacks_identity(&self, changelog: &str) -> bool {
         self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.recorded.is_none())
+    }
+
+    /// Whether the store of a changelog has several functions, whose stored order is unknown.
+    pub(super) fn lacks_order(&self, changelog: &str) -> bool {
+        let mut identities = self.identities.iter().flatten();
+        identities.any(|one| one.own.changelog == changelog && one.own.declared.fields.len() > 1 && !one.is_order_known)
+    }
+
+    /// Reads all values of a changelog in the order of the identity that was applied last, if there is one.
+    pub(super) fn fix_order(&mut self, changelog: &str) {
+        for identity in self.identities.iter_mut().flatten().filter(|one| one.own.changelog == changelog) {
+            identity.is_order_known = identity.recorded.is_some();
+        }
     }
 
     /// Whether the manifest lists the functions of an aggregation in another order than its changelog.

@@ -296,6 +296,9 @@ impl PartitionRestore {
                 search,
             });
         }
+        for log in &mut logs {
+            log.start_with_identity(state);
+        }
         let mut unread: Vec<&mut ChangelogRead> = logs.iter_mut().filter(|log| log.next < log.end).collect();
         if !unread.is_empty() {
             let from = unread.iter().map(|log| (log.topic, log.next)).collect();

@@ -133,6 +133,17 @@ fn values_before_the_identity_are_read_again() {
 }
 
 #[test]
+fn the_last_identity_lets_values_before_it_be_read_once() {
+    let mut log = Log::new();
+    run::<false>(&mut empty::<false>(), 0..400, &mut log);
+    assert!(restored(empty::<true>(), &log).is_misread(CHANGELOG) && empty::<true>().lacks_order(CHANGELOG));
+    let mut state = restored(empty::<true>(), &log[log.len() - 1..]);
+    state.fix_order(CHANGELOG);
+    assert!(!state.lacks_order(CHANGELOG));
+    assert_eq!(run::<true>(&mut restored(state, &log), 0..1, &mut Log::new()), [4010, 400, 200, 401]);
+}
+
+#[test]
 fn local_files_are_used_only_in_their_own_order() {
     let (mut first, mut log) = (empty::<false>(), Log::new());
     run::<false>(&mut first, 0..0, &mut log);

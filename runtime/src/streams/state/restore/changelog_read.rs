@@ -3,6 +3,9 @@
 //! A schema record normally precedes the values that use it. It comes later if an earlier release wrote the values
 //! without schemas, or if compaction has removed its first copy. So at the first unreadable value, a restore searches
 //! the rest of the changelog for schemas, and then rewinds.
+//!
+//! The identity follows the values too, and only it shows in which order they have their functions. So a store with
+//! several functions reads the end of its changelog first.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -19,7 +22,7 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::streams::state::changelog_reader::{ChangelogSource, ChangelogStream};
 use crate::streams::state::disk::checkpoint::Sealed;
-use crate::streams::state::identity::describes_values;
+use crate::streams::state::identity::{self, describes_values};
 use crate::streams::state::snapshot::{ChangelogPosition, Snapshot};
 use crate::streams::watermark::checkpoint::Checkpointed;
 
@@ -44,6 +47,8 @@ pub(super) struct ChangelogRead {
 /// The progress of the search for schemas.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Search {
+    /// Only identity records are applied. Afterwards the restore starts at this offset.
+    Identity(i64),
     Possible,
     /// Only schema and identity records are applied. Afterwards the restore rewinds to this offset.
     Running(i64),
@@ -58,6 +63,13 @@ impl Search {
 }
 
 impl ChangelogRead {
+    /// Starts at the end of the changelog if the store is empty and needs its identity. Call it before the first read.
+    pub(super) fn start_with_identity(&mut self, state: &Checkpointed) {
+        if self.snapshot.is_none() && self.skipped_from.is_none() && state.lacks_order(self.topic) {
+            (self.search, self.next) = (Search::Identity(self.next), self.next.max(self.end - identity::TAIL_LENGTH));
+        }
+    }
+
     /// Applies records up to the end offset. Returns their number.
     pub(super) async fn read(
         &mut self,
@@ -82,6 +94,12 @@ impl ChangelogRead {
             {
                 state.end_schema_search(self.topic);
                 self.rewind(source, offset, partition_state).await;
+            } else if let Search::Identity(offset) = self.search
+                && self.next >= self.end
+            {
+                state.fix_order(self.topic);
+                self.rewind(source, offset, partition_state).await;
+                self.search = Search::of(state, self.topic);
             } else if self.next > before {
                 // Other partitions share this thread.
                 yield_now().await;
@@ -127,7 +145,8 @@ impl ChangelogRead {
     /// Writes a checkpoint if the store is on disk and a checkpoint is due.
     fn checkpoint(&self, state: &mut Checkpointed) {
         // The checkpoint gets no position while records are incompatible or skipped: resuming would miss them.
-        let id = self.id.filter(|_| self.incompatible.is_empty() && !matches!(self.search, Search::Running(_)));
+        let is_searching = matches!(self.search, Search::Identity(_) | Search::Running(_));
+        let id = self.id.filter(|_| self.incompatible.is_empty() && !is_searching);
         let position = id.map(|topic| ChangelogPosition { topic, next: self.next });
         state.seal_due(|changelog| (changelog == self.topic).then_some(position)).into_iter().for_each(Sealed::flush);
     }
@@ -138,6 +157,10 @@ impl ChangelogRead {
         let mut records = 0;
         of_store(state, topic, |store| {
             let position = changes.take(&mut |key, value, time| {
+                if let Search::Identity(_) = search {
+                    (key == identity::KEY).then(|| store.restore(key, value, time).ok());
+                    return;
+                }
                 if let Search::Running(_) = search {
                     // Errors are ignored, because they recur when the record is applied again after the search.
                     describes_values(key).then(|| store.restore(key, value, time).ok());
