@@ -4,6 +4,9 @@
 //! group. So if this member has seen the topic being recreated, another member has committed the offset, and nothing
 //! shows for which topic: using it could skip records, and ignoring it could repeat them. The refusal is stored in the
 //! offset metadata, so that it outlasts a restart. A stateful processor has its checkpoints instead.
+//!
+//! A member that has not seen a recreation can only log such an offset: Kafka reports neither when an offset was
+//! committed, nor when a topic was created.
 
 use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::error::KafkaResult;
@@ -18,7 +21,7 @@ use crate::service::ServiceError;
 /// must stop if there are any. Blocks.
 pub(super) fn refusal(client: &Client, offsets: &[GroupOffset]) -> KafkaResult<Option<ServiceError>> {
     let Member { group, checkpointer, histories, .. } = &**client.context();
-    let (mut marks, mut places) = (TopicPartitionList::new(), Vec::new());
+    let (mut marks, mut places, mut adopted) = (TopicPartitionList::new(), Vec::new(), Vec::new());
     for GroupOffset { topic, partition, offset, metadata, topic_id, is_ambiguous } in offsets {
         let (Some(offset @ 1..), None, None) = (*offset, topic_id, checkpointer) else { continue };
         if *is_ambiguous || histories.get(topic.as_str()).is_some_and(|history| history.is_recreated()) {
@@ -26,7 +29,17 @@ pub(super) fn refusal(client: &Client, offsets: &[GroupOffset]) -> KafkaResult<O
             mark.set_offset(Offset::Offset(offset))?;
             mark.set_metadata(mark_unknown(metadata));
             places.push(format!("offset {offset} of {topic}[{partition}]"));
+        } else if histories.get(topic.as_str()).is_some_and(|history| history.newest().is_some()) {
+            adopted.push(format!("{topic}[{partition}]"));
         }
+    }
+    if !adopted.is_empty() {
+        tracing::info!(
+            "continuing at the offsets that a tool or an earlier release has committed in {}, which have no topic id. If \
+             that release was running while such a topic was deleted and created again, they may skip records: run \
+             `topology offsets reset {group} --topic TOPIC --to earliest`",
+            adopted.join(" ")
+        );
     }
     if places.is_empty() {
         return Ok(None);

@@ -97,6 +97,14 @@ impl PartitionClient for OwnedPartition {
         let client = self.client.upgrade()?;
         client.context().refresh_topic_ids(&client).remove(self.topic)?
     }
+
+    fn topic_id_at(&self, broker: i32) -> Option<TopicId> {
+        let client = self.client.upgrade()?;
+        let ids = TopicIds::new(client.client());
+        ids.request_from(broker, &[self.topic], REQUEST_TIMEOUT);
+        let mut reported = ids.poll_response(REQUEST_TIMEOUT)?;
+        reported.remove(self.topic)?
+    }
 }
 
 /// The consumer's callback context, and the member's state.

@@ -186,6 +186,20 @@ impl TopicIdentity {
         self.history.ids().get(self.read.load(Ordering::Acquire)).copied()
     }
 
+    /// That id, if this member has also known a deleted topic of the same name.
+    pub(crate) fn id_if_recreated(&self) -> Option<TopicId> {
+        (self.read.load(Ordering::Acquire) > 0).then(|| self.id())?
+    }
+
+    /// The identity of a topic that has replaced another.
+    #[cfg(test)]
+    pub(crate) fn recreated(old: TopicId, new: TopicId) -> Self {
+        let history = Arc::<TopicHistory>::default();
+        history.agree(Some(old), 0);
+        history.agree(Some(new), 0);
+        history.current()
+    }
+
     /// The id of the newest topic with the same name.
     pub(crate) fn newest(&self) -> Option<TopicId> {
         self.history.newest()

@@ -8,6 +8,9 @@
 //! Only a seek moves that position backwards. So after an offset reset in a truncated log, every rebalance would jump
 //! to the offset before the reset, unless this module seeks. All seeks are made here, between two batches, so that none
 //! races with a batch.
+//!
+//! A leader with stale metadata still serves a deleted topic, and may have caught up by the time that it is asked. So
+//! the records of a recreated topic count only if their broker has reported the new id before they were fetched.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -31,6 +34,9 @@ pub(crate) trait PartitionClient: Send + Sync {
     fn seek(&self, offset: Offset) -> KafkaResult<()>;
 
     fn topic_id(&self) -> Option<TopicId>;
+
+    /// The id of the topic according to one broker.
+    fn topic_id_at(&self, broker: i32) -> Option<TopicId>;
 }
 
 pub(crate) struct Assigned {
@@ -62,6 +68,8 @@ pub(crate) struct FetchedQueue {
     may_have_moved: bool,
     /// Whether a gap has stopped the service.
     is_stopped: bool,
+    /// The brokers that have reported the id of a recreated topic, each with that id.
+    current_brokers: Vec<(i32, TopicId)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -81,6 +89,7 @@ impl FetchedQueue {
             pending_seek: None,
             may_have_moved: true,
             is_stopped: false,
+            current_brokers: Vec::new(),
             assigned,
         }
     }
@@ -157,6 +166,13 @@ impl FetchedQueue {
                     return self.queue.none();
                 }
             }
+            if let Some((broker, id)) = self.unconfirmed_broker(&batch) {
+                self.pending_seek = Some(self.next.map_or(Offset::Beginning, Offset::Offset));
+                if self.confirm_broker(broker, id) {
+                    continue;
+                }
+                return self.queue.none();
+            }
             if self.begins_with_repeats(&batch)
                 && let Some(latest) = self.latest
             {
@@ -200,6 +216,29 @@ impl FetchedQueue {
             }
         }
         self.pending_seek.is_none() && !self.is_stopped
+    }
+
+    /// A broker that has served records of a batch before it has reported the id of the recreated topic, and that id.
+    fn unconfirmed_broker(&self, batch: &Batch) -> Option<(i32, TopicId)> {
+        let id = self.assigned.partition_state.topic.id_if_recreated()?;
+        records(batch).map(|record| (record.broker(), id)).find(|served| !self.current_brokers.contains(served))
+    }
+
+    /// Whether a broker reports this topic id. Its later fetches are then trusted.
+    fn confirm_broker(&mut self, broker: i32, id: TopicId) -> bool {
+        let is_current = self.assigned.client.topic_id_at(broker) == Some(id);
+        if is_current {
+            self.current_brokers.push((broker, id));
+        } else {
+            let GapReporter { topic, partition, .. } = self.assigned.gaps;
+            tracing::warn!(
+                topic,
+                partition,
+                "ignoring the records of broker {broker} until it reports the id of the recreated topic; restart it if \
+                 its metadata stays stale"
+            );
+        }
+        is_current
     }
 
     fn restart_at(&mut self, offset: i64) {
@@ -312,7 +351,7 @@ fn is_record(fetched: Fetched<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
+    use std::sync::{Arc, Mutex};
     use std::time::{Duration, Instant};
 
     use auth::kafka::{Authenticated, ClientConfig};
@@ -322,6 +361,7 @@ mod tests {
     use rdkafka::{Offset, TopicPartitionList};
 
     use super::*;
+    use crate::engine::group::recreated::TopicIdentity;
     use crate::engine::worker::TaskContext;
     use crate::service::context::ServiceInfo;
     use crate::service::metrics::Metrics;
@@ -329,6 +369,8 @@ mod tests {
     use crate::testing::context;
 
     const TEST_TIMEOUT: Duration = Duration::from_mins(1);
+    /// The topic id that the broker reports.
+    static REPORTED: Mutex<Option<TopicId>> = Mutex::new(None);
 
     impl PartitionClient for Arc<Authenticated<BaseConsumer>> {
         fn seek(&self, offset: Offset) -> KafkaResult<()> {
@@ -337,6 +379,10 @@ mod tests {
 
         fn topic_id(&self) -> Option<TopicId> {
             None
+        }
+
+        fn topic_id_at(&self, _: i32) -> Option<TopicId> {
+            *REPORTED.lock().unwrap()
         }
     }
 
@@ -360,19 +406,18 @@ mod tests {
         offsets
     }
 
-    /// The test seeks back to simulate a refetch, because it cannot make a rebalance race with a batch on demand.
-    #[test]
-    fn refetched_records_are_deduplicated_but_an_offset_reset_is_delivered() {
-        let cluster = MockCluster::new(1).unwrap();
-        cluster.create_topic("orders", 1, 1).unwrap();
+    /// Writes 20 orders, and assigns them to a new client.
+    fn assigned_orders(servers: &str, topic: TopicIdentity) -> (FetchedQueue, Arc<Authenticated<BaseConsumer>>) {
         let mut config = ClientConfig::new();
-        write(config.set("bootstrap.servers", cluster.bootstrap_servers()), "orders", 1..=20);
+        write(config.set("bootstrap.servers", servers), "orders", 1..=20);
         let client: Arc<Authenticated<BaseConsumer>> =
             Arc::new(config.set("group.id", "shop").create_with(rdkafka::ClientConfig::create).unwrap());
         let info = ServiceInfo { topology: "shop", name: "billing" };
         let task_context = Arc::new(TaskContext::with_defaults(context(info), Metrics::new().consumed("orders")));
         let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, task_context };
-        let (seeking, partition_state) = (Box::new(Arc::clone(&client)), Arc::new(PartitionState::new(0)));
+        let mut partition_state = PartitionState::new(0);
+        partition_state.topic = topic;
+        let (seeking, partition_state) = (Box::new(Arc::clone(&client)), Arc::new(partition_state));
         let assigned = Assigned {
             client: seeking,
             partition_state,
@@ -381,10 +426,34 @@ mod tests {
             is_internal: false,
             gaps,
         };
-        let mut queue = FetchedQueue::new(PartitionQueue::open(&client, "orders", 0).unwrap(), assigned);
+        let queue = FetchedQueue::new(PartitionQueue::open(&client, "orders", 0).unwrap(), assigned);
         let mut assigned = TopicPartitionList::new();
         assigned.add_partition_offset("orders", 0, Offset::Beginning).unwrap();
         client.assign(&assigned).unwrap();
+        (queue, client)
+    }
+
+    #[test]
+    fn records_count_only_if_they_are_fetched_after_their_broker_has_reported_the_new_topic() {
+        let (cluster, old, new) = (MockCluster::new(1).unwrap(), (1, 1), (2, 2));
+        cluster.create_topic("orders", 1, 1).unwrap();
+        let (mut queue, _client) = assigned_orders(&cluster.bootstrap_servers(), TopicIdentity::recreated(old, new));
+        *REPORTED.lock().unwrap() = Some(old);
+        let started_at = Instant::now();
+        while queue.pending_seek.is_none() {
+            assert!(started_at.elapsed() < TEST_TIMEOUT, "nothing was fetched");
+            assert_eq!(records(&queue.take(5)).count(), 0);
+        }
+        *REPORTED.lock().unwrap() = Some(new);
+        assert_eq!(offsets(&mut queue, 20, 5), Vec::from_iter(0..20));
+    }
+
+    /// The test seeks back to simulate a refetch, because it cannot make a rebalance race with a batch on demand.
+    #[test]
+    fn refetched_records_are_deduplicated_but_an_offset_reset_is_delivered() {
+        let cluster = MockCluster::new(1).unwrap();
+        cluster.create_topic("orders", 1, 1).unwrap();
+        let (mut queue, client) = assigned_orders(&cluster.bootstrap_servers(), TopicIdentity::default());
         let go_back_to = |offset: i64| PartitionClient::seek(&client, Offset::Offset(offset)).unwrap();
 
         assert_eq!(offsets(&mut queue, 10, 5), Vec::from_iter(0..10));
