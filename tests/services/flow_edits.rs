@@ -24,6 +24,7 @@ use crate::process::{ROLE, Service};
 pub(crate) use acls::{a_plan_without_read_refuses_only_a_path_with_records, apply_marks_the_conflicts_that_acls_hide};
 pub(crate) use leftovers::{
     a_refusal_names_the_deletion_of_a_leftover_changelog, a_replay_after_a_recreated_source_requires_confirmation,
+    a_source_that_is_replaced_during_an_upgrade_needs_offsets,
     a_stage_whose_changelog_was_deleted_returns_with_empty_state, an_accepted_removal_outlives_the_offsets,
 };
 

@@ -140,6 +140,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         advanced_offsets_skip_records,
         state_without_a_checkpoint_is_adopted_only_with_its_offsets,
         an_interrupted_adoption_is_refused_without_the_offsets,
+        the_deleted_offset_of_a_partition_without_a_checkpoint_is_refused,
     }
     commands as "" { protobuf_commands_are_accepted_as_json }
     counts as "" {
@@ -159,6 +160,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     flow_edits as "flow_edits::" {
         an_accepted_removal_outlives_the_offsets,
+        a_source_that_is_replaced_during_an_upgrade_needs_offsets,
         a_stage_whose_changelog_was_deleted_returns_with_empty_state,
         a_replay_after_a_recreated_source_requires_confirmation,
         a_holding_stage_cannot_leave_with_all_sources,

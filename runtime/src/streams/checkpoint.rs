@@ -9,7 +9,7 @@
 //! * `format`: the checkpoint records; `changelog_ids`: the offset metadata.
 //! * `task`: writes a task's checkpoint with each commit, and verifies it after each restore.
 //! * `recovery`: recovers a group's offsets with a `scan` of the changelogs; `probe` queries the cluster.
-//! * `coverage`: rejects lost offsets of partitions that have no checkpoint.
+//! * `coverage`: rejects missing offsets of partitions and sources that have no checkpoint.
 //! * `earlier_flow`: rejects offsets that were committed by a flow with other stores.
 //! * `guard`: runs these checks in a service; `monitor` stops the service when a changelog is lost.
 //! * `rewrite`: the checkpoints for state that `replay` or `aggregates rebuild` has written.

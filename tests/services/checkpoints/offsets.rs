@@ -74,3 +74,27 @@ pub(crate) fn an_interrupted_adoption_is_refused_without_the_offsets() {
     commit(&cluster, &stateless[1..], "");
     counter.count_round("counter").stop();
 }
+
+pub(crate) fn the_deleted_offset_of_a_partition_without_a_checkpoint_is_refused() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    let offsets = counter.offsets();
+    let without = |tp: (&str, i32)| offsets.iter().copied().filter(|own| (own.0, own.1) != tp).collect::<Vec<_>>();
+    // Before the first commit, only the state of a task shows that its partition was read.
+    counter.remove_checkpoints(&without((BY_CUSTOMER.name(), 1)));
+    admin::write(&cluster, BY_CUSTOMER.name(), 1, &["0"]);
+    expect_stop(counter.start("counter"), &format!("has offsets for `{}[1]`:", BY_CUSTOMER.name()), "`--partition`");
+
+    let end = admin::end_offset(&cluster, BY_CUSTOMER.name(), 1);
+    commit(&cluster, &[(BY_CUSTOMER.name(), 1, end)], "host 127.0.0.1:8080");
+    counter.count_round("counter").stop();
+    let (mut offsets, mut lists) = (counter.offsets(), admin::committed_messages(&cluster, "counters-rates-changelog"));
+    offsets.retain(|own| (own.0, own.1) != ("orders", 1));
+    lists.retain(|record| record.key() == Some(b"\xff\xfftopology-offsets-read1"));
+    // The changelogs are now as if the task of that partition had not committed since the upgrade.
+    counter.remove_checkpoints_in_place();
+    admin::copy(&cluster, &lists, "counters-rates-changelog");
+    delete_group(&cluster, GROUP);
+    commit(&cluster, &offsets, "host 127.0.0.1:8080");
+    expect_stop(counter.start("counter"), "has offsets for `orders[1]`:", "`--partition`");
+}

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::message::{Message as _, OwnedMessage};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::topic_partition_list::TopicPartitionList;
 use topology_tests::{binary, poll};
 
@@ -75,6 +76,20 @@ pub(crate) fn a_stage_whose_changelog_was_deleted_returns_with_empty_state() {
         admin::create(&shop.cluster, REMOVED, 1, &[("cleanup.policy", "compact")]);
         shop.expect_exit("p", &["was deleted and recreated"]);
     }
+}
+
+pub(crate) fn a_source_that_is_replaced_during_an_upgrade_needs_offsets() {
+    let shop = Shop::after(&one_store());
+    // An earlier release writes checkpoints, but no flow record.
+    let producer: BaseProducer = admin::client(&shop.cluster, &[]);
+    let tombstone = BaseRecord::<[u8], [u8]>::to(RETAINED).key(b"\xff\xfftopology-offsets-flow");
+    producer.send(tombstone).expect("the queue has room");
+    producer.flush(Duration::from_secs(30)).expect("the record is written");
+    shop.declare(&[processor("p", "b", COUNT, "x")], "");
+    shop.expect_exit("p", &["has offsets for `b`", "replaces a source"]);
+    shop.run(&["offsets", "reset", "p", "--topic", "b", "--to", "earliest"]).expect_code(0);
+    shop.process_record("p");
+    assert_eq!(shop.last_count(), 2);
 }
 
 pub(crate) fn a_refusal_names_the_deletion_of_a_leftover_changelog() {

@@ -112,7 +112,7 @@ impl Recovery {
     }
 
     /// The changelogs of the last flow that has committed, if one of this flow's changelogs records that.
-    fn last_changelogs(&self) -> Option<&BTreeSet<String>> {
+    pub(super) fn last_changelogs(&self) -> Option<&BTreeSet<String>> {
         self.layout.flow_check.as_ref()?.last_changelogs()
     }
 

@@ -3,7 +3,10 @@
 //! A stateful task writes such a record to each of its changelogs, under [`STORE_KEY`]. A stateless task, which feeds
 //! the stateful tasks, has no changelog. It writes to the processor's first changelog, under a key that names its input
 //! partition. Every task also announces its first committed offset in partition 0 of all changelogs but those of its
-//! stores, under that key with a suffix.
+//! stores, under that key with a suffix. That commit also lists the [partitions that have been read](ReadPartitions).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
 
 use topology_codec::offset_metadata::hash;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
@@ -20,6 +23,8 @@ const ANNOUNCEMENT_SUFFIX: &str = "/first";
 /// Precedes the value of an announcement, so that earlier releases skip it instead of resuming at its offset.
 const ANNOUNCEMENT_TAG: u8 = 0;
 const VERSION: u8 = 1;
+/// The key of [`ReadPartitions`]. The number is the format version.
+pub(super) const READ_KEY: &[u8] = b"\xff\xfftopology-offsets-read1";
 
 /// Whether a changelog key is that of an offset checkpoint.
 #[inline]
@@ -71,6 +76,42 @@ pub(super) struct FlowSummary {
     pub(super) changelogs: ChangelogIds,
     /// Hashes of the names of its input topics.
     inputs: Vec<i32>,
+}
+
+/// The input partitions in which the group had an offset when an instance started, by topic. The value has a line for
+/// each topic, with its name and the partition numbers.
+#[derive(Debug, Default)]
+pub(super) struct ReadPartitions(BTreeMap<String, BTreeSet<i32>>);
+
+impl ReadPartitions {
+    pub(super) fn insert(&mut self, topic: &str, partition: i32) {
+        self.0.entry(topic.to_owned()).or_default().insert(partition);
+    }
+
+    pub(super) fn contains(&self, (topic, partition): (&str, i32)) -> bool {
+        self.0.get(topic).is_some_and(|partitions| partitions.contains(&partition))
+    }
+
+    /// Adds the partitions in a record value.
+    pub(super) fn add_value(&mut self, value: &[u8]) {
+        for (topic, numbers) in String::from_utf8_lossy(value).lines().filter_map(|line| line.split_once(' ')) {
+            numbers.split(' ').filter_map(|number| number.parse().ok()).for_each(|number| self.insert(topic, number));
+        }
+    }
+
+    pub(super) fn record(&self, changelog: &'static str) -> Broadcast {
+        let mut value = String::new();
+        for (topic, partitions) in &self.0 {
+            value.push_str(topic);
+            for partition in partitions {
+                write!(value, " {partition}").ok();
+            }
+            value.push('\n');
+        }
+        let content = BroadcastContent::Keyed { key: READ_KEY.to_vec(), value: value.into_bytes() };
+        // All tasks share this sender, so a transaction writes the record once.
+        Broadcast { topic: changelog, partitions: 0..1, sender: (hash(READ_KEY), -1), content }
+    }
 }
 
 impl OffsetCheckpoint {
@@ -190,6 +231,15 @@ impl Decode for InputOffset {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn format_1_of_the_read_partitions_stays_readable() {
+        let (stored, mut partitions) = (b"a 0 12\nb 1\n", ReadPartitions::default());
+        partitions.add_value(stored);
+        assert!(partitions.contains(("a", 12)) && !partitions.contains(("b", 0)));
+        assert!(matches!(partitions.record("log").content, BroadcastContent::Keyed { value, .. } if value == stored));
+        assert_eq!(OffsetCheckpoint::read(stored), Err(IncompatibleState));
+    }
 
     #[test]
     fn format_1_stays_readable() {

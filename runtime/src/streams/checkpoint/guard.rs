@@ -137,8 +137,8 @@ impl CheckpointGuard {
     /// The changelogs in `written` receive the offset with every commit.
     ///
     /// If a later flow removes a stage, it stops writing to that stage's changelog. These records then still show which
-    /// input partitions the stage depends on. That commit also writes the flow record and the id of the source to all
-    /// changelogs.
+    /// input partitions the stage depends on. That commit also writes the flow record, the id of the source and the
+    /// partitions that have been read to all changelogs.
     pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
         if end.partition_state.has_committed() {
             return;
@@ -149,6 +149,9 @@ impl CheckpointGuard {
             }
             if let Some(record) = self.recovery.source_record(end.topic, end.topic_id, changelog) {
                 acks.broadcast(record);
+            }
+            if let Some(partitions) = self.recovery.read_partitions.get() {
+                acks.broadcast(partitions.record(changelog));
             }
             self.record_flow(changelog, acks);
         }

@@ -79,9 +79,10 @@ impl Repair {
                 topics.join("`, `")
             ),
             help: format!(
-                "the group's offsets have expired or were deleted. {rebuild}`topology offsets reset {service} --topic TOPIC --to \
-                 latest` skips what a topic has, and `--partition` selects one partition; `--to` also takes the time at which the \
-                 service stopped, or `earliest` for a topic or a partition that it has never read"
+                "the group's offsets have expired or were deleted, or the topic replaces a source. {rebuild}`topology offsets \
+                 reset {service} --topic TOPIC --to latest` skips what a topic has, and `--partition` selects one partition; `--to` \
+                 also takes the time at which the service stopped, or \
+                 `earliest` for a topic or a partition that it has never read"
             ),
         }
     }

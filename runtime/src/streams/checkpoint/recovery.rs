@@ -14,8 +14,9 @@ use rdkafka::topic_partition_list::Offset;
 use topology_codec::offset_metadata::PendingResults;
 
 use super::changelog_ids::ChangelogIds;
+use super::coverage::warn_of_missing_offsets;
 use super::earlier_flow::unrecovered;
-use super::format::{InputOffset, OffsetCheckpoint, differ};
+use super::format::{InputOffset, OffsetCheckpoint, ReadPartitions, differ};
 use super::loss::{Loss, Repair};
 use super::placement::{Placement, StateTopics};
 use super::probe::Probe;
@@ -52,6 +53,8 @@ pub(crate) struct Recovery {
     /// A separate scan for [`Self::inputs_in`], which reads only some changelogs.
     partial: Mutex<Scan>,
     on_upgrade: OnceLock<Arc<AtomicBool>>,
+    /// Set once the offsets are verified.
+    pub(super) read_partitions: OnceLock<ReadPartitions>,
 }
 
 /// An input offset from a checkpoint. It belongs to the current topic, not to a deleted topic of the same name.
@@ -75,6 +78,7 @@ impl Recovery {
             scan: Mutex::default(),
             partial: Mutex::default(),
             on_upgrade: OnceLock::new(),
+            read_partitions: OnceLock::new(),
         })
     }
 
@@ -200,7 +204,7 @@ impl Recovery {
         }
         let (checkpoints, has_state) = {
             let scan = self.scan();
-            (scan.checkpoints(), scan.has_state)
+            (scan.checkpoints(), !scan.with_state.is_empty())
         };
         let is_known = |topic: &&str| checkpoints.iter().any(|checkpoint| self.covers(checkpoint, topic));
         let (known, mut unknown): (Vec<&'static str>, Vec<_>) = inputs.iter().copied().partition(is_known);
@@ -210,10 +214,20 @@ impl Recovery {
         let is_intact = offsets.iter().any(|offset| {
             offset.offset.is_some() && (offset.has_checkpoint() || !checkpoints.iter().all(|one| one.inputs.is_empty()))
         });
-        let unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
+        let mut unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
+        if unread.is_empty() {
+            unread = self.replacing_sources(&offsets)?;
+        }
         let uncovered = self.uncovered(&checkpoints, &offsets)?;
         let lost = if unread.is_empty() { uncovered.iter().map(String::as_str).collect() } else { unread };
-        Ok(if lost.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&lost)) })
+        if !lost.is_empty() {
+            return Ok(Err(repair.lost_offsets(&lost)));
+        }
+        if has_state && checkpoints.is_empty() {
+            warn_of_missing_offsets(&offsets, repair.service);
+        }
+        self.note_read_partitions(&offsets);
+        Ok(Ok(known))
     }
 
     pub(super) fn is_new_source(&self, topic: &str) -> bool {

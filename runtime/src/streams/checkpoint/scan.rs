@@ -1,6 +1,6 @@
 //! Collects the offset checkpoints of changelog partitions, without restoring their state.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
-use super::format::{InputOffset, OffsetCheckpoint, is_announcement, is_reserved};
+use super::format::{InputOffset, OffsetCheckpoint, READ_KEY, ReadPartitions, is_announcement, is_reserved};
 use super::placement::{self, Placement};
 use crate::client::standalone::QuietContext;
 use crate::librdkafka::{Fetched, PartitionQueue};
@@ -31,8 +31,8 @@ pub(super) struct Scan {
     next: HashMap<ChangelogPartition, i64>,
     /// The last value of each key.
     checkpoints: HashMap<(ChangelogPartition, Vec<u8>), Vec<u8>>,
-    /// Whether the scan has seen any record with store data.
-    pub(super) has_state: bool,
+    /// The numbers of the partitions in which the scan has seen a record with store data.
+    pub(super) with_state: BTreeSet<i32>,
     placements: HashMap<ChangelogPartition, Placement>,
 }
 
@@ -62,6 +62,14 @@ impl Scan {
     pub(super) fn announcements(&self) -> impl Iterator<Item = OffsetCheckpoint> {
         let announced = self.checkpoints.iter().filter(|((_, key), _)| is_announcement(key));
         announced.filter_map(|(_, value)| OffsetCheckpoint::read(value).ok())
+    }
+
+    /// The input partitions that any changelog lists as read.
+    pub(super) fn read_partitions(&self) -> ReadPartitions {
+        let mut partitions = ReadPartitions::default();
+        let values = self.checkpoints.iter().filter(|((_, key), _)| key == READ_KEY);
+        values.for_each(|(_, value)| partitions.add_value(value));
+        partitions
     }
 
     /// The keys with the prefix of checkpoints that have a value, each with its changelog.
@@ -146,8 +154,8 @@ impl Scan {
             self.placements.extend(fetched.value().and_then(|value| Some((tp, Placement::read(value)?))));
         } else if is_reserved(key) {
             self.checkpoints.insert((tp, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
-        } else {
-            self.has_state |= key != watermark::checkpoint::KEY && !is_schema_key(key);
+        } else if key != watermark::checkpoint::KEY && !is_schema_key(key) {
+            self.with_state.insert(tp.1);
         }
         Ok(fetched.offset() + 1)
     }

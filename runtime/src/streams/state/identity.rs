@@ -288,8 +288,9 @@ fn warn_of_short_secrets(short: &[String], identity: &StateIdentity) {
 fn warn_of_adoption(service: &str, topic: &str, own: &StateIdentity) {
     tracing::warn!(
         topic,
-        "adopting the state of an earlier release, which has no identity and cannot be checked. If the flow, its functions or its \
-         settings were edited together with the upgrade, results can be wrong: run `topology replay {service}`"
+        "adopting the state of an earlier release, which has no identity and cannot be checked. If the flow, its functions, its \
+         settings or a processor upstream were edited together with the upgrade, results can be wrong: `topology lint --against \
+         REV` finds such edits, and `topology replay {service}` rebuilds the state"
     );
     if own.deletes_empty_groups() {
         tracing::warn!(
