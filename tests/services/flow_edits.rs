@@ -395,6 +395,12 @@ pub(crate) fn an_upstream_processor_cannot_switch_back_and_forth_between_copies(
         [processor("r", "a", COPY, "b"), writer, (count.0, count.1.to_owned())]
     });
     let shop = Shop::after(&old);
+    // The last record of `a` has reached the count, but not `b`.
+    shop.declare(&new, "");
+    let early = shop.run(&["offsets", "reset", "q", "--topic", "b", "--to", "latest"]).expect_code(2);
+    binary::assert_contains(&early.stderr, &["`r` has yet to process a:0:1"]);
+    shop.declare(&old, "");
+    shop.process_record("r");
     shop.expect_refusal(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("b"));
     shop.declare(&old, "");
     shop.expect_refusal_on_cluster(&old, ("q", "has continued its path from topic `b`"), &Remedy::Skip("a"));

@@ -4,12 +4,14 @@
 //! * `selection`: selecting partitions, and resolving a point such as `earliest` to their offsets.
 //! * `change`: validating and committing new offsets.
 //! * `replaced`: marking the offsets of the paths that a processor replaces.
+//! * `backfill`: refusing the end of a new source whose writers have lag.
 //! * `backup`: exporting and importing offsets.
 
 mod listing;
 mod selection;
 mod change;
 mod replaced;
+mod backfill;
 mod backup;
 
 use std::collections::BTreeMap;
@@ -40,7 +42,7 @@ pub fn reset(
     to: Point,
     options: ChangeOptions<'_>,
 ) -> Result<OffsetChange, Failure> {
-    change(context, (name, Intent::Reset), options, |group| selection.resolve(context, group, to))
+    change(context, (name, Intent::Reset(to)), options, |group| selection.resolve(context, group, to))
 }
 
 /// Skips a record, which must be the group's next one. Does nothing if the group is already past the record.

@@ -210,7 +210,7 @@ impl ClusterContext {
     }
 
     /// The retry and repartition topics that a service reads.
-    fn internal_topics(&self, service: Option<&Service>) -> Vec<String> {
+    pub(crate) fn internal_topics(&self, service: Option<&Service>) -> Vec<String> {
         let Some((service, topology)) = service.zip(self.topology()) else { return Vec::new() };
         let failed =
             topology.failure_topics(service).into_iter().filter(|topic| topic.role != FailureRole::DeadLetters);

@@ -2,12 +2,12 @@
 
 use codec::flow_record::GroupInput;
 use codec::offset_metadata::{RetiredChangelogs, UNKNOWN_TOPIC_ID};
-use records::Partitions;
 use records::offsets::Commit;
 use records::partitions::PartitionId;
+use records::{Partitions, Point};
 use serde::Serialize;
 
-use super::{Offsets, ReplacedPaths};
+use super::{Offsets, ReplacedPaths, backfill};
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::pause::{ChangeOptions, while_inactive};
@@ -49,7 +49,7 @@ pub struct PartitionChange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Intent {
     /// `offsets reset`, which is the remedy for some edits of a flow.
-    Reset,
+    Reset(Point),
     /// Any other command. It keeps the metadata of a processor, and so every refusal that depends on it.
     Move,
 }
@@ -93,11 +93,14 @@ pub(crate) fn change(
     let has_offsets =
         |topic: &String| group.positions.iter().any(|((own, _), at)| own == topic && at.committed.is_some());
     let mut starts = planned.clone();
-    starts.retain(|(topic, _), _| intent == Intent::Reset || !has_offsets(topic));
+    starts.retain(|(topic, _), _| intent != Intent::Move || !has_offsets(topic));
     let replaced = ReplacedPaths::find(context, &group, &starts)?;
+    if matches!(intent, Intent::Reset(Point::Latest | Point::Time(_))) {
+        backfill::refuse_unfinished(context, &group, &replaced.new_sources, &planned)?;
+    }
     // Only a commit resolves a conflict, even if the offset stays the same.
     let is_remedy =
-        intent == Intent::Reset && (replaced.has_conflict || keeps_ambiguous_offset(context, &group, &planned)?);
+        intent != Intent::Move && (replaced.has_conflict || keeps_ambiguous_offset(context, &group, &planned)?);
     if changed(&group, &planned).is_empty() && !is_remedy {
         return Ok(OffsetChange::new(&group, &planned, options));
     }

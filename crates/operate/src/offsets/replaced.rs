@@ -26,6 +26,8 @@ pub(crate) struct ReplacedPaths {
     is_allowed: bool,
     /// Whether the processor may be refused because of its offsets in those sources.
     pub(super) has_conflict: bool,
+    /// Those of the sources from which a path starts or returns.
+    pub(super) new_sources: BTreeSet<String>,
 }
 
 impl ReplacedPaths {
@@ -66,10 +68,10 @@ impl ReplacedPaths {
             let own: Vec<&str> = own.map(|(_, metadata)| metadata.as_str()).collect();
             let marks: Vec<GroupInput> = own.iter().copied().filter_map(GroupInput::successor_in).collect();
             let is_refused = own.iter().any(|metadata| Refusal::of(metadata).is_some());
-            paths.has_conflict |= is_refused
-                || !marks.is_empty()
-                || own.iter().any(|metadata| flow.extends(topic, metadata))
-                || repeats.iter().any(|repeat| repeat.topic == *topic);
+            let is_outdated =
+                is_refused || !marks.is_empty() || own.iter().any(|metadata| flow.extends(topic, metadata));
+            paths.has_conflict |= is_outdated || repeats.iter().any(|repeat| repeat.topic == *topic);
+            paths.new_sources.extend((is_outdated || own.is_empty()).then(|| topic.clone()));
             if is_refused || own.is_empty() {
                 paths.unread = &last.unread | &hidden;
             }
