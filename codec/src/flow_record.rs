@@ -79,7 +79,7 @@ pub struct FlowRecord {
     pub renames: BTreeMap<String, String>,
     /// Pairs of a sink, and the first changelog of another processor that accumulates the records of that sink.
     pub downstream_stores: BTreeSet<(String, String)>,
-    /// Whether it has such stores, and can use a new source, sink or group only after `apply` has granted ACLs.
+    /// Whether it can use a new source, sink or group only after `apply` has granted ACLs.
     pub has_derived_acls: bool,
     /// The prefix of its environment. The manifest does not determine this field and the following ones.
     pub prefix: String,
@@ -139,8 +139,18 @@ impl FlowRecord {
             Conflict::Refused { topic, refusal } => refusal.remedy(self, topic),
             Conflict::Unrecorded(unrecorded) => unrecorded.remedy(),
             Conflict::Unchecked(unchecked) => unchecked.remedy(self),
+            Conflict::UncheckedSink(_) => format!(
+                "grant it Read on the topics with the prefix `{}`, or check the edit with `topology plan` and {}",
+                self.name_prefix(),
+                self.pending().remedy()
+            ),
             _ => self.pending().remedy(),
         }
+    }
+
+    /// The prefix of the changelogs of its manifest on the cluster, unless their processor names its group.
+    pub fn name_prefix(&self) -> String {
+        format!("{}{}-", self.prefix, self.topology)
     }
 
     /// Tells the user how to make this flow start after the records that a source has now.

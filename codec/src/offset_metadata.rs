@@ -7,7 +7,8 @@
 //!
 //! The metadata has four parts: the address of the instance, the changelog ids, the list of pending results that this
 //! module writes, and the ids of `retired` changelogs. A stateless processor has only the last, followed by its
-//! [`sinks`]. The runtime inserts the id of the offset's topic after the changelog ids.
+//! [`sinks`]. The runtime inserts the id of the offset's topic, and the sinks of a stateful processor, after the
+//! changelog ids.
 
 mod retired;
 pub mod sinks;

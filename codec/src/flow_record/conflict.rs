@@ -33,6 +33,8 @@ pub enum Conflict {
     Unrecorded(Unrecorded),
     /// It has a new path that it cannot check. A service waits until that is resolved.
     Unchecked(Unchecked),
+    /// It starts to write this topic, for which a hidden changelog may hold back results. A service waits too.
+    UncheckedSink(String),
     /// `apply` has found a conflict, and has marked its offsets.
     Refused {
         /// The source with the mark.
@@ -164,6 +166,11 @@ impl fmt::Display for Conflict {
             Self::Replaced(replaced) => replaced.fmt(f),
             Self::Unrecorded(unrecorded) => unrecorded.fmt(f),
             Self::Unchecked(unchecked) => unchecked.fmt(f),
+            Self::UncheckedSink(topic) => write!(
+                f,
+                "it starts to write `{topic}`, for which another processor may hold back results, and ACLs hide the \
+                 changelogs that would show that"
+            ),
             Self::Refused { topic, .. } => write!(
                 f,
                 "`topology apply` has found that in the changelogs of other flows, and has marked its offsets in `{topic}`"

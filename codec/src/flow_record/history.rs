@@ -277,7 +277,8 @@ impl FlowRecord {
         if let Some(record) = self.own_record(history).or_else(abandoned) {
             return Some(self.with_current_names(record));
         }
-        let lists: Vec<Vec<u32>> = history.committed().filter_map(|(_, metadata)| sinks::listed_in(metadata)).collect();
+        let lists: Vec<Vec<u32>> =
+            history.committed().filter_map(|(_, metadata)| sinks::written_in(metadata)).collect();
         let was_written = |sink: &&String| lists.is_empty() || self.is_listed(sink, &lists);
         let sinks = self.sinks.iter().filter(was_written).cloned().collect();
         history.committed().next().map(|_| Self { sinks, ..Self::default() })

@@ -140,6 +140,19 @@ fn a_moved_sink_is_refused_for_a_week_after_its_processor_has_dropped_it() {
 }
 
 #[test]
+fn the_offsets_of_a_stateful_processor_show_its_new_sinks() {
+    let before = flow("q", "source a;sink a;sink b;changelog q-s-changelog");
+    let mut listing = format!("{} pending2=", metadata(&before));
+    sinks::insert(&mut listing, &before.sinks);
+    assert_eq!(listing, format!("{} writes1=e40c292c,e70c2de5 pending2=", metadata(&before)));
+    let history = History { offsets: vec![("a".to_owned(), listing)], ..History::default() };
+    assert_eq!(
+        flow("q", "source a;sink b;sink x;changelog q-s-changelog").new_sinks(&history),
+        ["x".to_owned()].into()
+    );
+}
+
+#[test]
 fn a_second_writer_and_a_replaced_writer_are_not_taken_over() {
     let second = flow("q", "start latest;source b;sink x;link b x latest q;link a x earliest p");
     assert_eq!(conflict(&second, &after(&[&holding("p")]), &[]), None);

@@ -1,14 +1,16 @@
-//! Lists the sinks of a stateless processor in its offset metadata.
+//! Lists the sinks of a processor in its offset metadata.
 //!
-//! Such a processor has no changelog for a [flow record](crate::flow_record). The list tells a later flow which of its
+//! A stateless processor has no changelog for a [flow record](crate::flow_record). The list tells a later flow which of its
 //! sinks are new, so that only then does it search the changelogs of other processors. If the topic of an
 //! offset reaches only some sinks, a second list has those, so that a new path between existing topics is noticed too.
 //! Upstream of a store, the time of the commit follows, which tells a path that runs from one that has come back.
+//!
+//! A stateful processor lists only its sinks, for a `plan` that may not read its changelogs.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use super::{CHANGELOGS_LABEL, hash};
+use super::{CHANGELOGS_LABEL, PENDING_LABEL, hash};
 
 /// Precedes the [`hash`] of each declared name, at the end of the metadata. The number is the version of the format.
 pub(super) const SINKS_LABEL: &str = " sinks1=";
@@ -16,6 +18,9 @@ pub(super) const SINKS_LABEL: &str = " sinks1=";
 const REACHED_LABEL: &str = " reached1=";
 /// Precedes the time, in milliseconds since the Unix epoch.
 const TIME_LABEL: &str = " time1=";
+/// Precedes the list of a stateful processor. Commas separate its hashes, because earlier releases take any 16
+/// hexadecimal digits for a changelog id.
+const STATEFUL_LABEL: &str = " writes1=";
 /// The second list is omitted from longer metadata, because brokers accept 4096 bytes by default.
 const MAX_LENGTH: usize = 3600;
 /// A longer list is omitted, because it would not fit beside the retired changelogs.
@@ -29,6 +34,21 @@ pub fn append(metadata: &mut String, sinks: &BTreeSet<String>) {
     // `CHANGELOGS_LABEL` marks the end of the instance address, which is empty for a stateless processor.
     metadata.push_str(if metadata.contains(CHANGELOGS_LABEL) { "" } else { CHANGELOGS_LABEL });
     write_list(metadata, SINKS_LABEL, sinks);
+}
+
+/// Inserts the sinks of a stateful processor before its pending results, if there is room.
+pub fn insert(metadata: &mut String, sinks: &BTreeSet<String>) {
+    let hashes: Vec<String> = sinks.iter().map(|sink| format!("{:08x}", hash(sink.as_bytes()))).collect();
+    let part = format!("{STATEFUL_LABEL}{}", hashes.join(","));
+    if let Some(at) = metadata.find(PENDING_LABEL).filter(|_| metadata.len() + part.len() <= super::MAX_LENGTH) {
+        metadata.insert_str(at, &part);
+    }
+}
+
+/// The hashes of the sinks of any processor; `None` if the metadata has no list.
+pub(crate) fn written_in(metadata: &str) -> Option<Vec<u32>> {
+    let Some((_, rest)) = metadata.split_once(STATEFUL_LABEL) else { return listed_in(metadata) };
+    Some(rest.split(' ').next()?.split(',').filter_map(|digits| u32::from_str_radix(digits, 16).ok()).collect())
 }
 
 /// Appends the sinks that the topic of the offset reaches, after the list of all sinks.

@@ -13,7 +13,9 @@ use std::sync::{Arc, OnceLock};
 
 use auth::kafka::ClientConfig;
 use rdkafka::error::{KafkaError, KafkaResult};
-use topology_codec::flow_record::{Conflict, Continuation, FlowRecord, History, Repeat, TopicGraph, Unchecked};
+use topology_codec::flow_record::{
+    CHANGELOG_SUFFIX, Conflict, Continuation, FlowRecord, History, Refusal, Repeat, TopicGraph, Unchecked,
+};
 
 use crate::client::config;
 use crate::client::standalone::for_bulk_reads;
@@ -60,11 +62,11 @@ impl FlowCheck {
             let result = tokio::task::spawn_blocking(run).await;
             match result.map_err(ServiceError::client)? {
                 Ok(conflicts) => {
-                    let (unrecorded, refused): (Vec<_>, Vec<_>) = conflicts.into_iter().partition(is_unrecorded);
+                    let (awaited, refused): (Vec<_>, Vec<_>) = conflicts.into_iter().partition(is_awaited);
                     if !refused.is_empty() {
                         return Err(self.refusal(&refused));
                     }
-                    let Some(path) = unrecorded.first() else { break };
+                    let Some(path) = awaited.first() else { break };
                     let remedy = self.declared.remedy(path);
                     service.set_waiting(Need::Topics, &format!("waiting to start, because {path}; {remedy}"));
                 }
@@ -81,7 +83,7 @@ impl FlowCheck {
         // A replay writes the record together with state that includes only the current sources.
         let (conflicts, checked) = self.check(config, shutdown, |record| record.former_stage_sources.clear())?;
         self.checked.set(checked).ok();
-        Ok(conflicts.into_iter().find(|conflict| !is_unrecorded(conflict)))
+        Ok(conflicts.into_iter().find(|conflict| conflict.kind() != Refusal::Unrecorded))
     }
 
     /// Why the flow must not start. Blocks.
@@ -104,7 +106,7 @@ impl FlowCheck {
         (self.add_identities)(&mut flow);
         let mut history = self.history(&flow, &reader, End::Stable)?;
         let mut continuation = flow.continue_from(&history);
-        if !continuation.conflicts.iter().all(is_unrecorded) {
+        if !continuation.conflicts.iter().all(is_awaited) {
             // An open transaction can hide the record of a replay that has just resolved the conflict.
             history = self.history(&flow, &reader, End::Written)?;
             continuation = flow.continue_from(&history);
@@ -114,6 +116,7 @@ impl FlowCheck {
             for conflict in suspected {
                 conflicts.extend(is_confirmed(&flow, &conflict, &reader)?.then_some(conflict));
             }
+            conflicts.extend(unchecked_sink(&flow, &history, &reader)?.map(Conflict::UncheckedSink));
         }
         adjust(&mut record);
         let recorded = flow.changelogs_on_cluster().filter_map(|changelog| history.records.get(&changelog));
@@ -186,13 +189,51 @@ impl FlowCheck {
     }
 }
 
-fn is_unrecorded(conflict: &Conflict) -> bool {
-    matches!(conflict, Conflict::Unrecorded(_) | Conflict::Unchecked(_))
+/// Whether the service waits until a conflict is resolved, instead of refusing to start.
+fn is_awaited(conflict: &Conflict) -> bool {
+    matches!(conflict, Conflict::Unrecorded(_) | Conflict::Unchecked(_) | Conflict::UncheckedSink(_))
+}
+
+/// A new sink with records, if ACLs may hide the changelog of its earlier writer and do not show that `apply` has
+/// checked it. Blocks.
+fn unchecked_sink(flow: &FlowRecord, history: &History, reader: &HistoryReader) -> KafkaResult<Option<String>> {
+    let sinks = flow.new_sinks(history);
+    if flow.has_derived_acls || sinks.is_empty() {
+        return Ok(None);
+    }
+    let Some(sink) = first_with_records(&sinks, reader)? else { return Ok(None) };
+    if first_with_records(&flow.sources, reader)?.is_none() {
+        return Ok(None);
+    }
+    // Brokers list only the topics that a client may describe, but deny a name whether or not such a topic exists.
+    let (own, mut changelogs) = (flow.name_prefix(), reader.topics()?);
+    changelogs.retain(|name| name.starts_with(&own) && flow.is_other_changelog(name));
+    changelogs.push(format!("{own}any{CHANGELOG_SUFFIX}"));
+    for changelog in changelogs.iter().rev().filter(|name| !history.records.contains_key(*name)) {
+        if reader.is_hidden(changelog)? {
+            return Ok(Some(sink.clone()));
+        }
+    }
+    Ok(None)
+}
+
+/// The first of these declared topics that may have had records. Blocks.
+fn first_with_records<'t>(topics: &'t BTreeSet<String>, reader: &HistoryReader) -> KafkaResult<Option<&'t String>> {
+    for topic in topics {
+        if may_have_had_records(topic, reader)? {
+            return Ok(Some(topic));
+        }
+    }
+    Ok(None)
+}
+
+fn may_have_had_records(topic: &str, reader: &HistoryReader) -> KafkaResult<bool> {
+    reader.may_have_had_records(&format!("{}{topic}", prefix::of_topic(topic)))
 }
 
 /// Whether a suspected conflict applies to the cluster. Blocks.
 fn is_confirmed(flow: &FlowRecord, conflict: &Conflict, reader: &HistoryReader) -> KafkaResult<bool> {
-    let had_records = |topic: &str| reader.may_have_had_records(&format!("{}{topic}", prefix::of_topic(topic)));
+    let had_records = |topic: &str| may_have_had_records(topic, reader);
     match conflict {
         Conflict::Repeated(repeat) => {
             let upstream = TopicGraph::upstream(&flow.links);

@@ -33,9 +33,13 @@ impl OffsetMetadata {
         Self { own: own.to_owned(), ..Self::default() }
     }
 
-    /// Adds the sinks of a flow with these inputs, if it is stateless.
-    pub(crate) fn with_sinks(self, flow: Option<&FlowRecord>, inputs: impl Iterator<Item = &'static str>) -> Self {
-        let Some(flow) = flow.filter(|flow| flow.changelogs.is_empty()) else { return self };
+    /// Adds the sinks of a flow with these inputs.
+    pub(crate) fn with_sinks(mut self, flow: Option<&FlowRecord>, inputs: impl Iterator<Item = &'static str>) -> Self {
+        let Some(flow) = flow else { return self };
+        if !flow.changelogs.is_empty() {
+            sinks::insert(&mut self.own, &flow.sinks);
+            return self;
+        }
         let reached = inputs.filter_map(|topic| Some((topic, flow.sinks_from(topic)?))).collect();
         Self { sinks: Some(flow.sinks.clone()), reached, feeds_store: !flow.downstream_stores.is_empty(), ..self }
     }

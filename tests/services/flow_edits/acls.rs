@@ -108,17 +108,29 @@ pub(crate) fn a_plan_without_read_refuses_only_a_path_with_records() {
     shop.declare(&[old[0].clone(), processor("r", "a", COPY, "x")], "");
     shop.expire_offsets("shop-r");
     binary::assert_contains(&shop.run_as_ci(&["plan"]).expect_code(1).stderr, &["starts to write `x`"]);
+    // The offsets of a stateful processor show that its sink is new.
+    admin::create(&shop.cluster, "shop-gone-middle-changelog", 1, &[]);
+    shop.write("shop-gone-middle-changelog", 1);
+    shop.write("z", 1);
+    shop.declare(&old, "");
+    shop.run_as_ci(&["plan"]).expect_code(0);
+    shop.declare(&[old[0].clone(), processor("p", "y", COUNT, "z")], "");
+    binary::assert_contains(&shop.run_as_ci(&["plan"]).expect_code(1).stderr, &["starts to write `z`"]);
 
     // Without `access`, the ACLs are no proof that `apply` has checked a path.
-    shop.declare(&old, "");
-    let path = shop.folder.path().join("topology.yaml");
-    let manifest = fs::read_to_string(&path).expect("the manifest is readable");
-    fs::write(path, manifest.replace(ACCESS, "")).expect("the manifest is writable");
-    shop.run(&["generate"]).expect_code(0);
-    shop.expire_offsets("shop-q");
-    let waiting = shop.start("q", &[]);
-    waiting.wait_for("grant it Read on that changelog", 1);
-    shop.run(&["offsets", "reset", "q", "--topic", "a", "--to", "+0"]).expect_code(0);
-    waiting.wait_ready();
-    waiting.stop();
+    let waits = |processors: &[Declaration], reason: &str, remedy: &[&str]| {
+        shop.declare(processors, "");
+        let path = shop.folder.path().join("topology.yaml");
+        let manifest = fs::read_to_string(&path).expect("the manifest is readable");
+        fs::write(path, manifest.replace(ACCESS, "")).expect("the manifest is writable");
+        shop.run(&["generate"]).expect_code(0);
+        shop.expire_offsets("shop-q");
+        let waiting = shop.start("q", &[]);
+        waiting.wait_for(reason, 1);
+        shop.run(remedy).expect_code(0);
+        waiting.wait_ready();
+        waiting.stop();
+    };
+    waits(&old, "grant it Read on that changelog", &["offsets", "reset", "q", "--topic", "a", "--to", "+0"]);
+    waits(&old[..1], "it starts to write `y`", &["processors", "reset", "q", "--to", "+0", "--yes"]);
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use codec::flow_record::{FlowRecord, Link, TopicGraph};
 
 use crate::ir::{Environment, FlowRole, Gives, Join, Operation, Processor, Service, StageId, Start, TopicId, Topology};
+use crate::kafka::acl::{self, Acl, Resource};
 use crate::name::ServiceName;
 
 impl Topology {
@@ -38,7 +39,7 @@ impl Topology {
         let records = flows.into_iter().map(|(service, own)| {
             let fed = own.sinks.iter().filter_map(|sink| stores.get(sink)).flatten();
             let downstream_stores: BTreeSet<_> = fed.filter(|(_, it)| !own.changelogs.contains(it)).cloned().collect();
-            let has_derived_acls = self.access.is_some() && !downstream_stores.is_empty();
+            let has_derived_acls = has_only_derived_acls(topology, service);
             let inputs = links.iter().filter(|link| link.group == own.group).map(|link| link.input.as_str());
             let origins = upstream.reachable(inputs.chain(own.stage_sources.iter().map(|(_, topic)| topic.as_str())));
             let related = downstream.reachable(origins.into_iter().chain(own.sinks.iter().map(String::as_str)));
@@ -67,6 +68,21 @@ impl Topology {
             }
         }
     }
+}
+
+/// Whether the manifest manages ACLs, and lets the principal of a service read and write only the topics of its flow.
+fn has_only_derived_acls(topology: &Topology, service: &Service) -> bool {
+    let Some(access) = &topology.access else { return false };
+    let own = topology.principal(service);
+    let allows_topic = |Acl { principal, right, is_denial, .. }: &Acl| {
+        !is_denial
+            && [own.as_str(), "User:*"].contains(&principal.as_str())
+            && right.resource == Resource::Topic
+            && matches!(right.operation, acl::Operation::Read | acl::Operation::Write | acl::Operation::All)
+    };
+    topology.services.iter().all(|other| other.name == service.name || topology.principal(other) != own)
+        && access.grants.iter().all(|grant| grant.principal.value != own)
+        && !access.acls.iter().any(|entry| allows_topic(&entry.value))
 }
 
 fn without_links(topology: &Topology, service: &Service, processor: &Processor) -> FlowRecord {

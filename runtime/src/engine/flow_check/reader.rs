@@ -50,7 +50,9 @@ struct RangeRead<'s> {
 impl HistoryReader {
     /// `config` must be for a consumer in the processor's group, and must report the end of each partition.
     pub(super) fn new(config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
-        let probe = QuietContext::consumer(config.clone().set("isolation.level", "read_uncommitted"))?;
+        let mut probing = config.clone();
+        probing.set("isolation.level", "read_uncommitted").set("allow.auto.create.topics", "false");
+        let probe = QuietContext::consumer(&probing)?;
         Ok(Self { probe, config: config.clone(), shutdown: shutdown.clone() })
     }
 

@@ -157,10 +157,6 @@ fn unchecked_takeover(
     unread: &BTreeSet<String>,
     cluster: &Cluster,
 ) -> Option<Notice> {
-    // A processor whose own changelog is in use has run before, with unknown sinks.
-    if flow.changelogs_on_cluster().any(|own| unread.contains(&own)) {
-        return None;
-    }
     let own = format!("{}-", flow.topology);
     flow.new_sinks(history).iter().find_map(|sink| {
         let may_have_dropped_sink = |name: &str| {
@@ -169,17 +165,14 @@ fn unchecked_takeover(
         };
         let changelog = unread.iter().find(|name| name.strip_prefix(&flow.prefix).is_some_and(may_have_dropped_sink))?;
         let topics = [BTreeSet::from([sink.as_str()]), flow.sources.iter().map(String::as_str).collect()];
-        topics.iter().all(|topics| may_have_had_records(topology, topics, cluster)).then(|| Notice::ResultsStranded {
-            processor: flow.service.clone(),
-            reason: format!(
+        topics.iter().all(|topics| may_have_had_records(topology, topics, cluster)).then(|| {
+            let conflict = Conflict::Stranded(format!(
                 "it starts to write `{sink}`, for which another processor may hold back results. That cannot be checked \
                  without reading changelog `{changelog}`"
-            ),
-            remedy: format!(
-                "run `topology plan` as a principal with Read on that changelog, or choose the first offsets with \
-                 `topology processors reset {} --to POINT`",
-                flow.service
-            ),
+            ));
+            let remedy =
+                format!("run `topology plan` as a principal with Read on that changelog, or {}", flow.remedy(&conflict));
+            Notice::ResultsStranded { processor: flow.service.clone(), reason: conflict.to_string(), remedy }
         })
     })
 }
