@@ -18,6 +18,7 @@ mod contract;
 mod failure;
 mod internal;
 mod service;
+mod language;
 mod setting;
 mod workload;
 mod kubernetes;
@@ -78,6 +79,7 @@ pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
 pub use kubernetes::{KubernetesSettings, SpreadConstraint, TaintEffect, Toleration};
+pub use language::Language;
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub use namespace::Namespace;
@@ -301,9 +303,9 @@ impl Topology {
             .filter(|topic| topic.external.is_none() && topic.name.as_str() != Topic::OWNERSHIP_RECORDS)
     }
 
-    /// The services for which crates are generated.
+    /// The services for which Rust crates are generated.
     pub fn generated_services(&self) -> impl Iterator<Item = &Service> + Clone {
-        self.services.iter().filter(|service| matches!(service.implementation, Implementation::Generated))
+        self.services.iter().filter(|service| service.is_rust())
     }
 
     /// The services that are launched and exported: all except the external ones.

@@ -39,6 +39,7 @@ mod kubernetes;
 mod service;
 mod flow;
 mod implementation;
+mod language;
 mod overrides;
 mod internal;
 mod presence;

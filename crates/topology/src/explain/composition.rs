@@ -110,6 +110,21 @@ consumers: { log: { topics: [clicks], command: [python3, log.py] } }
 ",
     },
     Rule {
+        code: "service::unsupported-in-language",
+        severity: Severity::Error,
+        summary: "A feature that only Rust services have, on a service in another language.",
+        why: "Stream processors, aggregates, outboxes and transactions are part of the Rust runtime. The \
+              service would run without the guarantee that the manifest declares.",
+        example: "\
+topics: { clicks: { value: string } }
+consumers: { log: { topics: [clicks], language: python, guarantee: exactly_once } }
+",
+        fix: "\
+topics: { clicks: { value: string } }
+consumers: { log: { topics: [clicks], language: python } }
+",
+    },
+    Rule {
         code: "policy::pattern",
         severity: Severity::Error,
         summary: "A `name` or `matching` of a policy that is not a regular expression.",

@@ -8,7 +8,7 @@ use super::test::TEST;
 use super::topic::PAYLOAD;
 use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, Type, key, word};
-use crate::ir::{Database, Guarantee, Medium, SettingKind, Start, Then};
+use crate::ir::{Database, Guarantee, Language, Medium, SettingKind, Start, Then};
 
 const TOPIC: Type = Type::Reference(Symbol::Topic);
 const TOPICS: Type = Type::List(&TOPIC);
@@ -23,6 +23,9 @@ const SETTINGS: Key = key(
     Type::Map(MapKey::Text, &Type::Either(&[Type::Text, Type::Mapping(&SETTING)])),
     "The service's own configuration: each setting with its default, or with `type`, `default` and `doc`.",
 );
+const LANGUAGE: Key =
+    key("language", word::<Option<Language>>(), "The language of the generated code. Default: `rust`.");
+const ONLY_RUST: Key = key("language", Type::Text, "The language of the generated code, which can only be `rust`.");
 const COMMAND: Key = key(
     "command",
     Type::List(&Type::Text),
@@ -63,6 +66,7 @@ pub(crate) const PRODUCER: Shape = Shape {
         PORTS,
         RESOURCES_KEY,
         KUBERNETES_KEY,
+        LANGUAGE,
         COMMAND,
         IMAGE,
         READY,
@@ -96,6 +100,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         KUBERNETES_KEY,
         ON_ERROR_KEY,
         INTERNAL_TOPICS_KEY,
+        LANGUAGE,
         COMMAND,
         IMAGE,
         READY,
@@ -124,6 +129,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         KUBERNETES_KEY,
         ON_ERROR_KEY,
         INTERNAL_TOPICS_KEY,
+        ONLY_RUST,
         FUNCTIONS,
         STORE,
         STANDBY,
@@ -164,6 +170,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
             Type::Map(MapKey::Reference(Symbol::Schema), &Type::Reference(Symbol::Schema)),
             "Legacy event schemas, each with the schema that it is converted to.",
         ),
+        ONLY_RUST,
         FUNCTIONS,
         STORE,
         STANDBY,

@@ -5,9 +5,9 @@ use schema::compatibility::{Level, Policy};
 
 use crate::diagnostic::Severity;
 use crate::ir::{
-    Action, Coordination, Database, Emit, Guarantee, InternalKind, JoinKind, Lateness, Medium, Mode, Required,
-    RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy,
-    TaintEffect, TestPartitions, Then,
+    Action, Coordination, Database, Emit, Guarantee, InternalKind, JoinKind, Language, Lateness, Medium, Mode,
+    Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start,
+    SubjectNameStrategy, TaintEffect, TestPartitions, Then,
 };
 use crate::kafka::acl::{Operation, Pattern, Resource};
 use crate::platform::Platform;
@@ -210,6 +210,17 @@ impl Word for Guarantee {
 impl Word for Database {
     const NOUN: &'static str = "an outbox database";
     const WORDS: &'static [(&'static str, Self)] = &[("postgres", Self::Postgres), ("sqlite", Self::Sqlite)];
+}
+
+/// `None` is Rust.
+impl Word for Option<Language> {
+    const NOUN: &'static str = "a language";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        ("rust", None),
+        (Language::Python.as_str(), Some(Language::Python)),
+        (Language::Java.as_str(), Some(Language::Java)),
+    ];
+    const LATER: &'static [&'static str] = &["typescript", "go"];
 }
 
 impl Word for Medium {

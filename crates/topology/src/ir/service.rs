@@ -7,7 +7,9 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use super::{InternalRetention, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
+use super::{
+    InternalRetention, Language, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload,
+};
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::secret::is_secret_argument;
 use crate::source::{Location, Spanned};
@@ -50,6 +52,8 @@ pub struct Service {
 pub enum Implementation {
     /// In Rust, on a generated crate.
     Generated,
+    /// In another language, on the package that is generated for it.
+    Package(Language),
     /// As a program in any language.
     Command(Command),
     /// It runs elsewhere, and is neither launched nor exported.
@@ -258,7 +262,7 @@ impl Service {
     pub fn command(&self) -> Option<&Command> {
         match &self.implementation {
             Implementation::Command(command) => Some(command),
-            Implementation::Generated | Implementation::External => None,
+            Implementation::Generated | Implementation::Package(_) | Implementation::External => None,
         }
     }
 

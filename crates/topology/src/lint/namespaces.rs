@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::environments::share_cluster;
 use crate::access::{self, Operation, Pattern, Resource, Right};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Environment, Implementation, Service, Side, SubjectNameStrategy, Topic, Topology};
+use crate::ir::{Environment, Service, Side, SubjectNameStrategy, Topic, Topology};
 use crate::name::TopicName;
 use crate::rule::Rule;
 use crate::source::Location;
@@ -190,10 +190,8 @@ impl Deployed<'_> {
             [Side::Key, Side::Value].into_iter().find(|side| {
                 topic.strategy(*side) == SubjectNameStrategy::Record && !topology.named(topic, *side).is_empty()
             })?;
-            let writes = |service: &&Service| {
-                !matches!(service.implementation, Implementation::Generated)
-                    && service.writes().any(|written| written.value == id)
-            };
+            let writes =
+                |service: &&Service| !service.is_generated() && service.writes().any(|written| written.value == id);
             let writer = topology.services.iter().find(writes).map(|service| service.declared);
             let (name, environment) = (&topology.as_declared()[id].name, &self.environment.name);
             let message =

@@ -1,13 +1,14 @@
 //! Resolves the keys of a service that is not generated: `command`, `ready`, `image` and `external`.
 
 use super::fields::{Field, Fields, Shortened};
+use super::language;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{Command, Implementation};
 use crate::source::{Location, Sources, Spanned};
 
 /// The keys that only generated services support, because the runtime implements them.
-const RUNTIME_KEYS: [&str; 5] = ["outbox", "concurrency", "batch", "deadline", "on_error"];
+const RUNTIME_KEYS: [&str; 6] = ["language", "outbox", "concurrency", "batch", "deadline", "on_error"];
 
 /// Reads how a producer or consumer is implemented.
 pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Findings) -> Option<Implementation> {
@@ -17,7 +18,7 @@ pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Fin
         for field in ["image", "ready"].iter().filter_map(|key| fields.get(key)) {
             findings.push(needs_command(&field, fields.place));
         }
-        return Some(Implementation::Generated);
+        return Some(language::of_handlers(fields, findings));
     };
     let of_launch: &[&str] =
         if external.is_some() { &["command", "image", "ready", "ports", "resources", "kubernetes"] } else { &[] };

@@ -13,14 +13,14 @@ use super::presence::OnlyIn;
 use super::section::Roots;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
-use super::{implementation, internal, time, unit, workload};
+use super::{implementation, internal, language, time, unit, workload};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::service::{AGGREGATE, CONSUMER, ON_ERROR, PROCESSOR, PRODUCER};
 use crate::ir::{
-    Consumer, Guarantee, Implementation, InternalRetention, OnError, Producer, Reading, Service, ServiceId,
-    ServiceKind, ServiceSettings, Start, Then, TopicId, Workload,
+    Consumer, Guarantee, InternalRetention, OnError, Producer, Reading, Service, ServiceId, ServiceKind,
+    ServiceSettings, Start, Then, TopicId, Workload,
 };
 use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
@@ -134,6 +134,7 @@ impl<'t> Services<'t> {
                 found.settings.push(own);
             }
         }
+        language::check_names(&found.list, findings);
         found
     }
 }
@@ -149,7 +150,7 @@ fn service<'t>(
     let kind = read(&fields, was.as_ref().map(|was| &was.value).or(name.as_ref()), (scope, project), findings);
     let implementation = match shape.key("command") {
         Some(_) => implementation::resolve(&fields, project.sources, findings),
-        None => Some(Implementation::Generated),
+        None => Some(language::of_flow(&fields, findings)),
     };
     let own = own_settings(&fields, findings);
     workload::check(&own.workload, findings);

@@ -185,6 +185,11 @@ impl JsonTypes {
         &self.definitions
     }
 
+    /// The index of the type of a schema's records.
+    pub fn root_id(&self, id: SchemaId) -> Option<DefinitionId> {
+        self.roots.get(&id).copied()
+    }
+
     /// The type of a schema's records.
     pub fn root(&self, id: SchemaId) -> Option<&Definition> {
         Some(&self.definitions[*self.roots.get(&id)?])

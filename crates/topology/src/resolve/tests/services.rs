@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{ORDERS, snapshot, topology};
-use crate::ir::{Expected, Payload, Start, Step, Test, Then};
+use crate::ir::{Expected, Language, Payload, Start, Step, Test, Then};
 use crate::testing::{chapters, section_findings};
 
 #[test]
@@ -24,6 +24,19 @@ fn services_have_defaults() {
         ("Team.D", Start::Latest, 0, Then::Skip)
     );
     assert_eq!((d.on_error.backoff_min, d.on_error.backoff_max), (Duration::from_secs(1), Duration::from_secs(1)));
+}
+
+#[test]
+fn services_in_other_languages_are_generated_without_a_crate() {
+    let topology = topology(
+        "topics: { a: { value: string } }\nproducers: { p: { topics: [a], language: java } }\n\
+         consumers:\n  c: { topics: [a], language: python, batch: 9, guarantee: at_least_once, on_error: { then: dead_letter } }\n  \
+         d: { topics: [a], language: rust }\n",
+    );
+    let languages: Vec<_> = topology.services.iter().map(|it| (it.is_generated(), it.language())).collect();
+    assert_eq!(languages, [(true, Some(Language::Java)), (true, Some(Language::Python)), (true, None)]);
+    assert_eq!(topology.generated_services().count(), 1);
+    assert_eq!(topology.failure_topics(&topology.services[1]).len(), 2);
 }
 
 #[test]
