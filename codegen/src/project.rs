@@ -2,11 +2,13 @@
 //!
 //! In reading order:
 //! * `scaffold`: the workspace, and the binaries that the user completes.
+//! * [`workspace`]: excludes the directories of other languages from the workspace.
 //! * `example`: the sample values that a scaffolded producer sends.
 //! * `new`: the initial files of a new project.
 //! * [`rename`]: updates the user's package after its service was renamed.
 
 mod scaffold;
+pub mod workspace;
 mod example;
 mod new;
 pub mod rename;

@@ -14,6 +14,7 @@ use topology::ir::{Consumer, Database, Payload, Processor, Producer, Service, Se
 use super::example::Examples;
 use crate::crates::{ServiceCrates, rust_name, service_crates};
 use crate::file::File;
+use crate::languages::layout::non_rust_folders;
 use crate::package::{Dependency, Package};
 use crate::render;
 use crate::services::flow::Method;
@@ -46,7 +47,8 @@ pub fn files(topology: &Topology) -> Vec<File> {
     let crates = service_crates(topology);
     let mut files = vec![File::scaffold(".gitignore", GITIGNORE)];
     // Cargo rejects a workspace with a member pattern that matches no package.
-    files.extend((!crates.is_empty()).then(|| File::scaffold("Cargo.toml", WORKSPACE)));
+    let workspace = super::workspace::with_exclusions(WORKSPACE, &non_rust_folders(topology), &[]);
+    files.extend((!crates.is_empty()).then(|| File::scaffold("Cargo.toml", workspace)));
     for (service, crates) in topology.generated_services().zip(&crates) {
         let (dependencies, main) = match &service.kind {
             ServiceKind::Producer(node) => {

@@ -19,7 +19,13 @@ mod serialized;
 mod print;
 
 pub use document::Document;
-pub use prost_reflect::{Cardinality, FieldDescriptor, Kind, MessageDescriptor};
+pub use prost_reflect::{Cardinality, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor};
+pub use well_known::text as well_known_text;
+
+/// A file descriptor in Protobuf's encoding.
+pub fn encode(file: &prost_types::FileDescriptorProto) -> Vec<u8> {
+    prost::Message::encode_to_vec(file)
+}
 
 #[cfg(test)]
 mod tests;

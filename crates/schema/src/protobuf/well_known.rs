@@ -33,8 +33,12 @@ pub(super) fn open(name: &str) -> Option<File> {
     if let Ok(file) = GoogleFileResolver::new().open_file(name) {
         return Some(file);
     }
-    let (_, text) = DEFINITIONS.iter().find(|(known, _)| *known == name)?;
-    Some(File::from_source(name, text).expect("the embedded definitions are valid, which a test asserts"))
+    Some(File::from_source(name, text(name)?).expect("the embedded definitions are valid, which a test asserts"))
+}
+
+/// The source of a well-known file other than `google/protobuf/*`.
+pub fn text(name: &str) -> Option<&'static str> {
+    DEFINITIONS.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
 }
 
 /// The names of the well-known files, for suggestions.

@@ -1,0 +1,39 @@
+//! Generates one package for each language other than Rust, and a stub for each of its services.
+//!
+//! In reading order:
+//! * [`description`]: the types, topics and services, in terms that no language owns.
+//! * [`layout`]: the paths that the generated files, the build and the exports agree on.
+//! * `python`, `java`: one language each. A language reads only the description.
+//!
+//! The run-time code of a language is source code in `languages/` of this repository, which its package includes.
+
+/// Run-time source files as `(path, text)` pairs. `$folder` is relative to `languages/`, and each path to `$folder`.
+#[allow(unused_macros, reason = "each language uses it")]
+macro_rules! runtime_sources {
+    ($folder:literal, [$($path:literal),* $(,)?]) => {
+        [$(($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../languages/", $folder, "/", $path)))),*]
+    };
+}
+
+pub mod description;
+pub mod layout;
+mod python;
+mod java;
+
+use topology::Topology;
+use topology::ir::Language;
+
+use crate::file::File;
+use description::Description;
+
+/// The packages and the stubs of the languages that the topology's services use.
+pub fn files(topology: &Topology) -> Vec<File> {
+    let of = |language| {
+        let description = Description::new(topology, language);
+        match language {
+            Language::Python => python::files(&description),
+            Language::Java => java::files(&description),
+        }
+    };
+    topology.languages().into_iter().flat_map(of).collect()
+}

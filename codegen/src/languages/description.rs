@@ -1,0 +1,59 @@
+//! Describes the types, topics and services of a topology in terms that no language owns.
+//!
+//! Names are those of the schemas and the manifest. They may be keywords, and may repeat, so a language derives its
+//! identifiers with [`topology::rust::ident::allocate`]. Topic and group names have no environment prefix.
+//!
+//! * `types`: the types of Avro and JSON Schema.
+//! * `protobuf`: the Protobuf files, whose types the language's Protobuf library defines.
+//! * `contract`: a schema in the form in which it is registered.
+//! * `topics`: the bindings of topics.
+//! * `services`: producers and consumers.
+
+mod types;
+mod protobuf;
+mod contract;
+mod topics;
+mod services;
+
+use topology::Topology;
+use topology::ir::Language;
+
+pub use contract::{Contract, Reference};
+pub use protobuf::ProtoFile;
+pub use services::{Consuming, Service};
+pub use topics::{Alternative, Binding, Codec, Root, Schema};
+pub use types::{Definition, DefinitionId, Field, Kind, Type};
+
+/// The input of a language's generator.
+#[derive(Debug)]
+pub struct Description<'t> {
+    /// The name of the topology.
+    pub name: &'t str,
+    /// The named types of all Avro schemas, and then those of all JSON Schemas.
+    pub definitions: Vec<Definition<'t>>,
+    /// All Protobuf files, each once, and after the files that it imports.
+    pub proto_files: Vec<ProtoFile>,
+    /// The schemas of the manifest, in its order.
+    pub schemas: Vec<Schema<'t>>,
+    /// All topics of the manifest, in its order.
+    pub topics: Vec<Binding<'t>>,
+    /// The services in this language.
+    pub services: Vec<Service<'t>>,
+}
+
+impl<'t> Description<'t> {
+    /// Describes a topology that has no environment selected.
+    pub fn new(topology: &'t Topology, language: Language) -> Self {
+        let types = types::Types::new(topology);
+        let protobuf = protobuf::Files::new(topology);
+        let schemas = topics::schemas(topology, &types, &protobuf);
+        Self {
+            name: topology.name.value.as_str(),
+            definitions: types.definitions,
+            proto_files: protobuf.all,
+            topics: topology.topics.iter().map(|topic| Binding::new(topology, topic, &schemas)).collect(),
+            schemas,
+            services: topology.services_in(language).map(Service::new).collect(),
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Producers and consumers, with the values that their generated modules contain.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use topology::ir::{self, FailureRole, Guarantee, OnError, ServiceKind, Setting, Start};
+
+use crate::languages::layout;
+
+/// A producer or a consumer.
+#[derive(Clone, Debug)]
+pub struct Service<'t> {
+    /// Its name.
+    pub name: &'t str,
+    /// Its description.
+    pub doc: Option<&'t str>,
+    /// The directory of its stub, such as `services/fraud`.
+    pub folder: String,
+    /// Its application settings.
+    pub settings: &'t [Setting],
+    /// The topics that it writes, as indexes into [`Description::topics`](super::Description::topics).
+    pub writes: Vec<usize>,
+    /// What it reads, and how; `None` for a producer.
+    pub consumer: Option<Consuming<'t>>,
+}
+
+/// The properties of a consumer. `lint` refuses the keys that its language does not implement.
+#[derive(Clone, Debug)]
+pub struct Consuming<'t> {
+    /// The topics that it reads, as indexes into [`Description::topics`](super::Description::topics).
+    pub reads: Vec<usize>,
+    /// Its consumer group.
+    pub group: &'t str,
+    /// Where a group without offsets begins.
+    pub start: Start,
+    /// Its processing guarantee.
+    pub guarantee: Guarantee,
+    /// Its error handling.
+    pub on_error: &'t OnError,
+    /// Its retry topics, by ascending delay. The one without a delay has the dead letters that were replayed.
+    pub retry_topics: Vec<(String, Duration)>,
+    /// Its dead-letter topic.
+    pub dead_letters: Option<String>,
+    /// The maximum number of records in a handler call, if the handler takes a list.
+    pub batch: Option<NonZeroU32>,
+    /// The timeout of a handler.
+    pub deadline: Option<Duration>,
+    /// The number of records that an instance handles at once.
+    pub concurrency: Option<NonZeroU32>,
+}
+
+impl<'t> Service<'t> {
+    pub(super) fn new(service: &'t ir::Service) -> Self {
+        let consumer = match &service.kind {
+            ServiceKind::Consumer(consumer) => Some(Consuming::new(consumer)),
+            ServiceKind::Producer(_) | ServiceKind::Processor(_) => None,
+        };
+        Self {
+            name: service.name.as_str(),
+            doc: service.doc.as_deref(),
+            folder: layout::service_folder(&service.name),
+            settings: &service.settings,
+            writes: service.writes().map(|topic| topic.value.index()).collect(),
+            consumer,
+        }
+    }
+}
+
+impl<'t> Consuming<'t> {
+    fn new(consumer: &'t ir::Consumer) -> Self {
+        let reading = &consumer.reading;
+        let (mut retry_topics, mut dead_letters) = (Vec::new(), None);
+        for (name, role) in reading.failure_names() {
+            match role {
+                FailureRole::Retry(delay) => retry_topics.push((name.to_string(), delay)),
+                FailureRole::DeadLetters => dead_letters = Some(name.to_string()),
+            }
+        }
+        Self {
+            reads: consumer.topics.iter().map(|topic| topic.value.index()).collect(),
+            group: reading.group.as_str(),
+            start: reading.start,
+            guarantee: reading.guarantee,
+            on_error: &reading.on_error,
+            retry_topics,
+            dead_letters,
+            batch: consumer.batch,
+            deadline: consumer.deadline,
+            concurrency: consumer.concurrency,
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! The binding of a topic: its name, and how its keys and values are encoded.
+
+use topology::Topology;
+use topology::ir::{Payload, SchemaKind, Side, SubjectNameStrategy, Topic};
+
+use super::contract::Contract;
+use super::protobuf::Files;
+use super::types::{DefinitionId, Types};
+
+/// A schema of the manifest.
+#[derive(Clone, Debug)]
+pub struct Schema<'t> {
+    /// Its name in the manifest.
+    pub name: &'t str,
+    /// Its description in the manifest.
+    pub doc: Option<&'t str>,
+    /// The type of its records. Several schemas may have the same.
+    pub root: Root<'t>,
+    /// Its registered form.
+    pub contract: Contract<'t>,
+}
+
+/// The type of a schema's records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Root<'t> {
+    /// An Avro or JSON Schema type.
+    Definition(DefinitionId),
+    /// A Protobuf message.
+    Message {
+        /// An index into [`Description::proto_files`](super::Description::proto_files).
+        file: usize,
+        /// Its package, enclosing messages and name, separated by dots.
+        full_name: &'t str,
+    },
+}
+
+/// A topic.
+#[derive(Clone, Debug)]
+pub struct Binding<'t> {
+    /// Its name.
+    pub name: &'t str,
+    /// Its description.
+    pub doc: Option<&'t str>,
+    /// The encoding of its keys.
+    pub key: Codec,
+    /// The encoding of its values.
+    pub value: Codec,
+    /// Whether a value may be null, which deletes its key.
+    pub tombstones: bool,
+    /// Its `max.message.bytes`, if the manifest sets it.
+    pub max_message_bytes: Option<u32>,
+}
+
+/// The encoding of keys or values.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Codec {
+    /// Always null.
+    Nothing,
+    /// Raw bytes.
+    Bytes,
+    /// UTF-8.
+    String,
+    /// 32 bits, big endian.
+    Int,
+    /// 64 bits, big endian.
+    Long,
+    /// The Schema Registry wire format.
+    Registered {
+        /// How the subjects are named.
+        strategy: SubjectNameStrategy,
+        /// The schemas that a record can have: at least one, and no two with the same [`Root`].
+        alternatives: Vec<Alternative>,
+    },
+}
+
+/// One schema of a topic's keys or values.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Alternative {
+    /// An index into [`Description::schemas`](super::Description::schemas).
+    pub schema: usize,
+    /// The subject in which its id is looked up.
+    pub subject: String,
+}
+
+pub(super) fn schemas<'t>(topology: &'t Topology, types: &Types<'t>, protobuf: &Files) -> Vec<Schema<'t>> {
+    let schemas = topology.schemas().map(|(id, schema)| {
+        let root = match &schema.kind {
+            SchemaKind::Protobuf { message, .. } => Root::Message { file: protobuf.roots[&id], full_name: message },
+            SchemaKind::Avro { .. } | SchemaKind::Json { .. } => Root::Definition(types.roots[&id]),
+        };
+        Schema { name: schema.name.as_str(), doc: schema.doc.as_deref(), root, contract: Contract::new(topology, id) }
+    });
+    schemas.collect()
+}
+
+impl<'t> Binding<'t> {
+    pub(super) fn new(topology: &Topology, topic: &'t Topic, schemas: &[Schema<'_>]) -> Self {
+        Self {
+            name: topic.name.as_str(),
+            doc: topic.doc.as_deref(),
+            key: codec(topology, topic, Side::Key, schemas),
+            value: codec(topology, topic, Side::Value, schemas),
+            tombstones: topic.tombstones,
+            max_message_bytes: topic.config.get("max.message.bytes").and_then(|bytes| bytes.value.parse().ok()),
+        }
+    }
+}
+
+fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>]) -> Codec {
+    match topic.payload(side).value {
+        Payload::Nothing => Codec::Nothing,
+        Payload::Bytes => Codec::Bytes,
+        Payload::String => Codec::String,
+        Payload::Int => Codec::Int,
+        Payload::Long => Codec::Long,
+        payload @ (Payload::Schema(_) | Payload::OneOf(_)) => {
+            let mut alternatives: Vec<Alternative> = Vec::new();
+            for id in topology.schemas_of(payload) {
+                let schema = id.index();
+                if alternatives.iter().all(|known| schemas[known.schema].root != schemas[schema].root) {
+                    let subject = topology.subject_name(topic, side, id).unwrap_or_default();
+                    alternatives.push(Alternative { schema, subject });
+                }
+            }
+            Codec::Registered { strategy: topic.strategy(side), alternatives }
+        }
+    }
+}
