@@ -59,7 +59,7 @@ pub(crate) struct BuildOutput {
     pub(crate) executables: BTreeMap<String, PathBuf>,
 }
 
-/// Builds every service of the project. Dropping the future kills Cargo and its child processes.
+/// Builds the Rust services of the project. Dropping the future kills Cargo and its child processes.
 pub(crate) async fn build(
     project: &Project,
     topology: &Topology,
@@ -71,7 +71,9 @@ pub(crate) async fn build(
     let mut collected = CargoOutput::default();
     let services = service_crates(topology.as_declared());
     if !codegen::is_rust_project(topology) {
-        terminal.step("Skipped", "the build, because no service is generated");
+        if topology.as_declared().languages().is_empty() {
+            terminal.step("Skipped", "the build, because no service is generated");
+        }
         return Ok(BuildOutput::default());
     }
     if services.is_empty() && !has_packages(&project.root) {

@@ -133,7 +133,7 @@ pub(crate) fn generated_files(root: &Path, expected: &[File]) -> Result<Vec<Stri
     Ok(found)
 }
 
-/// Every file and link under a directory, as paths from `root`, sorted. Skips Cargo's `target/` and Git's `.git`.
+/// Every file and link under a directory, as paths from `root`, sorted. Skips build output and Git's `.git`.
 pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     let mut found = Vec::new();
     let mut folders = vec![PathBuf::from(folder)];
@@ -147,13 +147,20 @@ pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
             let path = folder.join(&name);
             if !kind.is_dir() {
                 found.push(path.to_string_lossy().into_owned());
-            } else if name != "target" {
+            } else if !is_build_output(&path) {
                 folders.push(path);
             }
         }
     }
     found.sort();
     Ok(found)
+}
+
+/// Whether a tool has created a directory. Below `src`, `target` is a module or a package.
+fn is_build_output(folder: &Path) -> bool {
+    const CACHES: [&str; 5] = ["__pycache__", ".mypy_cache", ".pytest_cache", ".ruff_cache", ".venv"];
+    CACHES.iter().any(|name| folder.ends_with(name))
+        || (folder.ends_with("target") && folder.iter().skip(2).all(|part| part != "src"))
 }
 
 /// Atomically replaces the content of a user's file. The file keeps its permissions, and a symbolic link stays a link.
@@ -182,7 +189,7 @@ pub(crate) fn remove(root: &Path, path: &str, boundary: &str) -> Result<(), Fail
     Ok(())
 }
 
-fn cannot_write(path: &Path, error: &io::Error) -> Failure {
+pub(crate) fn cannot_write(path: &Path, error: &io::Error) -> Failure {
     Failure::environment(format!("`{}` could not be written", path.display()))
         .because(error)
         .help("check that the directory exists, that it is writable, and that the disk has space")

@@ -1,4 +1,4 @@
-//! Writes the generated crates of a project, for `generate` and for every command that builds services.
+//! Writes the generated code of a project, for `generate` and for every command that builds services.
 
 use codegen::{File, Options, Ownership};
 use topology::{Topology, json_schema};
@@ -8,14 +8,22 @@ use crate::failure::Failure;
 use crate::project::Project;
 use crate::renamed;
 use crate::runtime_source;
+use crate::stubs::{self, Obsolete};
 use crate::terminal::Terminal;
 
 /// Brings the project's generated files up to date.
 pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, Failure> {
-    let files = files(project, topology)?;
-    disk::check(&project.root, &files)?;
-    let moved = renamed::reconcile(&project.root, topology.as_declared())?;
-    disk::write(&project.root, &files, moved)
+    let (root, declared) = (project.root.as_path(), topology.as_declared());
+    let mut files = files(project, topology)?;
+    disk::check(root, &files)?;
+    let obsolete = Obsolete::find(root, declared)?;
+    let mut written = renamed::reconcile(root, declared)?;
+    obsolete.remove_stubs(root, &mut written)?;
+    stubs::update_workspace(root, declared, &obsolete, &mut written)?;
+    stubs::omit_written(root, declared, &mut files)?;
+    let written = disk::write(root, &files, written)?;
+    obsolete.remove_build_output(root)?;
+    Ok(written)
 }
 
 /// Prints the files that changed.

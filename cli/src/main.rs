@@ -5,7 +5,8 @@
 //! * [`failure`]: the error of a command; [`terminal`]: output and prompts.
 //! * [`project`]: the selected project and environment; [`baseline`]: the project at another revision.
 //! * [`scaffold`]: new projects; [`generation`] and [`disk`]: generated files; [`runtime_source`]: the embedded source
-//!   of the runtime; [`renamed`]: the code of renamed and removed services; [`cargo`]: building the services.
+//!   of the runtime; [`renamed`]: the code of renamed and removed services; [`stubs`]: the same in other languages.
+//! * [`toolchain`]: building all services; [`cargo`]: building those in Rust.
 //! * [`user_state`]: the directory for state outside a project.
 //! * [`render`]: diagnostics and records; [`table`], [`plural`] and [`humanize`]: text formatting.
 //! * [`interrupt`]: signal handling; [`unresponsive`]: reporting unresponsive brokers.
@@ -30,7 +31,9 @@ mod events;
 mod unresponsive;
 mod user_state;
 mod cargo;
+mod toolchain;
 mod renamed;
+mod stubs;
 mod target;
 mod supervision;
 mod session;

@@ -124,7 +124,11 @@ fn two_folders(old: &str, new: &str) -> Failure {
 }
 
 /// The files of an unmodified stub; `None` if the package was edited.
-fn stub(root: &Path, folder: &str, scaffolds: &BTreeMap<String, String>) -> Result<Option<Vec<String>>, Failure> {
+pub(crate) fn stub(
+    root: &Path,
+    folder: &str,
+    scaffolds: &BTreeMap<String, String>,
+) -> Result<Option<Vec<String>>, Failure> {
     let files = disk::files(root, folder)?;
     for path in &files {
         let text = disk::read(&root.join(path))?.unwrap_or_default();
@@ -135,12 +139,13 @@ fn stub(root: &Path, folder: &str, scaffolds: &BTreeMap<String, String>) -> Resu
     Ok(Some(files))
 }
 
-/// The failure for the Rust package of a service that now has `command` or is external.
+/// The failure for the Rust package of a service that now has `command` or another language, or is external.
 fn no_longer_generated(topology: &Topology, folder: &str) -> Option<Failure> {
     let name = folder.trim_start_matches("services/");
-    topology.services.iter().find(|service| service.name.as_str() == name)?;
+    let service = topology.services.iter().find(|service| service.name.as_str() == name)?;
+    let change = if service.is_generated() { "in Rust" } else { "generated" };
     let message = format!(
-        "`{name}` is no longer generated, but the package in {folder} needs its generated crate; nothing was written"
+        "`{name}` is no longer {change}, but the package in {folder} needs its generated crate; nothing was written"
     );
     Some(Failure::findings(message).help(format!(
         "delete {folder}/Cargo.toml and the Rust code that you no longer need, or keep them out of the build with \

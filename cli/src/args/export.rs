@@ -37,7 +37,7 @@ pub(crate) enum ExportCommand {
         #[command(flatten)]
         previous: ExportPrevious,
     },
-    /// Write a Dockerfile that builds the image of each service
+    /// Write a Dockerfile for each language, which builds the image of each service
     Dockerfile {
         /// Write `console.Dockerfile` instead, which builds the image of the console.
         #[arg(long)]

@@ -3,20 +3,20 @@
 use launch::proc::identity::RunId;
 
 use crate::args::BuildArgs;
-use crate::cargo::{self, Profile};
+use crate::cargo::Profile;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::{generation, interrupt};
+use crate::{generation, interrupt, toolchain};
 
 pub(crate) fn run(args: &BuildArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     generation::report(&generation::write(&project, topology)?, scope.terminal);
     let id = RunId::new().map_err(|error| Failure::environment("the build could not be started").because(&error))?;
-    let build = cargo::build(&project, topology, Profile::from_release(args.release), &id, scope.terminal);
+    let build = toolchain::build(&project, topology, Profile::from_release(args.release), &id, scope.terminal);
     let built = interrupt::block_on(build)?;
-    for (name, path) in &built.executables {
+    for (name, path) in built.artifacts(&project, topology) {
         scope.terminal.result(&format!("{name}\t{}\n", path.display()));
     }
     Ok(ExitStatus::Clean)

@@ -54,23 +54,7 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             put_dockerfile(file, (topology, &project.root, &context), output, scope)?;
         }
         ExportCommand::Dockerfile { console: false, image, output } => {
-            if !codegen::is_rust_project(topology) {
-                return Err(Failure::findings("the manifest has no generated services for a Dockerfile to build")
-                    .help("build the image of a service with `command` yourself, and name it with `image`"));
-            }
-            let context = dockerfile::context(topology, &project.root);
-            put_dockerfile(
-                dockerfile::file(topology, &project.root, image.name.as_ref()),
-                (topology, &project.root, &context),
-                output,
-                scope,
-            )?;
-            if !project.root.join("Cargo.lock").exists() {
-                scope.terminal.report(
-                    "warning: the Dockerfile builds with `--locked`, and the project has no Cargo.lock\n    \
-                     help: run `topology build`, and commit that file",
-                );
-            }
+            service_dockerfiles(&project, topology, (image.name.as_ref(), output), scope)?;
         }
         ExportCommand::Compose { console, credentials, image, output, previous } => {
             let environment = environment()?;
@@ -130,6 +114,38 @@ fn skip_masked_units(exported: &mut Exported, output: &ExportOutput) {
         ));
     }
     exported.files.retain(|file| !is_masked(file));
+}
+
+/// Outputs a Dockerfile for each language that has services.
+fn service_dockerfiles(
+    project: &Project,
+    topology: &Topology,
+    (image, output): (Option<&ImagePattern>, &ExportOutput),
+    scope: &Scope,
+) -> Result<(), Failure> {
+    let (root, has_rust) = (project.root.as_path(), codegen::is_rust_project(topology));
+    let of_rust = has_rust.then(|| (dockerfile::file(topology, root, image), dockerfile::context(topology, root)));
+    let languages = topology.as_declared().languages().into_iter();
+    let others = languages.map(|language| dockerfile::of_language(topology, language, image));
+    let files: Vec<_> = of_rust.into_iter().chain(others).collect();
+    if files.is_empty() {
+        return Err(Failure::findings("the manifest has no generated services for a Dockerfile to build")
+            .help("build the image of a service with `command` yourself, and name it with `image`"));
+    }
+    if files.len() > 1 && output.folder.is_none() {
+        return Err(Failure::usage("the services are in several languages, and each has its own Dockerfile")
+            .help("pass `-o .` to write them into the project"));
+    }
+    for (file, context) in files {
+        put_dockerfile(file, (topology, root, &context), output, scope)?;
+    }
+    if has_rust && !root.join("Cargo.lock").exists() {
+        scope.terminal.report(
+            "warning: the Dockerfile builds with `--locked`, and the project has no Cargo.lock\n    \
+             help: run `topology build`, and commit that file",
+        );
+    }
+    Ok(())
 }
 
 /// Outputs a Dockerfile, and the ignore file for its build context. On stdout, a second file would corrupt the Dockerfile.

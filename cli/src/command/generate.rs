@@ -1,4 +1,4 @@
-//! `generate`: writes the generated crates, or checks that they are up to date.
+//! `generate`: writes the generated code, or checks that they are up to date.
 
 use codegen::compare::DifferenceKind;
 use topology::Topology;
@@ -11,6 +11,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::generation;
 use crate::project::Project;
+use crate::stubs;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -25,8 +26,9 @@ pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Fail
 }
 
 fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<ExitStatus, Failure> {
-    let expected = generation::files(project, topology)?;
+    let mut expected = generation::files(project, topology)?;
     disk::check(&project.root, &expected)?;
+    expected.extend(stubs::workspace(&project.root, topology, &[])?);
     let listed = disk::generated_files(&project.root, &expected)?;
     disk::check_paths(Files::of(&project.root), &listed)?;
     let mut actual = std::collections::BTreeMap::new();

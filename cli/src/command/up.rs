@@ -30,7 +30,7 @@ use topology::Topology;
 use topology::ir::{Cluster, Environment};
 
 use crate::args::UpArgs;
-use crate::cargo::{BuildOutput, Profile};
+use crate::cargo::Profile;
 use crate::command::Scope;
 use crate::execution::{self, PlannedRun};
 use crate::exit::ExitStatus;
@@ -38,6 +38,7 @@ use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
 use crate::project::Project;
 use crate::terminal::Terminal;
+use crate::toolchain::Built;
 use crate::{executables, generation, planning};
 
 /// How long services may take to become ready, unless `--wait` has a timeout.
@@ -121,7 +122,7 @@ impl Job<'_> {
             .map_err(|error| failed("cannot determine whether the environment is running", &error))
     }
 
-    /// Reports the warnings of the manifest, and writes the generated crates.
+    /// Reports the warnings of the manifest, and writes the generated code.
     fn generate(&self) -> Result<(), Failure> {
         self.terminal.findings(&self.project.sources, &self.project.diagnostics);
         self.terminal.step("Checked", &format!("topology {}", self.topology.name));
@@ -251,7 +252,7 @@ impl Job<'_> {
     /// The process specifications of the built services.
     fn services(
         &self,
-        built: &BuildOutput,
+        built: &Built,
         infrastructure: &Infrastructure,
         ports: &PortPlan,
     ) -> Result<Vec<ProcessSpec>, Failure> {
@@ -259,7 +260,8 @@ impl Job<'_> {
             services::shared_variables(self.project, (self.topology, self.environment), &infrastructure.endpoints)?;
         let shared = SharedInputs {
             root: &self.project.root,
-            executables: &built.executables,
+            executables: &built.rust.executables,
+            packages: &built.programs(self.project, self.topology)?,
             environment,
             settings: self.settings,
             infrastructure: infrastructure.processes.iter().map(|process| process.name.clone()).collect(),

@@ -1,11 +1,11 @@
-//! Renders one Dockerfile for all services, which are built once as a single workspace, and one for the console.
+//! Renders one Dockerfile for the services of each language, and one for the console.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use codegen::crates::{ServiceCrates, service_crates};
 use topology::Topology;
-use topology::ir::{PasswordSource, RuntimeSource, Service};
+use topology::ir::{Language, PasswordSource, RuntimeSource, Service};
 
 use crate::image::{ImagePattern, image, named};
 use crate::login::{self, FileKind, LoginFile};
@@ -59,7 +59,7 @@ fn containing(root: &Path, paths: &[&str]) -> BuildContext {
     BuildContext { context, project: parts[parts.len().saturating_sub(above)..].iter().collect() }
 }
 
-/// Renders the Dockerfile of the project in `root`.
+/// Renders the Dockerfile of the Rust services of the project in `root`.
 pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) -> File {
     let topology = topology.as_declared();
     let BuildContext { context, project } = self::context(topology, root);
@@ -72,6 +72,27 @@ pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) ->
     let text = TEXT.replace("{{name}}", topology.name.value.as_str()).replace("{{commands}}", &commands.join("\n"));
     let folder = Path::new(ROOT).join(project).display().to_string();
     File::new("Dockerfile", text.replace("{{folder}}", folder.trim_end_matches('/')))
+}
+
+/// The name of the Dockerfile for the services in a language.
+pub(crate) fn name(language: Language) -> String {
+    format!("{}.Dockerfile", language.as_str())
+}
+
+/// Renders the Dockerfile of the services in a language. Its build context is the project directory.
+pub fn of_language(topology: &Topology, language: Language, pattern: Option<&ImagePattern>) -> (File, BuildContext) {
+    let (topology, file) = (topology.as_declared(), name(language));
+    let command = |service: &Service| {
+        let called = image(pattern, topology, service);
+        format!("#   docker build --file {file} --build-arg SERVICE={} --tag {called} .", service.name)
+    };
+    let commands: Vec<String> = topology.services_in(language).map(command).collect();
+    let text = match language {
+        Language::Python => include_str!("python.Dockerfile"),
+        Language::Java => include_str!("java.Dockerfile"),
+    };
+    let text = text.replace("{{name}}", topology.name.value.as_str()).replace("{{commands}}", &commands.join("\n"));
+    (File::new(&file, text), BuildContext { context: ".".to_owned(), project: PathBuf::new() })
 }
 
 /// Renders the ignore file that accompanies the Dockerfile of a project without a `.dockerignore`.

@@ -109,7 +109,7 @@ pub(crate) fn variables(
     let prefix = topology.prefix_variables().into_iter();
     variables.extend(prefix.map(|(name, text)| Variable { name: name.to_owned(), value: Value::Literal(text) }));
     variables.extend(settings(environment, service));
-    if !is_generated(service) {
+    if !service.is_generated() {
         let described = client::service_variables(topology, service).into_iter();
         variables.extend(described.map(|(name, text)| Variable { name, value: Value::Literal(text) }));
     }
@@ -121,7 +121,7 @@ impl Credentials {
     pub(crate) fn http_token(self, topology: &Topology, service: &Service) -> Option<Variable> {
         let asks =
             matches!(&service.kind, ServiceKind::Producer(producer) if topology.asked(producer).next().is_some());
-        let is_needed = !self.no_http_token && (asks || has_state(service));
+        let is_needed = !self.no_http_token && service.language().is_none() && (asks || has_state(service));
         is_needed.then(|| Variable::external("HTTP_TOKEN", SecretScope::Http, "token"))
     }
 }
@@ -143,7 +143,7 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
         let text = known(name).and_then(|known| literal(&known.value));
         match (known(name), text) {
             (Some(known), Some(text)) if !known.is_secret(setting) => Some(Variable::text(&variable, text)),
-            (None, _) if setting.default.is_some() && is_generated(service) => None,
+            (None, _) if setting.default.is_some() && service.is_generated() => None,
             (None, _) if setting.default.is_some() && !setting.has_secret_default() => {
                 setting.default.as_ref().map(|default| Variable::text(&variable, default))
             }
@@ -193,11 +193,6 @@ pub(crate) fn assigned_topics(topology: &Topology, service: &Service) -> Vec<(St
     let own = topology.flow_topics(service).into_iter().filter(|topic| !topic.role.is_changelog());
     topics.extend(own.map(|topic| (topic.name.to_string(), topic.partitions)));
     topics
-}
-
-/// Whether a service is built from a generated crate.
-pub(crate) fn is_generated(service: &Service) -> bool {
-    service.command().is_none() && !service.is_external()
 }
 
 /// The path of the readiness endpoint: `/ready`, or for a service with `command` the declared path, if any.

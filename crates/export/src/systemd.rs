@@ -9,8 +9,9 @@ mod upgrade;
 use std::collections::{BTreeMap, BTreeSet};
 
 use codegen::crates::service_crates;
+use codegen::languages::layout;
 use topology::Topology;
-use topology::ir::{Command, Environment, Port, Service};
+use topology::ir::{Command, Environment, Language, Port, Service};
 
 use crate::login::{self, Client};
 use crate::service::{self, SecretScope, Variable};
@@ -59,16 +60,17 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
     let mut scraped = Vec::new();
     for service in topology.deployed_services() {
         let binary = crates.iter().find(|crates| crates.service == service.name).map(|crates| &crates.binary);
-        let start = match (service.command(), binary) {
-            (Some(command), _) => check_command(service, command).map(|()| system.command(command))?,
-            (None, Some(binary)) => format!("ExecStart={}/{binary}", system.programs),
-            (None, None) => continue,
+        let start = match (service.command(), service.language(), binary) {
+            (Some(command), ..) => check_command(service, command).map(|()| system.command(command))?,
+            (None, Some(language), _) => system.package(service, language),
+            (None, None, Some(binary)) => format!("ExecStart={}/{binary}", system.programs),
+            (None, None, None) => continue,
         };
         for number in 1..=service.instances.get() {
             let declared = declared_ports(service, number).find(|(name, _)| *name == Port::HTTP);
             let port = declared.map(|(_, port)| port).or_else(|| free.next()).unwrap_or(u16::MAX);
             files.push(system.instance(service, &start, (number, port)));
-            scraped.extend(service::is_generated(service).then(|| (service, "127.0.0.1".to_owned(), port)));
+            scraped.extend(service.is_generated().then(|| (service, "127.0.0.1".to_owned(), port)));
         }
     }
     files.extend(console.map(|console| system.console(console, console::addresses(scraped))));
@@ -130,13 +132,40 @@ fn listeners(topology: &Topology, console: Option<Console<'_>>) -> BTreeMap<u16,
 impl System<'_> {
     fn target(&self, inventory: &Inventory) -> File {
         let (name, programs) = (&self.topology.name.value, &self.programs);
+        let install = if self.topology.languages().is_empty() {
+            format!("Build them with `cargo build --release`, and install them in {programs}.")
+        } else {
+            format!("Build them with `topology build --release`, and install them in {programs}, as their units say.")
+        };
         let text = format!(
             "# {UNITS}/{name}.target\n\
-             # All services of `{name}`. Build them with `cargo build --release`, and install them in {programs}.\n\
+             # All services of `{name}`. {install}\n\
              [Unit]\nDescription=The services of {name}\n\n[Install]\nWantedBy=multi-user.target\n\n{}",
             inventory.comment()
         );
         File { name: format!("{name}.target"), text }
+    }
+
+    /// The lines that start a service in a language other than Rust.
+    fn package(&self, service: &Service, language: Language) -> String {
+        let (source, home) = (layout::service_folder(&service.name), format!("{}/{}", self.programs, service.name));
+        match language {
+            Language::Python => format!(
+                "# Copy {source} to {home}, and run in the project:\n\
+                 #   python3 -m venv {home}/.venv\n\
+                 #   {home}/.venv/bin/pip install ./{package}\n\
+                 # Add `--requirement {source}/{}` if the service has that file.\n\
+                 ExecStart={home}/.venv/bin/python -u {home}/{}",
+                layout::SERVICE_REQUIREMENTS,
+                layout::PYTHON_MAIN,
+                package = layout::package_folder(language),
+            ),
+            Language::Java => format!(
+                "# Copy {source}/{} and {source}/{} into {home}.\nExecStart=java -jar {home}/service.jar",
+                layout::JAVA_JAR,
+                layout::JAVA_LIBRARIES,
+            ),
+        }
     }
 
     /// The lines that start a service with `command`.

@@ -77,6 +77,11 @@ impl Project {
         self.root.join("build.log")
     }
 
+    /// The copies of JARs from which Java services run. No environment can have this name.
+    pub fn jars(&self) -> PathBuf {
+        self.root.join("_jars")
+    }
+
     /// The output of a detached supervisor.
     pub fn supervisor_log(&self) -> PathBuf {
         self.root.join("up.log")

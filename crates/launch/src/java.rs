@@ -36,12 +36,18 @@ impl Places {
     }
 
     /// The first executable with this name in `PATH`.
-    pub(crate) fn program(&self, name: &str) -> Option<PathBuf> {
+    pub fn program(&self, name: &str) -> Option<PathBuf> {
         std::env::split_paths(&self.path).map(|folder| folder.join(name)).find(|path| is_program(path))
     }
 }
 
 impl Java {
+    /// The runtime of a `java` executable; `None` if it does not report its version.
+    pub async fn at(program: PathBuf, run: &RunId) -> Option<Self> {
+        let (version, full_version) = query_version(&program, run).await?;
+        Some(Self { program, version, full_version })
+    }
+
     /// Finds a Java runtime that supports a Kafka version. Tries `JAVA_HOME` first, and then `PATH`.
     pub async fn find(kafka: &KafkaVersion, places: &Places, run: &RunId) -> Result<Self, Error> {
         let mut looked = Vec::new();

@@ -78,7 +78,7 @@ impl<'c> DeadLetterQueue<'c> {
     pub fn open(context: &'c ClusterContext, name: &str) -> Result<Self, Failure> {
         let owner = context.owner(name)?;
         let topic = owner.dead_letter_topic();
-        let is_generated = context.service_of(&owner).is_none_or(is_generated);
+        let is_generated = context.service_of(&owner).is_none_or(Service::is_generated);
         Self::find(context, owner)?.ok_or_else(|| {
             if !is_generated {
                 return Failure::usage(format!(
@@ -96,7 +96,7 @@ impl<'c> DeadLetterQueue<'c> {
         let queues = Some(Self::existing(context)?).filter(|queues| !queues.is_empty());
         let owners = context.owners();
         let services: Vec<&Service> = owners.iter().filter_map(|owner| context.service_of(owner)).collect();
-        let can_enable = services.is_empty() || services.into_iter().any(is_generated);
+        let can_enable = services.is_empty() || services.into_iter().any(Service::is_generated);
         let help = if can_enable { ENABLE_HELP } else { OWN_HANDLING_HELP };
         queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(help))
     }
@@ -218,10 +218,6 @@ impl<'c> DeadLetterQueue<'c> {
             content: Map::new(),
         }
     }
-}
-
-fn is_generated(service: &Service) -> bool {
-    service.command().is_none() && !service.is_external()
 }
 
 fn needs_state(stateless_inputs: Option<&BTreeSet<String>>, headers: &DeadLetterHeaders) -> bool {

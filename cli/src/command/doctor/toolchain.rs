@@ -9,14 +9,16 @@ use launch::proc::identity::RunId;
 use provision::doctor::Check;
 use tokio::process::Command;
 use topology::Topology;
-use topology::ir::{Cluster, Environment};
+use topology::ir::{Cluster, Environment, Language};
+
+use crate::toolchain;
 
 const RUST: &str = env!("CARGO_PKG_RUST_VERSION");
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn check(topology: &Topology, environment: &Environment, root: &Path) -> Vec<Check> {
     let mut checks = Vec::new();
-    if topology.services.iter().any(|service| service.command().is_none() && !service.is_external()) {
+    if topology.generated_services().next().is_some() {
         let found = |name: &'static str, version: Option<String>, fix: &str| match version {
             Some(version) => Check::ok(name, version),
             None => Check::warning(name, "not found, so services cannot be built here", fix),
@@ -36,6 +38,18 @@ pub(super) async fn check(topology: &Topology, environment: &Environment, root: 
                 version,
                 "install them (Debian: libssl-dev pkg-config), or set OPENSSL_DIR",
             ));
+        }
+    }
+    if let Ok(run) = RunId::new() {
+        for language in topology.languages() {
+            let name = match language {
+                Language::Python => "Python",
+                Language::Java => "JDK and Maven",
+            };
+            checks.push(match toolchain::describe(language, root, &run).await {
+                Ok(versions) => Check::ok(name, versions),
+                Err(failure) => Check::warning(name, failure.problem(), failure.remedy().unwrap_or_default()),
+            });
         }
     }
     if let Cluster::Kafka(cluster) = &environment.cluster {

@@ -12,12 +12,12 @@ use topology::ir::Cluster;
 
 use super::Job;
 use super::startup::Startup;
-use crate::cargo;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::humanize::seconds;
 use crate::interrupt::Signals;
 use crate::supervision::EventPrinter;
+use crate::toolchain;
 
 /// How long the cluster may take to become ready.
 const CLUSTER_READY_TIMEOUT: Duration = Duration::from_mins(2);
@@ -74,7 +74,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     for moved in ports.moved() {
         terminal.info(&format!("     port changed: {moved}"));
     }
-    // The cluster starts while Cargo builds; the first failure cancels both.
+    // The cluster starts while the services are built; the first failure cancels both.
     let start = async {
         let infrastructure = job.infrastructure(&folder, supervisor.run_id(), &ports).await?;
         supervisor.set_endpoints(infrastructure.endpoints.to_record()).map_err(cannot)?;
@@ -89,7 +89,8 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
         let planned = Box::pin(job.plan(&infrastructure.endpoints)).await?;
         Ok::<_, Failure>((infrastructure, planned))
     };
-    let build = cargo::build(job.project, job.topology, job.profile, supervisor.run_id(), terminal);
+    toolchain::java::remove_copies(job.project);
+    let build = toolchain::build(job.project, job.topology, job.profile, supervisor.run_id(), terminal);
     let ((infrastructure, planned), built) = tokio::try_join!(start, build)?;
     let apply_began = Instant::now();
     job.apply(&planned).await?;

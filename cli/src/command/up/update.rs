@@ -20,7 +20,7 @@ use crate::failure::Failure;
 use crate::humanize::seconds;
 use crate::interrupt::Signals;
 use crate::terminal::Terminal;
-use crate::{cargo, supervision};
+use crate::{supervision, toolchain};
 
 /// How long a processor may take to stop, or the cluster to restart.
 const ACTION_TIMEOUT: Duration = Duration::from_mins(1);
@@ -49,7 +49,7 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     };
     let run = RunId::new().map_err(cannot)?;
     start_cluster(&client, &status, terminal).await?;
-    let build = cargo::build(job.project, job.topology, job.profile, &run, terminal);
+    let build = toolchain::build(job.project, job.topology, job.profile, &run, terminal);
     let (planned, built) = tokio::try_join!(job.plan(&endpoints), build)?;
     plan::refuse_unreadable_state(&planned.plan)?;
     let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {

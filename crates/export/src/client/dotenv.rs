@@ -15,7 +15,7 @@ impl ClientSettings<'_> {
         let mut variables = service::variables(topology, environment, service, (self.bootstrap_servers, registry));
         variables.retain(|variable| variable.name != "TOPOLOGY_SCHEMA_REGISTRY_URL");
         variables.extend(self.registry_url.map(|url| Variable::text("SCHEMA_REGISTRY_URL", url)));
-        if service::is_generated(service) {
+        if service.is_generated() {
             let described = service_variables(topology, service).into_iter();
             variables.extend(described.map(|(name, text)| Variable { name, value: Value::Literal(text) }));
         }

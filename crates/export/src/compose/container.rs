@@ -8,7 +8,7 @@ use super::{System, literal};
 use crate::console::{self, Console};
 use crate::image::{image, named};
 use crate::login::Client;
-use crate::service;
+use crate::{dockerfile, service};
 
 impl System<'_> {
     pub(super) fn service(&mut self, service: &Service, crates: Option<&ServiceCrates>) {
@@ -19,6 +19,10 @@ impl System<'_> {
                 "dockerfile": literal(&self.build.project.join("Dockerfile").to_string_lossy()),
                 "args": { "SERVICE": crates.binary },
             });
+        } else if let Some(language) = service.language() {
+            let dockerfile = dockerfile::name(language);
+            container["build"] =
+                json!({ "context": ".", "dockerfile": dockerfile, "args": { "SERVICE": service.name } });
         }
         if service::has_sqlite(service) {
             container["working_dir"] = service::STATE.into();

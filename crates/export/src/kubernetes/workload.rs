@@ -4,7 +4,7 @@
 //! `SQLite` outbox has the only copy of its data, and is never deleted.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Medium, MemorySize, Millicores, Service};
+use topology::ir::{Language, Medium, MemorySize, Millicores, Service};
 use topology::yaml::Document;
 
 use super::pod::{append, mount, mount_tmp};
@@ -160,13 +160,14 @@ impl System<'_> {
             mount(&mut pod, json!({ "name": "state", "mountPath": STATE }), None);
         }
         let mut metadata = json!({ "labels": self.labels(&client.name, service.noun()) });
-        if service::is_generated(service) {
+        if service.is_generated() {
             metadata["annotations"] = json!({
                 "prometheus.io/scrape": "true",
                 "prometheus.io/port": service::http_port(service).map(|port| port.to_string()),
                 "prometheus.io/path": "/metrics",
             });
-        } else {
+        }
+        if !service.is_rust() {
             // The JVM and many libraries need a temporary directory.
             mount_tmp(&mut pod);
         }
@@ -182,7 +183,7 @@ impl System<'_> {
         if let Some(path) = service::ready_path(service) {
             container["readinessProbe"] = json!({ "httpGet": { "path": path, "port": "http" } });
         }
-        if service::is_generated(service) {
+        if service.is_generated() {
             container["livenessProbe"] =
                 json!({ "httpGet": { "path": "/health", "port": "http" }, "initialDelaySeconds": 10 });
         }
@@ -199,7 +200,11 @@ impl System<'_> {
 /// By default memory has a limit, because a pod that exhausts a node gets other pods killed. CPU has none, because a
 /// limit throttles the service even on an idle node.
 fn resources(service: &Service) -> Json {
-    let mebibytes = if service::has_state_dir(service) { [512, 2048] } else { [128, 512] };
+    let mebibytes = match service.language() {
+        Some(Language::Java) => [256, 512],
+        _ if service::has_state_dir(service) => [512, 2048],
+        _ => [128, 512],
+    };
     let [default_memory, default_limit] = mebibytes.map(|count: u64| MemorySize(count << 20));
     let [memory, memory_limit] = service.workload.memory.amounts();
     let memory_limit = memory_limit.unwrap_or(default_limit.max(memory.unwrap_or_default()));

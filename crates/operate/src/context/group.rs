@@ -147,7 +147,7 @@ impl ClusterContext {
     /// Fails for a service that is not generated, because it reads no retry topic, even if an earlier version of the
     /// service left one behind.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
-        let mut others = self.services().iter().filter(|service| service.command().is_some() || service.is_external());
+        let mut others = self.services().iter().filter(|service| !service.is_generated());
         if others.all(|service| service.name.as_str() != name) {
             return Ok(());
         }

@@ -131,12 +131,12 @@ impl Entity<'_> {
     }
 }
 
-/// The process id of a running instance of `service`, if the service is generated.
+/// The process id of a running instance of `service`, if it is a Rust service.
 fn running_instance(state: &State, service: &Service) -> Option<u32> {
     let instances =
         state.processes.values().filter(|process| process.service.as_deref() == Some(service.name.as_str()));
     let running = instances.filter_map(|process| process.identity).find(|identity| identity.is_alive())?;
-    service.command().is_none().then_some(running.pid)
+    service.is_rust().then_some(running.pid)
 }
 
 fn replayed(TimelineEvent { metadata, event, state }: TimelineEvent) -> EntityEvent {

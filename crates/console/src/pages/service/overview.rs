@@ -28,12 +28,11 @@ pub(super) fn overview(view: &View, snapshot: &Snapshot<'_>, logs: &[Log]) -> Ma
 /// A notice that explains which figures are missing.
 fn coverage(snapshot: &Snapshot<'_>) -> Markup {
     let (all, missing) = (snapshot.instances.len(), snapshot.instances.len() - snapshot.reachable().count());
-    let is_generated = snapshot.service.command().is_none() && !snapshot.service.is_external();
     html! {
         @if let (Some(_), Err(why)) = (snapshot.service.group(), &snapshot.polled.sample.groups) {
             (ui::unavailable("Consumer lag", why))
         }
-        @if all == 0 && !is_generated {
+        @if all == 0 && !snapshot.service.is_generated() {
             (ui::notice(Tone::Info, "This service does not run generated code, so only Kafka's figures are shown."))
         } @else if all == 0 && snapshot.processes.is_empty() {
             (no_addresses(snapshot.name()))

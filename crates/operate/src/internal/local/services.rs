@@ -38,29 +38,45 @@ enum Program {
     /// The name of the executable that Cargo builds. It differs from the service's name if another package already uses
     /// the service's name.
     Built(String),
+    /// A service in another language, which has a [`PackageProgram`].
+    Package,
     Command(Command),
+}
+
+/// How a built service in a language other than Rust is started.
+#[derive(Clone, Debug)]
+pub struct PackageProgram {
+    /// The interpreter or virtual machine.
+    pub program: PathBuf,
+    pub args: Vec<String>,
+    /// The variables that it needs besides those of every service.
+    pub env: Vec<(String, String)>,
+    /// A digest of the service's code and its dependencies.
+    pub digest: String,
 }
 
 impl Instance {
     /// The path of its readiness endpoint; `None` if it has no HTTP port.
     pub fn ready_path(&self) -> Option<&str> {
         match &self.program {
-            Program::Built(_) => Some("/ready"),
+            Program::Built(_) | Program::Package => Some("/ready"),
             Program::Command(command) => command.ready.as_deref(),
         }
     }
 
     /// Whether the instance serves the runtime's metrics.
     pub fn has_metrics(&self) -> bool {
-        matches!(self.program, Program::Built(_))
+        !matches!(self.program, Program::Command(_))
     }
 }
 
 /// Every instance of every service: consumers first, then processors, then producers. `binaries` are the names of the
-/// executables of the generated services, in the order of the manifest.
+/// executables of the Rust services, in the order of the manifest.
 pub fn instances(topology: &Topology, binaries: Vec<String>) -> Vec<Instance> {
     let mut binaries = binaries.into_iter().map(Program::Built);
-    let program = |service: &Service| service.command().cloned().map(Program::Command);
+    let program = |service: &Service| {
+        service.command().cloned().map(Program::Command).or(service.language().map(|_| Program::Package))
+    };
     let mut services: Vec<(&Service, Program)> = topology
         .deployed_services()
         .filter_map(|service| Some((service, program(service).or_else(|| binaries.next())?)))
@@ -92,6 +108,8 @@ pub struct SharedInputs<'a> {
     pub root: &'a Path,
     /// The executables that Cargo has built, by name.
     pub executables: &'a BTreeMap<String, PathBuf>,
+    /// The programs of the services in other languages.
+    pub packages: &'a BTreeMap<ServiceName, PackageProgram>,
     /// The variables with the addresses and credentials of the environment.
     pub environment: BTreeMap<String, String>,
     /// The variables of each service's own settings.
@@ -162,11 +180,12 @@ pub fn shared_variables(
 /// Fails if the settings of a generated service would prevent it from starting. Variables are looked up in the running
 /// supervisor, if any, because services inherit its environment.
 pub fn require_settings(project: &Project, topology: &Topology, environment: &Environment) -> Result<(), Failure> {
+    let generated = topology.services.iter().filter(|service| service.is_generated());
     let Some(state) = running::state(project)? else {
-        return require_values(topology.generated_services(), environment, &connect::lookup);
+        return require_values(generated, environment, &connect::lookup);
     };
     let inherited = |name: &str| launch::proc::environment_variable(state.supervisor.pid, name);
-    require_values(topology.generated_services(), environment, &inherited).map_err(|failure| {
+    require_values(generated, environment, &inherited).map_err(|failure| {
         let help =
             format!("{}; a variable takes effect only after `topology down`", failure.remedy().unwrap_or_default());
         failure.help(help)
@@ -194,7 +213,7 @@ fn spec(
     spec.service = Some(instance.service.to_string());
     // Only a producer can finish; a service that consumes runs indefinitely.
     spec.restart = if instance.is_producer { Restart::OnFailure } else { Restart::UnlessStopped };
-    spec.env = shared.environment.clone();
+    spec.env.extend(shared.environment.clone());
     spec.env.extend(shared.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
     set_identity(&mut spec, instance.number, port.zip(instance.ready_path()));
     spec.depends_on.clone_from(&shared.infrastructure);
@@ -204,6 +223,8 @@ fn spec(
     spec.fingerprint = fingerprint(&spec)?;
     if matches!(instance.program, Program::Command(_)) {
         spec.fingerprint += &format!("-{:016x}", instance.schemas);
+    } else if let Some(package) = shared.packages.get(&instance.service) {
+        spec.fingerprint += &format!("-{}", package.digest);
     }
     Ok(spec)
 }
@@ -215,6 +236,11 @@ fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessS
         Program::Built(name) => {
             let program = executables.get(name).ok_or_else(|| no_executable(&instance.service, name))?;
             Ok(ProcessSpec { cwd: Some(root.to_path_buf()), ..new(program) })
+        }
+        Program::Package => {
+            let PackageProgram { program, args, env, .. } = &shared.packages[&instance.service];
+            let (args, env) = (args.clone(), env.iter().cloned().collect());
+            Ok(ProcessSpec { args, env, cwd: Some(root.to_path_buf()), ..new(program) })
         }
         Program::Command(command) => {
             let removed =
@@ -244,8 +270,8 @@ fn set_identity(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) 
 pub(super) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<u16>) -> Result<ProcessSpec, Failure> {
     let mut spec = ProcessSpec { name, ..of.clone() };
     set_identity(&mut spec, number, port.zip(probed_path(of)));
-    let schemas = of.fingerprint.find('-').map_or("", |start| &of.fingerprint[start..]);
-    spec.fingerprint = fingerprint(&spec)? + schemas;
+    let digest = of.fingerprint.find('-').map_or("", |start| &of.fingerprint[start..]);
+    spec.fingerprint = fingerprint(&spec)? + digest;
     Ok(spec)
 }
 

@@ -1,0 +1,156 @@
+//! Handles the directories of services in languages other than Rust: their stubs, and their exclusion from the Cargo
+//! workspace.
+//!
+//! As in [`renamed`], the code belongs to the user. If its service is renamed, removed or changes language, only an
+//! unmodified stub is removed, and otherwise generation stops before anything is written.
+
+use std::path::Path;
+
+use codegen::languages::layout;
+use codegen::project::workspace::with_exclusions;
+use codegen::{File, Ownership, lock};
+use topology::Topology;
+use topology::ir::Language;
+use worktree::Files;
+
+use crate::disk::{self, Written};
+use crate::failure::Failure;
+use crate::renamed;
+
+const WORKSPACE: &str = "Cargo.toml";
+
+/// What the last `generate` wrote for services and languages that the manifest no longer has.
+#[derive(Debug, Default)]
+pub(crate) struct Obsolete {
+    /// The directories of services that have no code in their former language, once their stubs are removed.
+    services: Vec<String>,
+    /// The directories of unmodified stubs, with their files.
+    stubs: Vec<(String, Vec<String>)>,
+    /// The directories of packages.
+    packages: Vec<String>,
+}
+
+impl Obsolete {
+    /// Compares the lock file with the manifest. Fails if code remains that only the user can decide about.
+    pub(crate) fn find(root: &Path, topology: &Topology) -> Result<Self, Failure> {
+        let scaffolds = lock::scaffolds(&disk::read(&root.join(lock::PATH))?.unwrap_or_default());
+        let mut obsolete = Self::default();
+        for (name, language) in scaffolds.keys().filter_map(|path| service_of(path)) {
+            if topology.services_in(language).next().is_none() {
+                obsolete.packages.push(layout::package_folder(language));
+            }
+            let folder = format!("services/{name}");
+            let service = topology.services.iter().find(|service| service.name.as_str() == name);
+            // A service with `command` may go on running the same code.
+            if service.is_some_and(|service| service.language() == Some(language) || !service.is_generated()) {
+                continue;
+            }
+            disk::check_paths(Files::of(root), disk::files(root, &folder)?)?;
+            match renamed::stub(root, &folder, &scaffolds)? {
+                Some(files) => obsolete.stubs.push((folder.clone(), files)),
+                None if has_code(root, &folder, language)? => return Err(unclaimed(topology, name, language)),
+                // Other files keep the directory, which Cargo must go on ignoring unless it gets a Rust package.
+                None if service.is_none() => continue,
+                None => {}
+            }
+            obsolete.services.push(folder);
+        }
+        Ok(obsolete)
+    }
+
+    /// Removes the unmodified stubs, with their build output.
+    pub(crate) fn remove_stubs(&self, root: &Path, written: &mut Written) -> Result<(), Failure> {
+        for (folder, files) in &self.stubs {
+            for path in files {
+                disk::remove(root, path, "services")?;
+                written.removed.push(path.clone());
+            }
+            remove_if_only_build_output(root, folder)?;
+        }
+        Ok(())
+    }
+
+    /// Removes what is left of the packages after their generated files were removed.
+    pub(crate) fn remove_build_output(&self, root: &Path) -> Result<(), Failure> {
+        self.packages.iter().try_for_each(|folder| remove_if_only_build_output(root, folder))
+    }
+}
+
+/// The service and its language, if `path` is the entry file of a stub.
+fn service_of(path: &str) -> Option<(&str, Language)> {
+    let (name, file) = path.strip_prefix("services/")?.split_once('/')?;
+    name.parse::<topology::name::ServiceName>().ok()?;
+    Language::ALL.into_iter().find(|language| layout::entry_file(*language) == file).map(|language| (name, language))
+}
+
+fn has_code(root: &Path, folder: &str, language: Language) -> Result<bool, Failure> {
+    Ok(disk::files(root, folder)?.iter().any(|path| is_source(path, language)))
+}
+
+fn is_source(path: &str, language: Language) -> bool {
+    Path::new(path).extension().is_some_and(|extension| extension == layout::extension(language))
+}
+
+fn remove_if_only_build_output(root: &Path, folder: &str) -> Result<(), Failure> {
+    let path = root.join(folder);
+    if path.is_dir() && disk::files(root, folder)?.is_empty() {
+        Files::of(root).remove_tree(folder).map_err(|error| disk::cannot_write(&path, &error))?;
+    }
+    Ok(())
+}
+
+/// The failure for code that belongs to no service in its language.
+fn unclaimed(topology: &Topology, name: &str, language: Language) -> Failure {
+    let successor = topology.services.iter().find(|it| it.was.as_ref().is_some_and(|was| was.value.as_str() == name));
+    let help = match successor.filter(|service| service.language() == Some(language)) {
+        Some(service) => format!(
+            "move services/{name} to {}, and replace the name of the service in its imports and its build file",
+            layout::service_folder(&service.name)
+        ),
+        None => format!(
+            "if the service was renamed, set `was: {name}` on the new service to keep its committed offsets; otherwise \
+             delete that code, or move it out of services/"
+        ),
+    };
+    let problem = format!("`{name}` is no longer a {language} service, but its code is in services/{name}");
+    Failure::findings(format!("{problem}; nothing was written")).help(help)
+}
+
+/// Omits the source files of the stubs of services that already have code, which may be laid out differently.
+pub(crate) fn omit_written(root: &Path, topology: &Topology, files: &mut Vec<File>) -> Result<(), Failure> {
+    for service in &topology.services {
+        let Some(language) = service.language() else { continue };
+        let folder = layout::service_folder(&service.name);
+        if has_code(root, &folder, language)? {
+            let is_source = |file: &File| Path::new(&file.path).starts_with(&folder) && is_source(&file.path, language);
+            files.retain(|file| file.ownership == Ownership::Generated || !is_source(file));
+        }
+    }
+    Ok(())
+}
+
+/// The project's `Cargo.toml` with the exclusions that the manifest needs; `None` if it needs no change.
+pub(crate) fn workspace(root: &Path, topology: &Topology, removed: &[String]) -> Result<Option<File>, Failure> {
+    let added = layout::non_rust_folders(topology);
+    if added.is_empty() && removed.is_empty() {
+        return Ok(None);
+    }
+    disk::check_paths(Files::of(root), [WORKSPACE])?;
+    let Some(old) = disk::read(&root.join(WORKSPACE))? else { return Ok(None) };
+    let new = with_exclusions(&old, &added, removed);
+    Ok((new != old).then(|| File::generated(WORKSPACE, new)))
+}
+
+/// Brings the exclusions of the Cargo workspace up to date.
+pub(crate) fn update_workspace(
+    root: &Path,
+    topology: &Topology,
+    obsolete: &Obsolete,
+    written: &mut Written,
+) -> Result<(), Failure> {
+    let Some(File { path, text, .. }) = workspace(root, topology, &obsolete.services)? else { return Ok(()) };
+    let file = root.join(&path);
+    disk::rewrite(&file, &text).map_err(|error| disk::cannot_write(&file, &error))?;
+    written.updated.push(path);
+    Ok(())
+}
