@@ -123,7 +123,7 @@ pub(crate) enum Command {
     Lint(LintArgs),
     /// Explain a lint code and how to fix the problem
     Explain(ExplainArgs),
-    /// Generate Rust crates from the manifest
+    /// Generate Rust, Python and Java code from the manifest
     Generate(GenerateArgs),
     /// Build the services, and report expression errors at their manifest lines
     Build(BuildArgs),
