@@ -28,7 +28,7 @@ enum Combining {
 }
 
 impl Flow<'_> {
-    /// The aggregations with one input that read a stage's repartition topic, if its values differ from partial aggregates.
+    /// The aggregations that read a stage's repartition topic, if its values differ from partial aggregates.
     pub(super) fn repartitioned_aggregations(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
         let is_distinguishable = matches!(
             self.processor.flow[stage].value,
@@ -38,9 +38,8 @@ impl Flow<'_> {
             return Vec::new();
         }
         let aggregates = self.properties[stage].repartitioned.iter().filter_map(|reader| {
-            let stage = &self.processor.flow[reader.stage];
-            let Operation::Aggregate(aggregate) = &stage.operation else { return None };
-            (!stage.is_cogroup() && functions(aggregate).next().is_some()).then_some((reader.stage, aggregate))
+            let Operation::Aggregate(aggregate) = &self.processor.flow[reader.stage].operation else { return None };
+            functions(aggregate).next().is_some().then_some((reader.stage, aggregate))
         });
         aggregates.collect()
     }
@@ -53,6 +52,13 @@ impl Flow<'_> {
                 && self.results(*index, aggregate).iter().all(is_mergeable)
         };
         self.repartitioned_aggregations(stage).into_iter().filter(can_merge).collect()
+    }
+
+    /// The results of the aggregation `index` that take the records of `stage`. In a cogroup, the others stay empty.
+    fn results_of_input<'a>(&self, stage: usize, index: usize, aggregate: &'a Aggregate) -> Vec<AggregateResult<'a>> {
+        let (inputs, mut results) = (&self.processor.flow[index].inputs, self.results(index, aggregate));
+        results.retain(|result| result.outcome.input().is_some_and(|input| inputs[input].value.0 == stage));
+        results
     }
 
     /// Whether an aggregation forwards or dead-letters its late records, which a partial aggregate does not contain.
@@ -104,8 +110,8 @@ impl Flow<'_> {
         // The records of all tasks are merged by event time, and these functions would show a change of that order.
         let is_ordered = |function| matches!(function, Function::First | Function::Last | Function::Average);
         // The watermark of a stateful task can trail its event time, and then each stamp affects which records are late.
-        let is_exact =
-            size == every && window.time_zone.is_none() && is_stateless && !functions(aggregate).any(is_ordered);
+        let has_order = self.results_of_input(stage, index, aggregate).iter().filter_map(function).any(is_ordered);
+        let is_exact = size == every && window.time_zone.is_none() && is_stateless && !has_order;
         let [size, offset] = [size, window.offset].map(milliseconds);
         (is_exact && (window.emit == Emit::Final || self.only_last_value_is_observed(index, true)))
             .then(|| quote!(Tumbling { size: #size, offset: #offset }))
@@ -140,7 +146,8 @@ impl Flow<'_> {
         let body = match combining {
             Combining::Latest => quote!(output.send_latest(&state::#constant, (key, event), #counter)),
             Combining::Partial(grouping) => {
-                let (arguments, results) = (self.arguments(index, StageId(stage)), self.results(index, aggregate));
+                let arguments = self.arguments(index, StageId(stage));
+                let results = self.results_of_input(stage, index, aggregate);
                 let (adds, name) =
                     (results.iter().filter_map(|result| result.add(&arguments)), self.state.partial(index));
                 quote! {
@@ -225,8 +232,8 @@ impl Flow<'_> {
 
     /// The type of the accumulators in a partial aggregate, if an aggregation can merge one.
     pub(super) fn partial_definition(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
-        let from = self.processor.flow[index].inputs.first()?.value;
-        self.partial_readers(from.0).iter().find(|(reader, _)| *reader == index)?;
+        let inputs = self.processor.flow[index].inputs.iter();
+        inputs.flat_map(|input| self.partial_readers(input.value.0)).find(|(reader, _)| *reader == index)?;
         let (name, mut results) = (self.state.partial(index), self.results(index, aggregate));
         results.retain(|result| function(result).is_some());
         let names: Vec<_> = results.iter().map(AggregateResult::name).collect();

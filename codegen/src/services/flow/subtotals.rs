@@ -20,7 +20,7 @@ impl Flow<'_> {
                 }
                 Outcome::Shared(_) => true,
             };
-            aggregate.window.is_none() && results.iter().all(is_mergeable)
+            !self.processor.flow[*index].is_cogroup() && aggregate.window.is_none() && results.iter().all(is_mergeable)
         };
         self.repartitioned_aggregations(stage).into_iter().filter(is_mergeable).collect()
     }
