@@ -86,6 +86,17 @@ impl<'a> Cursor<'a> {
 /// Decodes the leading varint of `bytes`. Also returns its size, which is 0 if it is truncated or too long.
 #[inline(never)]
 fn varint(bytes: &[u8]) -> (i64, usize) {
+    // A loop would mispredict its end whenever the sizes of numbers vary.
+    let word = bytes.first_chunk().map_or(u64::MAX, |word| u64::from_le_bytes(*word));
+    let ends = !word & 0x8080_8080_8080_8080;
+    if ends != 0 {
+        // Keep the bytes up to the first end, and close the gaps between their groups of seven bits.
+        let mut value = word & (ends ^ (ends - 1));
+        value = (value & 0x007f_007f_007f_007f) | ((value & 0x7f00_7f00_7f00_7f00) >> 1);
+        value = (value & 0x0000_3fff_0000_3fff) | ((value & 0x3fff_0000_3fff_0000) >> 2);
+        value = (value & 0x0fff_ffff) | ((value & 0x0fff_ffff_0000_0000) >> 4);
+        return (from_zigzag(value), ends.trailing_zeros() as usize / 8 + 1);
+    }
     let mut value = 0;
     for (index, byte) in bytes.iter().enumerate().take(10) {
         // The tenth byte holds only the highest of the 64 bits.
@@ -94,10 +105,15 @@ fn varint(bytes: &[u8]) -> (i64, usize) {
         }
         value |= u64::from(byte & 0x7f) << (7 * index);
         if *byte < 0x80 {
-            return ((value >> 1).cast_signed() ^ -(value & 1).cast_signed(), index + 1);
+            return (from_zigzag(value), index + 1);
         }
     }
     (0, 0)
+}
+
+#[inline]
+fn from_zigzag(value: u64) -> i64 {
+    (value >> 1).cast_signed() ^ -(value & 1).cast_signed()
 }
 
 #[cold]
