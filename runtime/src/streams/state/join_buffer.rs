@@ -103,28 +103,32 @@ impl JoinBuffer {
 
     /// Removes the earliest row if it is before `horizon`, and returns it with its key and time.
     pub(crate) fn next_due(&mut self, horizon: i64) -> Option<DueRow<'_>> {
-        let (key, position, row) = self.pop(horizon, |row| row.to_owned())?;
+        let (key, position, row) = self.earliest(horizon, |row| row.to_owned())?;
+        self.limit -= 1;
+        if self.rows.set(&key, position, None) != Some(Status::New) {
+            self.removed.push((key.clone(), position));
+        }
         let (key, _, row) = self.undo_log.push_mut((key, position, Some(row)));
         Some((&**key, position.0, row.as_ref()?.borrowed()))
     }
 
-    /// Removes the rows before `horizon`. This cannot be rolled back.
+    /// Removes the rows before `horizon`, a page at a time. This cannot be rolled back.
     pub(crate) fn expire(&mut self, horizon: i64) {
-        while self.pop(horizon, |_| ()).is_some() {}
+        while let Some((key, first, ())) = self.earliest(horizon, |_| ()) {
+            let note = |position, status| self.removed.extend((status != Status::New).then(|| (key.clone(), position)));
+            self.limit -= self.rows.expire((&key, first), horizon, self.limit, note);
+        }
     }
 
-    fn pop<T>(&mut self, horizon: i64, read: fn(Row<&[u8]>) -> T) -> Option<(SmallKey, Position, T)> {
-        self.rows.first_time().filter(|time| *time < horizon)?;
-        self.limit = self.limit.checked_sub(1)?;
+    /// The earliest row, if it is before `horizon` and the limit allows its removal.
+    fn earliest<T>(&mut self, horizon: i64, read: fn(Row<&[u8]>) -> T) -> Option<(SmallKey, Position, T)> {
+        self.rows.first_time().filter(|time| *time < horizon && self.limit > 0)?;
         let (time, key) = self.rows.first_key()?;
-        let Some((position, row)) = self.rows.scan(&key, EVERYWHERE, |position, row| Some((position, read(row))))
-        else {
+        let found = self.rows.scan(&key, EVERYWHERE, |position, row| Some((position, read(row))));
+        let Some((position, row)) = found.filter(|(position, _)| position.0 == time) else {
             self.rows.report_missing(time, &key);
             return None;
         };
-        if self.rows.set(&key, position, None) != Some(Status::New) {
-            self.removed.push((key.clone(), position));
-        }
         Some((key, position, row))
     }
 

@@ -83,6 +83,17 @@ impl Page {
         old.map(|(_, status)| status)
     }
 
+    /// Removes at most `limit` rows before `horizon`, and visits them. Returns their number.
+    pub(super) fn expire(&mut self, horizon: i64, limit: usize, mut visit: impl FnMut(Position, Status)) -> usize {
+        let (mut count, mut end) = (0, 0);
+        for (position, row) in self.rows().take(limit).take_while(|((time, _), _)| *time < horizon) {
+            visit(position, row.status);
+            (count, end) = (count + 1, end + row.size());
+        }
+        self.bytes.drain(..end);
+        count
+    }
+
     /// Moves the first rows of a page that is too large to a new page. Rows mostly arrive in order, so the new page is
     /// filled if the row at `added` is the last.
     pub(super) fn split(&mut self, added: Position) -> Option<Self> {

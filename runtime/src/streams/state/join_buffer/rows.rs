@@ -135,6 +135,33 @@ impl SortedRows {
 
     /// Sets or removes a row. Returns the status of the row that it replaces.
     pub(super) fn set(&mut self, key: &[u8], position: Position, row: Option<Row<&[u8]>>) -> Option<Status> {
+        let old = self.edit(key, position, row.map(Row::size), |page| page.set(position, row));
+        self.len = (self.len + usize::from(row.is_some())).saturating_sub(usize::from(old.is_some()));
+        old
+    }
+
+    /// Applies [`Page::expire`] to the page of a key's earliest row, which is at `first`.
+    pub(super) fn expire(
+        &mut self,
+        (key, first): (&[u8], Position),
+        horizon: i64,
+        limit: usize,
+        visit: impl FnMut(Position, Status),
+    ) -> usize {
+        let count = self.edit(key, first, None, |page| page.expire(horizon, limit, visit));
+        self.len = self.len.saturating_sub(count);
+        count
+    }
+
+    /// Changes the page of a position. `added` is the size of the row that `change` puts there, or `None` if it removes rows from there on.
+    #[inline]
+    fn edit<T>(
+        &mut self,
+        key: &[u8],
+        position: Position,
+        added: Option<usize>,
+        change: impl FnOnce(&mut Page) -> T,
+    ) -> T {
         self.load(key);
         let rows = match self.keys.get_mut(key) {
             Some(rows) => rows,
@@ -142,10 +169,9 @@ impl SortedRows {
         };
         let index = rows.load(key, position, &mut self.backing);
         let page = &mut rows.pages[index];
-        let old = page.set(position, row);
-        self.len = (self.len + usize::from(row.is_some())).saturating_sub(usize::from(old.is_some()));
+        let outcome = change(page);
         mark_changed(key, page, &mut self.changed);
-        self.backing.iter_mut().for_each(|backing| backing.cached_bytes += row.map_or(0, Row::size));
+        self.backing.iter_mut().for_each(|backing| backing.cached_bytes += added.unwrap_or_default());
         if page.bytes.is_empty() && page.to != LAST {
             self.backing.iter().for_each(|backing| backing.remove(key, page));
             rows.pages.remove(index);
@@ -153,7 +179,7 @@ impl SortedRows {
             mark_changed(key, &mut earlier, &mut self.changed);
             rows.pages.insert(index, earlier);
         }
-        let first = match row {
+        let first = match added {
             Some(_) => Some(rows.first.map_or(position, |first| first.min(position))),
             None if rows.first == Some(position) => rows.scan(key, EVERYWHERE, &mut self.backing, |next, _| Some(next)),
             None => rows.first,
@@ -167,7 +193,7 @@ impl SortedRows {
                 self.order.extend(now.map(|time| (time, key.into())));
             }
         }
-        old
+        outcome
     }
 
     /// Marks the disk as corrupt, because the earliest row of a key cannot be read.

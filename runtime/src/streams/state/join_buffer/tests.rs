@@ -61,6 +61,14 @@ fn a_buffer_equals_a_sorted_map() {
                 buffer.rollback();
                 model = before;
             }
+            if rng(10) == 0 {
+                buffer.limit = rng(6) as usize;
+                buffer.expire(now - 20);
+                assert!(buffer.limit == 0 || buffer.first_time().is_none_or(|time| time >= now - 20));
+                buffer.limit = UNLIMITED;
+                buffer.expire(now - 20);
+                model.retain(|(time, ..), _| *time >= now - 20);
+            }
             buffer.commit();
             let unmatched = model.iter().find(|(_, (is_matched, _))| !is_matched).map(|((time, ..), _)| *time);
             let expected = (model.len(), model.keys().next().map(|(time, ..)| *time), unmatched);
