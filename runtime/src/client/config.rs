@@ -151,6 +151,8 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         // A process that replaces this one has the same id, and aborts the transaction that was left open. Other
         // instances have different ids.
         .set("transactional.id", format!("{group}-{}", instance_name(service)))
+        // Records become visible only with the commit, which sends them at once. Larger batches cost the brokers less.
+        .set("linger.ms", "25")
         // If a process disappears permanently, its open transaction blocks `read_committed` consumers for this long.
         // The records of a transaction that times out are written again in the next one.
         .set("transaction.timeout.ms", "30000")

@@ -182,6 +182,7 @@ impl Transactions {
             receipt,
             sent,
             is_awaited,
+            may_postpone: acks.may_postpone && !is_awaited,
         };
         // If the commit thread has exited, the service is shutting down.
         if let Err(unsent) = self.requests.send(Request::Commit(pending)) {

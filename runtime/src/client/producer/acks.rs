@@ -112,6 +112,8 @@ pub(crate) struct AckTracker {
     pub(crate) broadcasts: Vec<Broadcast>,
     /// Whether a record may combine the output of several input records.
     pub(crate) may_combine: bool,
+    /// Whether the commit may be postponed, so that it shares a transaction with later ones.
+    pub(crate) may_postpone: bool,
     /// Callbacks that send replies after the commit.
     on_commit: Vec<CommitCallback>,
 }
@@ -133,6 +135,7 @@ impl AckTracker {
             buffer: RecordBuffer::default(),
             broadcasts: Vec::new(),
             may_combine: false,
+            may_postpone: false,
             on_commit: Vec::new(),
         }
     }

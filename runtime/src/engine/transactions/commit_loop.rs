@@ -99,11 +99,7 @@ impl CommitLoop {
 
     pub(crate) fn run(mut self) {
         while let Some(request) = self.next() {
-            match request {
-                Request::Commit(pending) if pending.is_lost() => {}
-                Request::Commit(pending) => self.take(pending),
-                Request::Probe(probe) => self.probes.push(probe),
-            }
+            self.accept(request);
             while let Err(error) = self.commit().and_then(|()| self.answer_probes()) {
                 if let Err(error) = self.recover(error) {
                     return self.end(error);
@@ -136,6 +132,14 @@ impl CommitLoop {
 
     pub(super) fn pause(&self, time: Duration) {
         thread::sleep(self.writer().wait(time));
+    }
+
+    pub(super) fn accept(&mut self, request: Request) {
+        match request {
+            Request::Commit(pending) if pending.is_lost() => {}
+            Request::Commit(pending) => self.take(pending),
+            Request::Probe(probe) => self.probes.push(probe),
+        }
     }
 
     /// Adds a pending commit, unless it is a renewal that an earlier request has made obsolete.

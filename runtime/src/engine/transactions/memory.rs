@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 /// Tasks wait for their commits once pending output takes this many bytes. A memory budget selects the lower limit.
-const MAX_BYTES: usize = 32 << 20;
-const MAX_BYTES_WITH_BUDGET: usize = 12 << 20;
+const MAX_BYTES: usize = 20 << 20;
+const MAX_BYTES_WITH_BUDGET: usize = 8 << 20;
 /// How many batches of the maximum size fit into the memory limit.
 const BATCHES: usize = 8;
 
@@ -39,6 +39,11 @@ impl PendingMemory {
 
     pub(crate) fn is_full(&self) -> bool {
         self.total.load(Ordering::Relaxed) >= self.limit()
+    }
+
+    /// Whether so little is pending, even with this many more bytes, that no task will wait for memory soon.
+    pub(crate) fn has_spare(&self, bytes: usize) -> bool {
+        !self.has_budget.load(Ordering::Relaxed) && self.total.load(Ordering::Relaxed) + bytes < MAX_BYTES / 2
     }
 
     /// A batch is closed once its buffered output takes this many bytes.

@@ -65,6 +65,8 @@ pub(super) struct PendingCommit {
     pub(super) sent: Instant,
     /// Whether a caller is waiting for the commit.
     pub(super) is_awaited: bool,
+    /// Whether its task has a backlog, and can continue for a while without this commit.
+    pub(super) may_postpone: bool,
 }
 
 impl PendingCommit {

@@ -1,7 +1,7 @@
 //! Writes the records of pending commits into the open transaction, and decides when to commit it.
 
 use std::collections::BTreeMap;
-use std::sync::mpsc::RecvTimeoutError;
+use std::sync::mpsc::{RecvTimeoutError, TryRecvError};
 use std::time::Duration;
 
 use rdkafka::error::RDKafkaErrorCode;
@@ -21,6 +21,8 @@ const COMMIT_INTERVAL: Duration = Duration::from_millis(100);
 const SHORT_COMMIT_INTERVAL: Duration = Duration::from_millis(50);
 /// A transaction with fewer records than this uses `SHORT_COMMIT_INTERVAL`.
 const FEW_RECORDS: usize = 1000;
+/// How long the commits of tasks with a backlog are postponed. A transaction costs the brokers a dozen requests, however small it is.
+const MAX_POSTPONEMENT: Duration = Duration::from_millis(500);
 /// How long a transaction may keep writing a backlog that built up during the previous commit.
 const MAX_WRITE_TIME: Duration = Duration::from_secs(1);
 /// The approximate maximum number of records in a transaction.
@@ -30,6 +32,7 @@ impl CommitLoop {
     /// Writes the pending commits, and those that arrive within the commit interval.
     pub(super) fn write_all(&mut self) -> Result<(), Aborted> {
         let started = self.writer().now();
+        self.postpone();
         let (mut end, mut records) = (started + COMMIT_INTERVAL, 0);
         let mut packer = Packer::default();
         for pending in &self.open {
@@ -73,6 +76,27 @@ impl CommitLoop {
             }
         }
         packer.finish(self)
+    }
+
+    /// Collects further commits while all may be postponed. Nothing is written yet, so the brokers see no open transaction.
+    fn postpone(&mut self) {
+        let Some(first) = self.open.first().filter(|_| self.open.iter().all(|pending| pending.may_postpone)) else {
+            return;
+        };
+        let end = first.sent + MAX_POSTPONEMENT;
+        while self.probes.is_empty()
+            && self.open.last().is_some_and(|pending| pending.may_postpone)
+            && self.writer().now() < end
+        {
+            // Waking for each commit would cost more than most commits.
+            match self.requests.try_recv() {
+                Ok(request) => self.accept(request),
+                Err(TryRecvError::Empty) if !self.open.iter().any(PendingCommit::is_halted) => {
+                    self.pause(POLL_INTERVAL)
+                }
+                Err(_) => break,
+            }
+        }
     }
 
     /// Writes the last broadcast of each sender.

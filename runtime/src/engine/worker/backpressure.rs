@@ -8,6 +8,7 @@ use super::{Halted, Worker, idle};
 use crate::engine::EngineTask;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
+use crate::engine::transactions::Transactions;
 
 /// The maximum number of records per partition that wait for acknowledgements.
 const MAX_IN_FLIGHT: usize = 2000;
@@ -27,7 +28,18 @@ impl<H: EngineTask> Worker<H> {
         let limit = if self.task_context.transactions.is_some() { MAX_UNCOMMITTED } else { MAX_IN_FLIGHT };
         // During a backlog, the task fills its next batch while a full one is committed.
         let limit = if self.backlog.exists() { 2 * limit } else { limit };
-        self.in_flight.iter().map(|batch| batch.weight).sum::<usize>() < limit && self.has_memory()
+        self.weight_in_flight() < limit && self.has_memory()
+    }
+
+    /// Whether the commit of a batch is in no hurry: its results are late anyway, and the task has half of its room left.
+    pub(super) fn may_postpone(&self, batch: &PendingBatch, transactions: &Transactions) -> bool {
+        self.backlog.exists()
+            && self.weight_in_flight() + batch.weight < MAX_UNCOMMITTED
+            && transactions.memory.has_spare(batch.acks.buffered_bytes())
+    }
+
+    fn weight_in_flight(&self) -> usize {
+        self.in_flight.iter().map(|batch| batch.weight).sum()
     }
 
     /// Whether there is memory for another batch. One is always allowed, so a task waits only for its own commits.

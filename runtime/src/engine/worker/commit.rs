@@ -74,6 +74,7 @@ impl<H: EngineTask> Worker<H> {
                         if self.task.is_stateful() { transactions.memory.batch_limit() } else { STATELESS_BATCH_BYTES };
                     self.backlog.note_batch(batch.acks.buffered_bytes(), limit);
                 }
+                batch.acks.may_postpone = self.may_postpone(&batch, transactions);
                 let origins = self.origins(&batch);
                 if origins.is_none() {
                     batch.records = Arc::new(Records::none());
