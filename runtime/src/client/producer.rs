@@ -469,19 +469,8 @@ pub(crate) struct Span {
 }
 
 impl Span {
-    /// No buffer has a range that ends before its start. An `Option` would enlarge every buffered record.
+    /// No buffer has a range that ends before its start. An `Option` would enlarge every staged record.
     const NULL: Self = Self { start: 1, end: 0 };
-
-    #[inline]
-    pub(crate) fn copied(out: &mut Vec<u8>, bytes: Option<&[u8]>) -> Self {
-        Self::written(out, |out| match bytes {
-            None => Presence::Null,
-            Some(bytes) => {
-                out.extend_from_slice(bytes);
-                Presence::Bytes
-            }
-        })
-    }
 
     #[inline]
     pub(crate) fn written(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Presence) -> Self {

@@ -9,10 +9,13 @@ use rdkafka::bindings;
 /// The number of arenas that all threads share. A service has a dozen threads, and freed memory stays in its arena.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const ARENAS: i32 = 4;
-/// Without a memory budget, an arena keeps this many free bytes, and serves blocks up to this size. The buffers of every fetch and
+/// Without a memory budget, an arena keeps this many free bytes. The buffers of every fetch and
 /// transaction would otherwise be returned to the system, and each of their pages faulted in again.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const RETAINED_BYTES: i32 = 16 << 20;
+/// It serves blocks up to this size. Larger ones are mostly tables that grow, and would leave their old memory in the arena.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+const RETAINED_BLOCK: i32 = 4 << 20;
 /// With a memory budget, blocks of at least this size are allocated with `mmap`. This is glibc's initial threshold.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const LARGE_BLOCK: i32 = 128 << 10;
@@ -27,7 +30,7 @@ pub(crate) fn share_arenas() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     {
         configure(libc::M_ARENA_MAX, "MALLOC_ARENA_MAX", ARENAS);
-        set_thresholds(RETAINED_BYTES);
+        set_thresholds(RETAINED_BLOCK, RETAINED_BYTES);
     }
 }
 
@@ -36,14 +39,14 @@ pub(crate) fn share_arenas() {
 pub(crate) fn return_large_blocks() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     if OWNS_ALLOCATOR.load(Ordering::Relaxed) {
-        set_thresholds(LARGE_BLOCK);
+        set_thresholds(LARGE_BLOCK, LARGE_BLOCK);
     }
 }
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-fn set_thresholds(bytes: i32) {
-    configure(libc::M_MMAP_THRESHOLD, "MALLOC_MMAP_THRESHOLD_", bytes);
-    configure(libc::M_TRIM_THRESHOLD, "MALLOC_TRIM_THRESHOLD_", bytes);
+fn set_thresholds(block: i32, retained: i32) {
+    configure(libc::M_MMAP_THRESHOLD, "MALLOC_MMAP_THRESHOLD_", block);
+    configure(libc::M_TRIM_THRESHOLD, "MALLOC_TRIM_THRESHOLD_", retained);
 }
 
 /// Sets a parameter of the allocator, unless its environment variable is set.

@@ -1,95 +1,125 @@
 //! Buffers records until they are written in one transaction.
 //!
 //! Only the last update of each key is written, because a transaction becomes visible atomically.
+//!
+//! The records are encoded in chunks that never move. One growing allocation would copy them repeatedly, and the allocator
+//! would return it to the system after each commit.
 
 use std::convert::Infallible;
 use std::hash::BuildHasher as _;
-use std::ops::Range;
 
 use hashbrown::hash_table::Entry;
 use hashbrown::{DefaultHashBuilder, HashTable};
 
-use super::Span;
 use crate::librdkafka::{Compaction, Header, Outgoing};
 
-/// Encoded records in one contiguous buffer.
+/// Each chunk is as large as all earlier ones together, within these limits, unless its first record is larger.
+const MIN_CHUNK: usize = 1 << 10;
+const MAX_CHUNK: usize = 64 << 10;
+/// The bytes of a record before its key: the timestamp, the partition, the input index, the topic and the number of headers.
+const HEAD: usize = 24;
+/// The size of the length before a key, a value or the name of a header.
+const LENGTH: usize = size_of::<u32>();
+/// The length that stands for null.
+const NULL: u32 = u32::MAX;
+
 #[derive(Debug, Default)]
 pub(crate) struct RecordBuffer {
-    bytes: Vec<u8>,
+    chunks: Vec<Vec<u8>>,
+    /// The capacity of all chunks.
+    capacity: usize,
     records: Vec<BufferedRecord>,
-    /// The name and the value of each header.
-    headers: Vec<(Span, Span)>,
-    /// The index in `records` of each key's last update.
-    updates: HashTable<usize>,
+    /// The hash of each key, and the index in `records` of its last update.
+    updates: HashTable<(u64, usize)>,
+    /// The index of each update that has superseded another, and the index of that other.
+    supersessions: Vec<(usize, usize)>,
     hasher: DefaultHashBuilder,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 struct BufferedRecord {
-    /// The index of the input record that produced it.
-    index: usize,
-    topic: usize,
-    partition: Option<i32>,
-    key: Span,
-    timestamp: Option<i64>,
-    value: Span,
-    /// Its indexes in `RecordBuffer::headers`.
-    headers: Range<usize>,
-    /// Whether the buffer has a later update of its key.
-    is_superseded: bool,
-    /// `None` if the record is not an update. Otherwise the index of the key's previous update, or `Some(None)` if
-    /// there is none.
-    update_of: Option<Option<usize>>,
+    chunk: u32,
+    start: u32,
+    has_timestamp: bool,
+    has_partition: bool,
+    status: Status,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Status {
+    /// It is not an update, so no record replaces it.
+    Kept,
+    /// The last update of its key.
+    Latest,
+    Superseded,
 }
 
 impl RecordBuffer {
     /// Copies an output record of the input record at this index.
     pub(crate) fn push(&mut self, index: usize, record: &Outgoing<'_>) {
-        let Outgoing { topic, partition, timestamp, .. } = *record;
-        let mut keep = |bytes: Option<&[u8]>| Span::copied(&mut self.bytes, bytes);
-        let (key, value) = (keep(record.key), keep(record.value));
-        let headers = self.headers.len()..self.headers.len() + record.headers.len();
-        for (name, value) in record.headers {
-            self.headers.push((keep(Some(name)), keep(*value)));
+        let status = match (record.earlier, record.key) {
+            (Compaction::Replace, Some(key)) => self.supersede(record.topic, key),
+            // A record without a key is never an update.
+            _ => Status::Kept,
+        };
+        // `bytes` includes enough for the lengths in each header.
+        let chunk = self.chunk_for(HEAD + 2 * LENGTH + record.bytes());
+        let out = &mut self.chunks[chunk];
+        let (has_timestamp, has_partition) = (record.timestamp.is_some(), record.partition.is_some());
+        let (chunk, start) = (narrow(chunk), narrow(out.len()));
+        self.records.push(BufferedRecord { chunk, start, has_timestamp, has_partition, status });
+        out.extend_from_slice(&record.timestamp.unwrap_or_default().to_ne_bytes());
+        out.extend_from_slice(&record.partition.unwrap_or_default().to_ne_bytes());
+        for number in [index, record.topic, record.headers.len()] {
+            out.extend_from_slice(&narrow(number).to_ne_bytes());
         }
-        // A record without a key is never an update.
-        let update_of =
-            (!matches!(record.earlier, Compaction::Keep) && record.key.is_some()).then(|| self.supersede(topic, key));
-        let is_superseded = false;
-        let record =
-            BufferedRecord { index, topic, partition, key, timestamp, value, headers, is_superseded, update_of };
-        self.records.push(record);
+        write_nullable(record.key, out);
+        write_nullable(record.value, out);
+        for (name, value) in record.headers {
+            write_nullable(Some(name), out);
+            write_nullable(*value, out);
+        }
     }
 
-    /// Registers the next record as the latest update of a key. Returns the index of the previous update.
-    fn supersede(&mut self, topic: usize, key: Span) -> Option<usize> {
-        let Self { bytes, records, updates, hasher, .. } = self;
-        let (new, topic_key) = (records.len(), (topic, key.of(bytes)));
-        let of = |index: &usize| (records[*index].topic, records[*index].key.of(bytes));
-        let hash = hasher.hash_one(topic_key);
-        let old = match updates.entry(hash, |index| of(index) == topic_key, |index| hasher.hash_one(of(index))) {
-            Entry::Occupied(mut entry) => std::mem::replace(entry.get_mut(), new),
-            Entry::Vacant(entry) => {
-                entry.insert(new);
-                return None;
+    /// The index of the last chunk, which is new unless it had room for this many bytes.
+    #[inline]
+    fn chunk_for(&mut self, bytes: usize) -> usize {
+        if self.chunks.last().is_none_or(|chunk| chunk.capacity() - chunk.len() < bytes) {
+            let capacity = self.capacity.clamp(MIN_CHUNK, MAX_CHUNK).max(bytes);
+            self.chunks.push(Vec::with_capacity(capacity));
+            self.capacity += capacity;
+        }
+        self.chunks.len() - 1
+    }
+
+    /// Registers the next record as the latest update of a key.
+    fn supersede(&mut self, topic: usize, key: &[u8]) -> Status {
+        let Self { chunks, records, updates, supersessions, hasher, .. } = self;
+        let (new, hash) = (records.len(), hasher.hash_one((topic, key)));
+        let is_same =
+            |(other, index): &(u64, usize)| *other == hash && records[*index].topic_and_key(chunks) == (topic, key);
+        match updates.entry(hash, is_same, |(hash, _)| *hash) {
+            Entry::Occupied(mut entry) => {
+                let old = std::mem::replace(&mut entry.get_mut().1, new);
+                records[old].status = Status::Superseded;
+                supersessions.push((new, old));
             }
-        };
-        records[old].is_superseded = true;
-        Some(old)
+            Entry::Vacant(entry) => _ = entry.insert((hash, new)),
+        }
+        Status::Latest
     }
 
     /// Removes the last record, and restores the update that it superseded.
     fn undo_last(&mut self) {
-        let Some(record) = self.records.pop() else { return };
-        let Some(old) = record.update_of else { return };
-        let (hash, index) = (self.hasher.hash_one((record.topic, record.key.of(&self.bytes))), self.records.len());
-        let Ok(mut entry) = self.updates.find_entry(hash, |found| *found == index) else { return };
-        match old {
-            Some(old) => {
-                *entry.get_mut() = old;
-                self.records[old].is_superseded = false;
+        let Some(record) = self.records.pop().filter(|record| record.status == Status::Latest) else { return };
+        let (hash, index) = (self.hasher.hash_one(record.topic_and_key(&self.chunks)), self.records.len());
+        let Ok(mut entry) = self.updates.find_entry(hash, |found| *found == (hash, index)) else { return };
+        match self.supersessions.pop_if(|(new, _)| *new == index) {
+            Some((_, old)) => {
+                entry.get_mut().1 = old;
+                self.records[old].status = Status::Latest;
             }
-            None => drop(entry.remove()),
+            None => _ = entry.remove(),
         }
     }
 
@@ -97,12 +127,10 @@ impl RecordBuffer {
         self.records.len()
     }
 
-    /// The allocated memory, in bytes.
+    /// The approximate allocated memory, in bytes.
     #[inline]
     pub(crate) fn size(&self) -> usize {
-        self.bytes.capacity()
-            + self.records.capacity() * size_of::<BufferedRecord>()
-            + self.headers.capacity() * size_of::<(Span, Span)>()
+        self.capacity + self.records.capacity() * size_of::<BufferedRecord>()
     }
 
     /// Removes the records from index `first` on.
@@ -115,21 +143,9 @@ impl RecordBuffer {
     /// Calls `write` with each record and the index of its input record. Stops at the first error.
     pub(crate) fn each<E>(&self, mut write: impl FnMut(usize, &Outgoing<'_>) -> Result<(), E>) -> Result<(), E> {
         let mut headers: Vec<Header<'_>> = Vec::new();
-        self.records.iter().filter(|record| !record.is_superseded).try_for_each(|record| {
-            let bytes = |span: Span| span.of(&self.bytes);
-            let header = |(name, value): &(Span, Span)| (bytes(*name).unwrap_or_default(), bytes(*value));
-            headers.clear();
-            headers.extend(self.headers[record.headers.clone()].iter().map(header));
-            let outgoing = Outgoing {
-                topic: record.topic,
-                partition: record.partition,
-                key: bytes(record.key),
-                value: bytes(record.value),
-                timestamp: record.timestamp,
-                headers: &headers,
-                ..Outgoing::default()
-            };
-            write(record.index, &outgoing)
+        self.records.iter().filter(|record| record.status != Status::Superseded).try_for_each(|record| {
+            let (index, outgoing) = record.read(&self.chunks, &mut headers);
+            write(index, &outgoing)
         })
     }
 
@@ -148,6 +164,60 @@ impl RecordBuffer {
         });
         *self = buffer;
     }
+}
+
+impl BufferedRecord {
+    /// The index of its input record, and the record. Its headers replace the content of `headers`.
+    #[inline]
+    fn read<'c: 'h, 'h>(self, chunks: &'c [Vec<u8>], headers: &'h mut Vec<Header<'c>>) -> (usize, Outgoing<'h>) {
+        let (mut rest, index, mut record, header_count) = self.read_without_headers(chunks);
+        headers.clear();
+        for _ in 0..header_count {
+            headers.push((read_nullable(&mut rest).unwrap_or_default(), read_nullable(&mut rest)));
+        }
+        record.headers = headers;
+        (index, record)
+    }
+
+    fn topic_and_key(self, chunks: &[Vec<u8>]) -> (usize, &[u8]) {
+        let (_, _, record, _) = self.read_without_headers(chunks);
+        (record.topic, record.key.unwrap_or_default())
+    }
+
+    /// The bytes from its headers on, the index of its input record, the record, and the number of its headers.
+    #[inline]
+    fn read_without_headers(self, chunks: &[Vec<u8>]) -> (&[u8], usize, Outgoing<'_>, usize) {
+        let mut rest = &chunks[self.chunk as usize][self.start as usize..];
+        let timestamp = self.has_timestamp.then_some(i64::from_ne_bytes(read_array(&mut rest)));
+        let partition = self.has_partition.then_some(i32::from_ne_bytes(read_array(&mut rest)));
+        let [index, topic, header_count] = [(); 3].map(|()| u32::from_ne_bytes(read_array(&mut rest)) as usize);
+        let (key, value) = (read_nullable(&mut rest), read_nullable(&mut rest));
+        (rest, index, Outgoing { topic, partition, key, value, timestamp, ..Outgoing::default() }, header_count)
+    }
+}
+
+#[inline]
+fn narrow(number: usize) -> u32 {
+    u32::try_from(number).ok().filter(|number| *number != NULL).expect("a record is smaller than 4 GiB")
+}
+
+#[inline]
+fn write_nullable(bytes: Option<&[u8]>, out: &mut Vec<u8>) {
+    out.extend_from_slice(&bytes.map_or(NULL, |bytes| narrow(bytes.len())).to_ne_bytes());
+    out.extend_from_slice(bytes.unwrap_or_default());
+}
+
+#[inline]
+fn read_nullable<'c>(rest: &mut &'c [u8]) -> Option<&'c [u8]> {
+    let length = u32::from_ne_bytes(read_array(rest));
+    (length != NULL).then(|| rest.split_off(..length as usize).expect("`push` has written it"))
+}
+
+#[inline]
+fn read_array<const N: usize>(rest: &mut &[u8]) -> [u8; N] {
+    let (bytes, after) = rest.split_first_chunk().expect("`push` has written it");
+    *rest = after;
+    *bytes
 }
 
 #[cfg(test)]
@@ -188,6 +258,31 @@ mod tests {
             buffer.push(0, &Outgoing { value: Some(value), earlier: Compaction::Replace, ..Outgoing::default() });
         }
         assert_eq!(written(&buffer), "12348xy");
+    }
+
+    #[test]
+    fn records_of_any_size_are_returned_unchanged() {
+        let large = vec![7; MAX_CHUNK + 1];
+        let payloads = [None, Some(&large[..0]), Some(&large[..MIN_CHUNK / 2]), Some(&large[..])];
+        let headers: [Header<'_>; 3] = [(b"", None), (b"a", Some(b"")), (b"a", Some(b"b"))];
+        let record = |index: usize| Outgoing {
+            topic: index % 5,
+            partition: [None, Some(0), Some(-1)][index % 3],
+            key: payloads[index / 4 % 3],
+            value: payloads[index % 4],
+            timestamp: [None, Some(0), Some(i64::MIN), Some(i64::MAX), Some(9)][index % 5],
+            headers: &headers[..index / 3 % 4],
+            earlier: Compaction::Keep,
+        };
+        let (mut buffer, mut next) = (RecordBuffer::default(), 0);
+        (0..24).for_each(|index| buffer.push(index, &record(index)));
+        let Ok(()) = buffer.each(|index, found| {
+            assert_eq!((index, format!("{found:?}")), (next, format!("{:?}", record(next))));
+            next += 1;
+            Ok::<(), Infallible>(())
+        });
+        assert_eq!(next, 24);
+        assert_eq!(buffer.chunks.iter().map(Vec::capacity).sum::<usize>(), buffer.capacity, "no chunk has grown");
     }
 
     #[test]

@@ -13,13 +13,13 @@ use crate::engine::queue::RecordQueue;
 use crate::engine::task::Lifecycle;
 use crate::engine::transactions::ProcessedOffset;
 use crate::engine::worker::TaskContext;
-use crate::librdkafka::{Compaction, Outgoing};
+use crate::librdkafka::Outgoing;
 use crate::record::error::SendError;
 use crate::record::time;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::placement::{self, StateTopics};
 use crate::streams::checkpoint::{Repair, TaskCheckpoint};
-use crate::streams::state::changelog::{ChangelogBuffer, Changelogs};
+use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::checkpoint::Sealed;
 use crate::streams::state::disk::directory::StateDirectory;
@@ -167,30 +167,40 @@ impl Lifecycle for StreamTask {
         self.emit_deferred(task_state, acks).await?;
         task_state.output.release(acks).await.map_err(ServiceError::Lost)?;
         task_state.tracker.before_flush(&mut task_state.stores.state);
-        let mut changes = ChangelogBuffer::default();
-        if let Changelogs::Cluster(_) = self.resources.changelogs {
-            for (store, catalog) in task_state.stores.catalogs.iter_mut().enumerate() {
-                let mut push = |key: &[u8], value: &[u8]| changes.push(store, key, Some(value), time::now());
-                catalog.iter_mut().for_each(|catalog| catalog.announce(&mut push));
-            }
-        }
-        for (store, recorded) in task_state.stores.placements.iter_mut().enumerate() {
-            if let Some(placement) = task_state.placement.filter(|_| recorded.is_none()) {
-                changes.push(store, placement::KEY, Some(&recorded.insert(placement).to_bytes()), time::now());
-            }
-        }
         let (mut topics, sizes) = (Vec::new(), &mut task_state.sizes);
         task_state.stores.state.each(&mut |topic, store| {
             topics.push(topic);
             sizes.report(topic, partition, store.len());
         });
+        let numbers: Result<Vec<usize>, SendError> = topics.into_iter().map(|topic| producer.number(topic)).collect();
+        let (numbers, mut changes, mut written) = (numbers.map_err(ServiceError::Lost)?, 0, Ok(()));
+        let mut log = |store: usize, key: &[u8], value: Option<&[u8]>, time: i64| {
+            let (topic, partition, key, timestamp) = (numbers[store], Some(partition), Some(key), Some(time));
+            let record = Outgoing { topic, partition, key, value, timestamp, ..Outgoing::default() };
+            changes += 1;
+            if written.is_ok() {
+                let is_queued = producer.try_write_for(&record, acks);
+                written = is_queued.map(|is_queued| assert!(is_queued, "a stateful task buffers its records"));
+            }
+        };
+        if let Changelogs::Cluster(_) = self.resources.changelogs {
+            for (store, catalog) in task_state.stores.catalogs.iter_mut().enumerate() {
+                let mut push = |key: &[u8], value: &[u8]| log(store, key, Some(value), time::now());
+                catalog.iter_mut().for_each(|catalog| catalog.announce(&mut push));
+            }
+        }
+        for (store, recorded) in task_state.stores.placements.iter_mut().enumerate() {
+            if let Some(placement) = task_state.placement.filter(|_| recorded.is_none()) {
+                log(store, placement::KEY, Some(&recorded.insert(placement).to_bytes()), time::now());
+            }
+        }
         // A store has no time before its first watermark, and Kafka rejects negative timestamps.
-        task_state.stores.emit_changes(|store, key, value, time| changes.push(store, key, value, time.max(0)));
+        task_state.stores.emit_changes(|store, key, value, time| log(store, key, value, time.max(0)));
         let markers = task_state.tracker.markers(&mut task_state.stores.state);
         if task_state.tracker.needs_checkpoint(&task_state.stores.checkpoints) {
             task_state.tracker.checkpoint(&mut task_state.stores.checkpoints);
             for (store, checkpoint) in task_state.stores.checkpoints.iter().flatten().enumerate() {
-                changes.push(store, checkpoint::KEY, Some(&checkpoint.to_bytes()), time::now());
+                log(store, checkpoint::KEY, Some(&checkpoint.to_bytes()), time::now());
             }
         }
         if let Changelogs::Memory(_) = self.resources.changelogs {
@@ -198,21 +208,8 @@ impl Lifecycle for StreamTask {
             task_state.stores.seal_due(|_| Some(None)).into_iter().for_each(Sealed::flush);
         }
         task_state.stores.check_disks().map_err(service_error)?;
-        let numbers: Result<Vec<usize>, SendError> = topics.into_iter().map(|topic| producer.number(topic)).collect();
-        let numbers = numbers.map_err(ServiceError::Lost)?;
-        task_state.checkpoint.add_changes(changes.len());
-        for change in changes.iter() {
-            let record = Outgoing {
-                topic: numbers[change.store],
-                partition: Some(partition),
-                key: Some(change.key),
-                value: change.value,
-                timestamp: Some(change.time),
-                headers: &[],
-                earlier: Compaction::Keep,
-            };
-            producer.write_for(&record, acks).await.map_err(ServiceError::Lost)?;
-        }
+        written.map_err(ServiceError::Lost)?;
+        task_state.checkpoint.add_changes(changes);
         producer.broadcast(markers, acks).await.map_err(ServiceError::Lost)
     }
 
