@@ -46,10 +46,13 @@ pub(crate) fn state_without_a_checkpoint_is_adopted_only_with_its_offsets() {
     counter.remove_checkpoints(&offsets);
     let adopting = counter.start("counter");
     poll::until("each task has written its checkpoint", 60, || {
-        let records = admin::committed_pairs(&cluster, "counters-rates-changelog");
-        let is_checkpoint = |key: &[u8]| key.starts_with(b"\xff\xfftopology-offsets") && !key.ends_with(b"/first");
-        let count = records.iter().filter(|(key, _)| is_checkpoint(key)).count();
-        if count >= offsets.len() { Ok(()) } else { Err(adopting.output()) }
+        let records = admin::committed_messages(&cluster, "counters-rates-changelog");
+        let is_written = |&(topic, partition, _): &(&str, i32, i64)| {
+            let input = if topic == "orders" { format!("/orders/{partition}") } else { String::new() };
+            let key = [&b"\xff\xfftopology-offsets"[..], input.as_bytes()].concat();
+            records.iter().any(|record| record.key() == Some(key.as_slice()) && record.partition() == partition)
+        };
+        if offsets.iter().all(is_written) { Ok(()) } else { Err(adopting.output()) }
     });
     adopting.stop();
     delete_group(&cluster, GROUP);

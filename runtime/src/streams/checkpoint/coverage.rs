@@ -63,7 +63,8 @@ impl Recovery {
             let scan = self.scan();
             (scan.read_partitions(), scan.with_state.clone())
         };
-        let has_offset = |number: i32| offsets.iter().any(|own| own.partition == number && own.offset.is_some());
+        let of_stores = || offsets.iter().filter(|own| !self.is_stateless(&own.topic));
+        let has_offset = |number: i32| of_stores().any(|own| own.partition == number && own.offset.is_some());
         let is_known_as_read = |tp: &(&str, i32)| {
             listed.contains(*tp) || (checkpoints.is_empty() && with_state.contains(&tp.1) && !has_offset(tp.1))
         };
