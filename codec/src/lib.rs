@@ -18,6 +18,7 @@
 //! * [`flow_record`]: the description of its flow that a processor records in its changelogs.
 //! * [`source_ids`]: the topic ids of the sources that a processor has read, which it also records there.
 //! * [`pack`]: Kafka records that carry many records of a repartition topic.
+//! * [`partial_aggregate`]: records of such a topic that represent many records of one key.
 //! * `text`: Serde support, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
@@ -46,6 +47,7 @@ pub mod offset_metadata;
 pub mod flow_record;
 pub mod source_ids;
 pub mod pack;
+pub mod partial_aggregate;
 #[cfg(feature = "serde")]
 pub mod text;
 #[cfg(feature = "dynamic")]

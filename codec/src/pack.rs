@@ -1,9 +1,9 @@
 //! Packs: Kafka records that each carry many records of a repartition topic, so that the client's cost per message is
 //! paid once for all of them.
 //!
-//! A pack has a null key and the header [`HEADER`], whose value is a version byte, the number of records and a checksum
-//! of the pack's value. That value is the version byte again, followed by the records as Avro data. All of them have
-//! the offset of the pack.
+//! A pack has a null key and the header [`HEADER`], whose value is a version byte, the number of records and their
+//! checksum. Its value is the version byte again, followed by the records as Avro data. All of them have the offset of
+//! the pack. Each ends with 16 bits of the checksum up to there, which show how much of a damaged pack is intact.
 
 use std::fmt;
 use std::num::NonZeroUsize;
@@ -13,11 +13,17 @@ use crate::{Cursor, DecodeError, encode};
 
 /// The name of the header that identifies a pack.
 pub const HEADER: &str = "topology-pack";
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
+const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// Whether processors may write packs to a topic of this name.
 pub fn may_hold_packs(topic: &str) -> bool {
     topic.ends_with("-repartition")
+}
+
+/// The number of records that the value of a [`HEADER`] declares; `None` if it cannot be read.
+pub fn declared_count(header: &[u8]) -> Option<usize> {
+    read_header(header).map(|(records, _)| records)
 }
 
 /// The name and the value of a record header.
@@ -43,14 +49,18 @@ pub struct PackWriter {
     count: usize,
     /// The timestamp of the last record, to which that of the next is relative.
     timestamp: i64,
+    checksum: u64,
 }
 
 /// A pack that was checked and indexed.
+///
+/// If it is damaged, the bytes after its intact records form one last record, which has no key and an [error](Self::error).
 #[derive(Debug)]
 pub struct Pack {
     value: Box<[u8]>,
     entries: Vec<Entry>,
     checksum: i64,
+    damage: Option<PackError>,
 }
 
 #[derive(Debug)]
@@ -73,6 +83,8 @@ pub enum PackError {
     Corrupt {
         /// How many records the pack should have.
         records: usize,
+        /// How many of them precede the damage.
+        intact: usize,
     },
 }
 
@@ -84,6 +96,7 @@ impl PackWriter {
         if out.is_empty() {
             out.push(VERSION);
         }
+        let start = out.len();
         encode::long(record.timestamp.wrapping_sub(self.timestamp), out);
         encode::boolean(record.stamp.is_some(), out);
         if let Some((time, watermark)) = record.stamp {
@@ -98,6 +111,8 @@ impl PackWriter {
             write_nullable(value, out);
         }
         encode::boolean(false, out);
+        self.checksum = checksum(self.checksum, &out[start..]);
+        out.extend_from_slice(&abridged(self.checksum));
         (self.count, self.timestamp) = (self.count + 1, record.timestamp);
     }
 
@@ -115,14 +130,14 @@ impl PackWriter {
     pub fn header(&self) -> Vec<u8> {
         let mut out = vec![VERSION];
         encode::index(self.count, &mut out);
-        encode::long(checksum(&self.value), &mut out);
+        encode::long(self.checksum.cast_signed(), &mut out);
         out
     }
 
     /// Removes all records, and keeps the allocated memory.
     pub fn clear(&mut self) {
         self.value.clear();
-        (self.count, self.timestamp) = (0, 0);
+        (self.count, self.timestamp, self.checksum) = (0, 0, 0);
     }
 }
 
@@ -131,12 +146,26 @@ impl Pack {
     ///
     /// # Errors
     ///
-    /// Fails unless every record is intact.
+    /// Fails if no record is intact.
     pub fn read(header: &[u8], value: &[u8]) -> Result<Self, PackError> {
-        let (records, expected) = read_header(header).ok_or(PackError::UnknownFormat)?;
-        let entries = (checksum(value) == expected).then(|| read_entries(value, records).ok()).flatten();
-        let entries = entries.ok_or(PackError::Corrupt { records })?;
-        Ok(Self { value: value.into(), entries, checksum: expected })
+        let (records, checksum) = read_header(header).ok_or(PackError::UnknownFormat)?;
+        let (mut entries, end) = read_intact(value, records, checksum.cast_unsigned());
+        let error = PackError::Corrupt { records, intact: entries.len() };
+        let &Entry { timestamp, stamp, .. } = entries.last().ok_or(error)?;
+        let damage = (entries.len() < records || end < value.len()).then_some(error);
+        entries.extend(damage.map(|_| Entry {
+            key: None,
+            value: Some(end..value.len()),
+            timestamp,
+            stamp,
+            headers: None,
+        }));
+        Ok(Self { value: value.into(), entries, checksum, damage })
+    }
+
+    /// Why the record at an index cannot be read, if it is the damaged rest of the pack.
+    pub fn error(&self, index: usize) -> Option<PackError> {
+        self.damage.filter(|_| index + 1 == self.entries.len())
     }
 
     /// The number of records, which is at least 1.
@@ -195,7 +224,9 @@ impl fmt::Display for PackError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownFormat => f.write_str("a pack of records whose header is corrupt, or of a later release"),
-            Self::Corrupt { records } => write!(f, "a truncated or corrupt pack of {records} records"),
+            Self::Corrupt { records, intact } => {
+                write!(f, "the rest of a truncated or corrupt pack of {records} records, {intact} of which are intact")
+            }
         }
     }
 }
@@ -208,29 +239,42 @@ fn read_header(header: &[u8]) -> Option<(usize, i64)> {
     (records > 0 && cursor.finish().is_ok()).then_some((records, checksum))
 }
 
-fn read_entries(value: &[u8], count: usize) -> Result<Vec<Entry>, DecodeError> {
-    let (mut cursor, mut timestamp) = (Cursor::new(value), 0_i64);
-    let mut entries = Vec::with_capacity(count.min(value.len()));
+/// The leading records of a pack that are intact, and the position after them.
+fn read_intact(value: &[u8], count: usize, expected: u64) -> (Vec<Entry>, usize) {
+    let (mut cursor, mut entries) = (Cursor::new(value), Vec::with_capacity(count.min(value.len())));
+    let (mut end, mut timestamp, mut sum) = (1, 0, 0);
+    let has_version = matches!(cursor.fixed(), Ok([VERSION]));
+    while has_version && entries.len() < count {
+        let Ok(entry) = read_entry(&mut cursor, timestamp) else { break };
+        sum = checksum(sum, &value[end..cursor.offset()]);
+        if cursor.fixed().ok() != Some(abridged(sum)) || (entries.len() + 1 == count && sum != expected) {
+            break;
+        }
+        (end, timestamp) = (cursor.offset(), entry.timestamp);
+        entries.push(entry);
+    }
+    (entries, end)
+}
+
+/// Reads a record. `before` is the timestamp of the previous one.
+#[inline]
+fn read_entry(cursor: &mut Cursor<'_>, before: i64) -> Result<Entry, DecodeError> {
     let range = |cursor: &mut Cursor<'_>| {
         read_nullable(cursor).map(|bytes| bytes.map(|bytes| cursor.offset() - bytes.len()..cursor.offset()))
     };
-    let [_version] = cursor.fixed()?;
-    for _ in 0..count {
-        timestamp = timestamp.wrapping_add(cursor.long()?);
-        let stamp = if cursor.boolean()? {
-            let time = timestamp.wrapping_add(cursor.long()?);
-            Some((time, time.wrapping_sub(cursor.long()?)))
-        } else {
-            None
-        };
-        let (key, value, start) = (range(&mut cursor)?, range(&mut cursor)?, cursor.offset());
-        let mut headers = None;
-        while next_header(&mut cursor)?.is_some() {
-            headers = NonZeroUsize::new(start);
-        }
-        entries.push(Entry { key, value, timestamp, stamp, headers });
+    let timestamp = before.wrapping_add(cursor.long()?);
+    let stamp = if cursor.boolean()? {
+        let time = timestamp.wrapping_add(cursor.long()?);
+        Some((time, time.wrapping_sub(cursor.long()?)))
+    } else {
+        None
+    };
+    let (key, value, start) = (range(cursor)?, range(cursor)?, cursor.offset());
+    let mut headers = None;
+    while next_header(cursor)?.is_some() {
+        headers = NonZeroUsize::new(start);
     }
-    cursor.finish().map(|()| entries)
+    Ok(Entry { key, value, timestamp, stamp, headers })
 }
 
 #[inline]
@@ -251,14 +295,22 @@ fn read_nullable<'a>(cursor: &mut Cursor<'a>) -> Result<Option<&'a [u8]>, Decode
     if cursor.boolean()? { cursor.byte_slice().map(Some) } else { Ok(None) }
 }
 
-/// Hashes the length, and then eight bytes at a time. Each step is a bijection, so a change within one word always
-/// changes the result.
-fn checksum(bytes: &[u8]) -> i64 {
-    let step = |hash: u64, word: u64| (hash ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29);
-    let (words, rest) = bytes.as_chunks::<8>();
+/// Continues a checksum with the length of a record, and then with eight of its bytes at a time. Each step is a
+/// bijection, so a change within one word always changes the result.
+#[inline]
+fn checksum(before: u64, record: &[u8]) -> u64 {
+    let step = |hash: u64, word: u64| (hash ^ word).wrapping_mul(MULTIPLIER).rotate_left(29);
+    let (words, rest) = record.as_chunks::<8>();
     let words = words.iter().map(|word| u64::from_le_bytes(*word));
-    let hash = words.fold(step(1, bytes.len() as u64), step);
-    rest.iter().map(|byte| u64::from(*byte)).fold(hash, step).cast_signed()
+    let hash = words.fold(step(before, record.len() as u64), step);
+    step(hash, rest.iter().fold(0, |word, byte| (word << 8) | u64::from(*byte)))
+}
+
+/// Two bytes that depend on all bits of a checksum.
+#[inline]
+fn abridged(checksum: u64) -> [u8; 2] {
+    let [first, second, ..] = checksum.wrapping_mul(MULTIPLIER).to_be_bytes();
+    [first, second]
 }
 
 #[cfg(test)]

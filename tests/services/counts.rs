@@ -119,7 +119,7 @@ fn count(customer: &str, order: &str, counts: &mut Counts, output: &mut Output) 
     output.at(time, |output| output.send(&COUNTS, customer, &emitted))
 }
 
-fn customer(number: i64) -> String {
+pub(crate) fn customer(number: i64) -> String {
     format!("customer-{}", number % CUSTOMERS)
 }
 

@@ -150,7 +150,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka,
         counts_survive_cluster_faults,
     }
-    packs as "packs::" { a_poison_record_in_a_pack_fails_alone }
+    packs as "packs::" { a_poison_record_in_a_pack_fails_alone, packs_follow_a_checkpoint_that_earlier_releases_refuse }
     embedding as "embedding::" {
         several_services_share_a_process_and_leave_nothing_behind,
         a_queued_record_is_delivered_or_reported,

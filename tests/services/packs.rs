@@ -1,26 +1,34 @@
-//! Packs in a repartition topic: a record fails alone, and a corrupt pack loses nothing silently.
+//! Packs in a repartition topic: they wait for their reader, and only a poison record or the rest of a truncated pack fails.
 
-use rdkafka::message::{Headers as _, Message as _, OwnedMessage};
+use codec::pack::{self, PackWriter, PackedRecord};
+use rdkafka::message::{Header, Message as _, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::poll;
 
-use crate::admin;
+use crate::admin::{self, Servers};
 use crate::counts::{self, BY_CUSTOMER, DEAD_LETTERS, POISON};
 use crate::process::Service;
 
 const ORDERS: usize = 2000;
 const POISON_AT: usize = 700;
+const CHANGELOGS: [&str; 2] = ["counters-rates-changelog", "counters-orders-changelog"];
 
-pub(crate) fn a_poison_record_in_a_pack_fails_alone() {
+fn prepared() -> impl Servers {
     let cluster = admin::cluster();
     admin::create_all(&cluster, &["orders", "counts", "rates", BY_CUSTOMER.name(), DEAD_LETTERS], 1, &[]);
-    let changelogs = ["counters-rates-changelog", "counters-orders-changelog"];
-    admin::create_all(&cluster, &changelogs, 1, &[("cleanup.policy", "compact")]);
+    admin::create_all(&cluster, &CHANGELOGS, 1, &[("cleanup.policy", "compact")]);
     counts::write_rates(&cluster);
+    cluster
+}
+
+pub(crate) fn a_poison_record_in_a_pack_fails_alone() {
+    let cluster = prepared();
     let mut orders: Vec<String> = (0..ORDERS).map(|number| number.to_string()).collect();
     orders.insert(POISON_AT, POISON.to_owned());
-    // This order is too large for a pack.
-    orders[POISON_AT + 100].insert_str(0, &"0".repeat(40_000));
+    // These orders almost fill a pack, are too large for one, and almost reach the size limit of the topic.
+    for (index, zeros) in [(50, 32_600), (100, 40_000), (150, 990_000)] {
+        orders[POISON_AT + index].insert_str(0, &"0".repeat(zeros));
+    }
     admin::write(&cluster, "orders", 0, &orders);
     let state = tempfile::tempdir().expect("a temporary directory can be created");
     let environment = [("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"))];
@@ -32,31 +40,75 @@ pub(crate) fn a_poison_record_in_a_pack_fails_alone() {
         assert!(stopping.output().contains("the other records of a pack"), "{}", stopping.output());
         assert_eq!(counts::emitted_counts(&cluster).len(), POISON_AT);
     }
-    let mut service = Service::start("counter with dead letters", &cluster, &environment);
-    let emitted = poll::until("all other orders are counted", 60, || {
-        Some(counts::emitted_counts(&cluster)).filter(|all| all.len() >= ORDERS).ok_or_else(|| service.output())
+    let service = Service::start("counter with dead letters", &cluster, &environment);
+    expect_counts(&cluster, ORDERS, &service);
+    assert_eq!(admin::committed_values(&cluster, DEAD_LETTERS), [POISON]);
+
+    write_truncated(&cluster, ORDERS);
+    expect_counts(&cluster, ORDERS + 2, &service);
+    let dead = poll::until("the rest of the pack is dead-lettered", 60, || {
+        admin::committed_messages(&cluster, DEAD_LETTERS).get(1).cloned().ok_or_else(|| service.output())
     });
-    counts::assert_exact(&emitted, ORDERS);
-    assert_eq!(admin::committed_values(&cluster, DEAD_LETTERS), [POISON]);
+    let rest = String::from_utf8_lossy(dead.payload().unwrap_or_default());
+    assert!(rest.contains("2002") && !rest.contains("2001"), "{rest}");
+    let metrics = service.get("/metrics").expect("the service responds");
+    let dead_total = metrics.lines().filter(|line| line.starts_with("topology_records_dead_total"));
+    assert_eq!(dead_total.filter_map(|line| line.rsplit(' ').next()?.parse::<u32>().ok()).sum::<u32>(), 2, "{metrics}");
+    assert!(service.stop().contains("a truncated or corrupt pack of 3 records, 2 of which are intact"));
 
-    // Earlier releases cannot restore this version, so they never dead-letter a whole pack.
-    let state_records = admin::committed_pairs(&cluster, changelogs[1]);
-    let checkpoint = state_records.iter().rfind(|(key, _)| key == b"\xff\xfftopology-checkpoint");
-    assert_eq!(checkpoint.map(|(_, value)| value[0]), Some(3));
-
-    let written = admin::committed_messages(&cluster, BY_CUSTOMER.name());
-    let pack = written.iter().find(|record| record.key().is_none()).expect("the topic has a pack");
-    write_truncated(&admin::client(&cluster, &[]), pack);
-    assert_eq!(service.wait_exit(), 1);
-    assert!(service.output().contains("a truncated or corrupt pack of "), "{}", service.output());
-    assert_eq!(admin::committed_values(&cluster, DEAD_LETTERS), [POISON]);
-    counts::assert_exact(&counts::emitted_counts(&cluster), ORDERS);
+    // With `then: stop`, the intact records are still processed once.
+    write_truncated(&cluster, ORDERS + 2);
+    for _ in 0..2 {
+        let mut stopping = Service::start("counter", &cluster, &environment);
+        assert_eq!(stopping.wait_exit(), 1);
+        assert!(stopping.output().contains("the intact records were processed"), "{}", stopping.output());
+        counts::assert_exact(&counts::emitted_counts(&cluster), ORDERS + 4);
+    }
 }
 
-fn write_truncated(producer: &BaseProducer, pack: &OwnedMessage) {
-    let (value, headers) = pack.payload().zip(pack.headers()).expect("a pack has a value and headers");
-    assert_eq!(headers.get(0).key, "topology-pack");
-    let record = BaseRecord::<(), [u8]>::to(pack.topic()).payload(&value[..value.len() / 2]).headers(headers.clone());
-    producer.send(record).expect("the queue has room");
+/// An earlier release would dead-letter a whole pack, but cannot restore version 3 of the checkpoint.
+pub(crate) fn packs_follow_a_checkpoint_that_earlier_releases_refuse() {
+    let cluster = prepared();
+    let state = tempfile::tempdir().expect("a temporary directory can be created");
+    let environment = [("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"))];
+    let service = Service::start("counter with dead letters", &cluster, &environment);
+    let mut written = 0;
+    let mut has_packs = || {
+        let orders: Vec<String> = (written..written + 20).map(|order| order.to_string()).collect();
+        admin::write(&cluster, "orders", 0, &orders);
+        written += 20;
+        expect_counts(&cluster, written, &service);
+        admin::committed_messages(&cluster, BY_CUSTOMER.name()).iter().any(|record| record.key().is_none())
+    };
+    assert!(!has_packs());
+    let state_records = admin::committed_pairs(&cluster, CHANGELOGS[1]);
+    let checkpoint = state_records.iter().rfind(|(key, _)| key == b"\xff\xfftopology-checkpoint");
+    assert_eq!(checkpoint.map(|(_, value)| value[0]), Some(3));
+    poll::until("a pack is written", 60, || has_packs().then_some(()).ok_or_else(|| service.output()));
+}
+
+#[track_caller]
+fn expect_counts(cluster: &dyn Servers, orders: usize, service: &Service) {
+    let emitted = poll::until("the orders are counted", 60, || {
+        Some(counts::emitted_counts(cluster)).filter(|all| all.len() >= orders).ok_or_else(|| service.output())
+    });
+    counts::assert_exact(&emitted, orders);
+}
+
+/// Writes a pack of three orders from `first` on, of which the last is truncated.
+fn write_truncated(cluster: &dyn Servers, first: usize) {
+    let now = std::time::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis();
+    let (timestamp, mut writer) = (i64::try_from(now).expect("the timestamp fits"), PackWriter::default());
+    for order in first..first + 3 {
+        let (key, value) = (counts::customer(order.try_into().expect("it is small")), order.to_string());
+        let record = PackedRecord { key: Some(key.as_bytes()), value: Some(value.as_bytes()), timestamp, stamp: None };
+        writer.push(record, std::iter::empty());
+    }
+    let headers = OwnedHeaders::new().insert(Header { key: pack::HEADER, value: Some(&writer.header()) });
+    let value = &writer.value()[..writer.value().len() - 1];
+    let producer: BaseProducer = admin::client(cluster, &[]);
+    producer
+        .send(BaseRecord::<(), [u8]>::to(BY_CUSTOMER.name()).payload(value).headers(headers))
+        .expect("the queue has room");
     producer.flush(std::time::Duration::from_secs(30)).expect("the record is written");
 }

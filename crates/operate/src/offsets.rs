@@ -73,7 +73,7 @@ fn after(context: &ClusterContext, group: &Group, record: &Place) -> Result<Offs
             Err(Failure::usage(format!("`{name}` has not reached {record}: its next record is {place}"))
                 .help(format!("to skip all records up to and including it, run {reset}")))
         }
-        // A corrupt pack has no readable record, so it is skipped like any other.
+        // A pack without an intact record is skipped like any other record.
         Some(first) => match first.unpack().map(|records| records.len()) {
             Some(count) => Err(Failure::usage(format!("cannot skip {record} alone: it is a pack of {count} records"))
                 .help(format!(

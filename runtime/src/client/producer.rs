@@ -9,7 +9,7 @@
 //! * `acks`, `lost`: the acknowledgements and failures of records that are not awaited individually.
 //! * `buffer`: holds the records of a transaction until it is written.
 //! * `limits`: predicts which records a topic rejects. `probe` asks the broker.
-//! * `packing`: which topics get packs of many records.
+//! * `packing`, `format_gate`: which topics and partitions get packs of many records.
 //! * `broadcast`: control records that end a transaction.
 //! * `spans`: the OpenTelemetry span of a record.
 //! * `atomic`: synchronous transactions.
@@ -25,6 +25,7 @@ pub(crate) mod client;
 pub(crate) mod delivery;
 pub(crate) mod limits;
 mod lost;
+pub(crate) mod format_gate;
 pub(crate) mod packing;
 pub(crate) mod probe;
 mod queueing;

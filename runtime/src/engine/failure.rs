@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::timeout;
+use topology_codec::pack::PackError;
 
 use crate::record::error::{Chain, HandlerError, SendError};
 use crate::schema::topic_schemas::{SideSchemas, Undecodable};
@@ -32,6 +33,8 @@ impl fmt::Display for Side {
 pub(crate) enum Failure {
     /// A poison record: decoding fails on every attempt.
     Undecodable { side: Side, cause: Undecodable },
+    /// The damaged rest of a pack, which is a poison record too.
+    CorruptPack(PackError),
     /// Not yet a failure: the writer schema must be fetched from the registry first.
     UnknownSchema { schemas: Arc<SideSchemas>, id: u32 },
     /// Application code returned an error.
@@ -65,10 +68,19 @@ impl Failure {
         Box::new(Self::Handler(error))
     }
 
+    /// The failure of a pack, or of its rest. `on_error` does not apply to a pack that a later release can read.
+    #[cold]
+    pub(crate) fn of_pack(error: PackError) -> Self {
+        match error {
+            PackError::Corrupt { .. } => Self::CorruptPack(error),
+            _ => Self::Handler(HandlerError::fatal(format!("it is {error}"))),
+        }
+    }
+
     /// Whether a retry of the same record can succeed.
     pub(crate) fn is_retryable(&self) -> bool {
         match self {
-            Self::Undecodable { .. } => false,
+            Self::Undecodable { .. } | Self::CorruptPack(_) => false,
             Self::UnknownSchema { .. } | Self::Panicked(_) | Self::DeadlineExceeded(_) => true,
             Self::Handler(error) => error.is_retryable(),
             Self::Timer { cause, .. } | Self::Due { cause, .. } => cause.is_retryable(),
@@ -87,9 +99,11 @@ impl Failure {
                 error.cause().downcast_ref().is_none_or(|error| matches!(error, SendError::Refused { .. }))
             }
             Self::Timer { .. } | Self::Due { .. } => false,
-            Self::Undecodable { .. } | Self::UnknownSchema { .. } | Self::Panicked(_) | Self::DeadlineExceeded(_) => {
-                true
-            }
+            Self::Undecodable { .. }
+            | Self::CorruptPack(_)
+            | Self::UnknownSchema { .. }
+            | Self::Panicked(_)
+            | Self::DeadlineExceeded(_) => true,
         }
     }
 }
@@ -104,6 +118,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Undecodable { side, cause } => write!(f, "its {side} cannot be decoded: {}", Chain(cause)),
+            Self::CorruptPack(error) => write!(f, "it is {error}"),
             Self::UnknownSchema { schemas, id } => write!(f, "schema id {id} of {} is not known yet", schemas.name()),
             Self::Handler(error) => write!(f, "{error}"),
             Self::Panicked(message) => write!(f, "the handler {message}"),

@@ -12,6 +12,10 @@ use crate::librdkafka::TopicId;
 use crate::record::time::now;
 use topic_id::TopicIdPart;
 
+/// The part of the metadata which says that the state of the partition's task has a checkpoint that earlier releases
+/// refuse. The partition may then get packs and partial aggregates.
+pub(crate) const READS_PACKS: &str = " packs1=";
+
 /// The service's own metadata, which is set at startup, and the retired changelogs: those that the metadata of assigned
 /// partitions lists, but the current flow no longer writes.
 #[derive(Debug, Default)]

@@ -1,14 +1,17 @@
-//! Reads the records of a [pack], and tracks the packs that are partly processed.
+//! Reads the records of a [pack], tracks the packs that are partly processed, and samples their sizes.
 //!
 //! All records of a pack have its offset, so the committed offset stays at a pack until its last record is processed.
 //! The task's checkpoint stores how many of its records are processed, and a reader skips those after a restore.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use topology_codec::pack::{self, Pack, PackError};
 
 use super::RawRecord;
 use super::watermark::{Framing, Stamp, TaskId};
+
+/// The weight of earlier packs in an estimate halves whenever they span this many offsets.
+const SAMPLE_OFFSETS: i64 = 256;
 
 /// A pack that was read from a partition. Its records share it, and borrow their bytes from it.
 #[derive(Debug)]
@@ -33,6 +36,50 @@ pub(crate) struct PackProgress {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PartlyProcessed(pub(crate) Vec<PackProgress>);
 
+/// How many records the recent offsets of a partition had. It converts a lag in offsets to an estimate in records.
+#[derive(Debug, Default)]
+pub(crate) struct PackSizes(Mutex<Option<SizeSample>>);
+
+#[derive(Clone, Copy, Debug)]
+struct SizeSample {
+    /// The offset after the last pack.
+    end: i64,
+    offsets: i64,
+    /// The records in those offsets besides the first of each.
+    further_records: i64,
+}
+
+impl PackSizes {
+    pub(crate) fn add(&self, pack: &ConsumedPack) {
+        let mut sample = self.sample();
+        let sample = sample.get_or_insert(SizeSample { end: pack.offset, offsets: 0, further_records: 0 });
+        if sample.offsets >= SAMPLE_OFFSETS {
+            (sample.offsets, sample.further_records) = (sample.offsets / 2, sample.further_records / 2);
+        }
+        // The packs of a shuffle are not processed in offset order.
+        sample.offsets += (pack.offset + 1 - sample.end).max(0);
+        sample.end = sample.end.max(pack.offset + 1);
+        sample.further_records += i64::try_from(pack.records.count() - 1).unwrap_or_default();
+    }
+
+    pub(crate) fn clear(&self) {
+        *self.sample() = None;
+    }
+
+    /// The estimated number of records in the offsets from `next` to `end`.
+    pub(crate) fn records(&self, next: i64, end: i64) -> i64 {
+        let offsets = (end - next).max(0);
+        let further = |sample: SizeSample| {
+            offsets.saturating_mul(sample.further_records) / (sample.offsets + (next - sample.end).max(0))
+        };
+        offsets + self.sample().map_or(0, further)
+    }
+
+    fn sample(&self) -> MutexGuard<'_, Option<SizeSample>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
 impl ConsumedPack {
     /// Reads the pack that a Kafka record is; `None` for any other record.
     #[inline]
@@ -45,9 +92,12 @@ impl ConsumedPack {
         Some(records.map(|records| Arc::new(Self { records, partition: raw.partition, offset: raw.offset, task })))
     }
 
-    /// Why a Kafka record of `topic` cannot be unpacked, if it is a pack.
+    /// Why a record of `topic` cannot be read, if it is the damaged rest of a pack, or a pack without an intact record.
     pub(crate) fn error(topic: &str, raw: &RawRecord<'_>) -> Option<PackError> {
-        pack::may_hold_packs(topic).then(|| Self::read(raw)?.err())?
+        match raw.in_pack() {
+            Some((pack, index)) => pack.records.error(index),
+            None => pack::may_hold_packs(topic).then(|| Self::read(raw)?.err())?,
+        }
     }
 
     #[inline]
@@ -78,5 +128,27 @@ impl PartlyProcessed {
         if let Some((pack, index)) = own.filter(|(pack, index)| pack.continues_after(*index)) {
             self.0.push(PackProgress { offset: pack.offset, checksum: pack.records.checksum(), processed: index + 1 });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use topology_codec::pack::{PackWriter, PackedRecord};
+
+    use super::*;
+
+    #[test]
+    fn lag_is_estimated_from_the_recent_packs() {
+        let (sizes, mut writer) = (PackSizes::default(), PackWriter::default());
+        let record = PackedRecord { key: None, value: None, timestamp: 1, stamp: None };
+        (0..99).for_each(|_| writer.push(record, std::iter::empty()));
+        assert_eq!(sizes.records(0, 10), 10);
+        // Every other offset has a single record.
+        for offset in (0..2000).step_by(2) {
+            let records = Pack::read(&writer.header(), writer.value()).expect("it is intact");
+            sizes.add(&ConsumedPack { records, partition: 0, offset, task: None });
+        }
+        assert!((4900..5100).contains(&sizes.records(2000, 2100)), "{sizes:?}");
+        assert_eq!((sizes.records(2000, 2000), sizes.records(1_000_000, 1_000_010)), (0, 10));
     }
 }

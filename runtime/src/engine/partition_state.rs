@@ -11,6 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 use super::group::checkpointer::Checkpointer;
 use super::group::recreated::TopicIdentity;
 use super::group::serving::ServingBrokers;
+use super::pack::PackSizes;
 use crate::service::signal::StopSignal;
 
 /// The state of one assignment of one partition. Each new assignment gets a new state.
@@ -22,12 +23,14 @@ pub(crate) struct PartitionState {
     /// Which incarnation of the topic is being read.
     pub(crate) topic: TopicIdentity,
     pub(crate) serving: ServingBrokers,
+    pub(crate) pack_sizes: PackSizes,
     /// The range after the last fetched record whose offsets have no record, such as those of transaction markers.
     vacant: Mutex<Range<i64>>,
     /// The offset after the last completed record; -1 before the first.
     next: AtomicI64,
     /// Whether a batch of this assignment has been committed.
     has_committed: AtomicBool,
+    reads_packs: AtomicBool,
     /// The offset of the last record that the task has taken; -1 before the first.
     last: AtomicI64,
     /// The timestamp of a recently taken record, in milliseconds since the Unix epoch; -1 if unknown.
@@ -56,9 +59,11 @@ impl PartitionState {
             checkpointer: None,
             topic: TopicIdentity::default(),
             serving: ServingBrokers::default(),
+            pack_sizes: PackSizes::default(),
             vacant: Mutex::default(),
             next: AtomicI64::new(-1),
             has_committed: AtomicBool::new(false),
+            reads_packs: AtomicBool::new(false),
             last: AtomicI64::new(-1),
             time: AtomicI64::new(-1),
             handler_transitions: AtomicU64::new(0),
@@ -89,6 +94,15 @@ impl PartitionState {
         self.has_committed.load(Ordering::Relaxed)
     }
 
+    /// Whether the task has committed a checkpoint that keeps earlier releases from reading the partition.
+    pub(crate) fn reads_packs(&self) -> bool {
+        self.reads_packs.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_reads_packs(&self) {
+        self.reads_packs.store(true, Ordering::Relaxed);
+    }
+
     /// The offset that may be committed, if any record is complete.
     pub(crate) fn next(&self) -> Option<i64> {
         let next = self.next.load(Ordering::Acquire);
@@ -114,6 +128,7 @@ impl PartitionState {
     /// Forgets the progress in a topic that was deleted and recreated, and continues in the newest one.
     pub(crate) fn rewind(&self) {
         self.set_vacant(0..0);
+        self.pack_sizes.clear();
         self.last.store(-1, Ordering::Relaxed);
         self.has_committed.store(false, Ordering::Relaxed);
         // The polling thread reads the id before the offset, so it never pairs the new id with an old offset.

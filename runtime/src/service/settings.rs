@@ -65,12 +65,12 @@ pub(crate) enum OnGap {
 /// offset of an earlier release.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum WriteFormat {
-    /// All formats, but packs only if an instance of an earlier release would stop at them.
+    /// All formats, in each partition that no instance of an earlier release can read.
     #[default]
     Automatic,
     /// Only records that earlier releases can process.
     Plain,
-    /// All formats, with any `on_error`.
+    /// The same, but a new group does not wait for its first commits, whatever its `on_error`.
     Packed,
 }
 

@@ -11,6 +11,7 @@
 //! * `recovery`: recovers a group's offsets with a `scan` of the changelogs; `probe` queries the cluster.
 //! * `coverage`: rejects missing offsets of partitions and sources that have no checkpoint.
 //! * `earlier_flow`: rejects offsets that were committed by a flow with other stores.
+//! * `formats`: derives from the offsets which formats may be written.
 //! * `guard`: runs these checks in a service; `monitor` stops the service when a changelog is lost.
 //! * `rewrite`: the checkpoints for state that `replay` or `aggregates rebuild` has written.
 //! * `recreated_sources`: the sources whose deleted topic has contributed to the state.
@@ -21,6 +22,7 @@ mod changelog_ids;
 mod coverage;
 mod earlier_flow;
 mod format;
+mod formats;
 mod guard;
 mod loss;
 mod monitor;

@@ -214,8 +214,7 @@ impl Task for StreamTask {
         if raw.key.is_none()
             && let Some(error) = ConsumedPack::error(self.topic(raw.input), raw)
         {
-            // `on_error` applies to one record, and would lose all those of the pack.
-            return Err(Failure::Handler(HandlerError::fatal(format!("it is {error}"))));
+            return Err(Failure::of_pack(error));
         }
         // Such a partial aggregate has its functions in the order of the changelog, and its fingerprint may not show that.
         if is_total(raw.value)

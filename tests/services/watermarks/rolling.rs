@@ -51,8 +51,8 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     }
     group.stop(0);
     feed.run_freely();
-    // The fixture skips failed records, so it writes packs only on request. The other instance still writes none.
-    group.format = "packed";
+    // The second restart ends the upgrade. At first, only the partitions of the restarted instance get packs.
+    group.format = "auto";
     group.start(&kafka, 0, new);
     group.wait_for_restore(0);
     // Only a closing window can make a record late, so wait for several. Together they take longer than
@@ -97,7 +97,7 @@ struct Group {
 impl Group {
     fn new() -> Self {
         let directories = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory can be created"));
-        Self { instances: [None, None], directories, format: "auto" }
+        Self { instances: [None, None], directories, format: "plain" }
     }
 
     fn start(&mut self, kafka: &Kafka, instance: usize, program: &Path) {

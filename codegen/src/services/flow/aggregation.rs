@@ -38,8 +38,8 @@ impl Flow<'_> {
         self.input_function(&self.stages.input(index, position), index, from, &doc, &body)
     }
 
-    /// The description and the code of an input that applies the closure `change` to the state. `late` replaces the code
-    /// for a late record.
+    /// The description and the code of an input that applies the closure `change` to the state. For the variable
+    /// `partial`, a partial aggregate, `late` is the code that handles it if it is late.
     pub(super) fn aggregation_body(
         &self,
         (index, position): (usize, usize),
@@ -51,18 +51,22 @@ impl Flow<'_> {
         let results = self.results(index, aggregate);
         let (delete, check_and_emit) =
             (self.delete_empty_group(index, aggregate), self.check_and_emit(index, aggregate));
+        let first = late.map_or_else(|| quote!(time), |_| quote!(partial.first.unwrap_or(time)));
         let windows = aggregate.window.as_ref().map(|window| match window.shape {
             WindowShape::Regular { .. } => quote!(state.#store.of(time)),
             WindowShape::Sliding(_) => quote!(state.#store.of(key, time)),
             WindowShape::Session(_) => {
                 let key = results.iter().any(AggregateResult::is_fold).then(|| quote!(key,));
-                quote!(state.#store.of(key, time, |all, one| all.merge(#key one)))
+                let (of, times) =
+                    late.map_or((quote!(of), quote!(time)), |_| (quote!(of_span), quote!((#first, time))));
+                quote!(state.#store.#of(key, #times, |all, one| all.merge(#key one)))
             }
         });
         let windows = windows.zip(aggregate.window.as_ref()).map(|(windows, window)| {
-            let previous = self.previous_results(index, window);
+            // The records of a partial aggregate span up to one more gap.
+            let previous = self.previous_results(index, window, if late.is_some() { 2 } else { 1 });
             let late = late.cloned().unwrap_or_else(|| self.handle_late(index, from, window.late.value));
-            let partly_late = self.report_closed_windows(index, window.shape);
+            let partly_late = self.report_closed_windows(index, window.shape, &first);
             quote! {
                 #previous
                 let mut windows = #windows.peekable();
@@ -151,14 +155,15 @@ impl Flow<'_> {
         }
     }
 
-    /// Saves the results of the windows that a record can change, if they have to be retracted.
-    fn previous_results(&self, index: usize, window: &Window) -> Option<TokenStream> {
+    /// Saves the results of the windows that a record can change, if they have to be retracted. It reaches the
+    /// sessions within this many `gaps`.
+    fn previous_results(&self, index: usize, window: &Window, gaps: u32) -> Option<TokenStream> {
         self.emits_changes(index).then_some(())?;
         let margin = match window.shape {
             WindowShape::Regular { .. } => quote!(0),
             // A record also creates the window that starts right after it.
             WindowShape::Sliding(_) => quote!(1),
-            WindowShape::Session(gap) => milliseconds(gap).into_token_stream(),
+            WindowShape::Session(gap) => milliseconds(gap.saturating_mul(gaps)).into_token_stream(),
         };
         let (store, build_result) = (self.stages.stage(index), self.stages.result(index));
         let row = self.stored(self.processor.flow[index].value, &quote!(#build_result(key, window, kept)));

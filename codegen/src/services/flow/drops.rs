@@ -46,13 +46,19 @@ impl Flow<'_> {
 
     /// The `else` branch for a record that at least one window accepts. It reports the record if its other windows have
     /// closed.
-    pub(super) fn report_closed_windows(&self, index: usize, shape: WindowShape) -> Option<TokenStream> {
+    /// `first` is the event time of the record, or the earliest one in a partial aggregate.
+    pub(super) fn report_closed_windows(
+        &self,
+        index: usize,
+        shape: WindowShape,
+        first: &TokenStream,
+    ) -> Option<TokenStream> {
         let (store, dropped) = (self.stages.stage(index), self.dropped(index, "PartlyLate"));
         let has_closed = match shape {
             WindowShape::Regular { size, every } if size <= every => return None,
             WindowShape::Regular { .. } | WindowShape::Sliding(_) => quote!(state.#store.has_closed(time)),
             WindowShape::Session(_) => {
-                quote!(windows.peek().is_some_and(|window| state.#store.has_closed(*window, time)))
+                quote!(windows.peek().is_some_and(|window| state.#store.has_closed(*window, #first)))
             }
         };
         Some(quote!(else if #has_closed { #dropped }))

@@ -105,16 +105,26 @@ impl Flow<'_> {
         let Some(window) = &aggregate.window else {
             return self.only_last_value_is_observed(index, false).then(|| quote!(Key));
         };
-        // The records of a tumbling window are all late or all in time. That does not hold for a session.
-        let WindowShape::Regular { size, every } = window.shape else { return None };
         // The records of all tasks are merged by event time, and these functions would show a change of that order.
         let is_ordered = |function| matches!(function, Function::First | Function::Last | Function::Average);
         // The watermark of a stateful task can trail its event time, and then each stamp affects which records are late.
-        let has_order = self.results_of_input(stage, index, aggregate).iter().filter_map(function).any(is_ordered);
-        let is_exact = size == every && window.time_zone.is_none() && is_stateless && !has_order;
-        let [size, offset] = [size, window.offset].map(milliseconds);
-        (is_exact && (window.emit == Emit::Final || self.only_last_value_is_observed(index, true)))
-            .then(|| quote!(Tumbling { size: #size, offset: #offset }))
+        if !is_stateless || self.results_of_input(stage, index, aggregate).iter().filter_map(function).any(is_ordered) {
+            return None;
+        }
+        match window.shape {
+            // The records of a tumbling window are all late or all in time.
+            WindowShape::Regular { size, every } if size == every && window.time_zone.is_none() => {
+                let [size, offset] = [size, window.offset].map(milliseconds);
+                (window.emit == Emit::Final || self.only_last_value_is_observed(index, true))
+                    .then(|| quote!(Tumbling { size: #size, offset: #offset }))
+            }
+            // An eager session shows each of its earlier bounds. The order of merges affects all inputs of a cogroup.
+            WindowShape::Session(gap) if window.emit == Emit::Final && !functions(aggregate).any(is_ordered) => {
+                let [gap, grace] = [gap, window.grace].map(milliseconds);
+                Some(quote!(Session { gap: #gap, grace: #grace }))
+            }
+            _ => None,
+        }
     }
 
     /// Whether downstream stages observe only the last value, when a stage emits several values for a key and window at once.

@@ -1,11 +1,12 @@
 //! Which topics get [packs](topology_codec::pack), and how large those may be. The commit thread builds them.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::Producer;
+use super::format_gate::FormatGate;
 use super::limits::Refusal;
 use super::target::Target;
 
@@ -16,12 +17,13 @@ pub(crate) const PACK_BYTES: usize = 32 << 10;
 pub(super) struct Packing {
     /// The maximum size of a pack in each topic; 0 if its records are written singly.
     limits: Vec<AtomicUsize>,
-    is_plain: Arc<AtomicBool>,
+    gate: Arc<FormatGate>,
 }
 
 impl Packing {
     pub(super) fn new(topics: usize) -> Self {
-        Self { limits: std::iter::repeat_with(AtomicUsize::default).take(topics).collect(), is_plain: Arc::default() }
+        let limits = std::iter::repeat_with(AtomicUsize::default).take(topics).collect();
+        Self { limits, gate: Arc::new(FormatGate::new(topics)) }
     }
 }
 
@@ -34,20 +36,28 @@ impl Producer {
         self.shared.packing.limits[number].store(bytes.min(self.declared_size(number) / 2), Ordering::Relaxed);
     }
 
-    /// The flag behind [`writes_plain_records`](Self::writes_plain_records). Set it before the first record.
-    pub(crate) fn plain_records_flag(&self) -> Arc<AtomicBool> {
-        Arc::clone(&self.shared.packing.is_plain)
+    pub(crate) fn format_gate(&self) -> &Arc<FormatGate> {
+        &self.shared.packing.gate
+    }
+
+    /// Closes all partitions of a topic in the [gate](FormatGate). The topic's partition count must be known.
+    pub(crate) fn close_to_new_formats(&self, topic: &'static str) {
+        let Ok(number) = self.number(topic) else { return };
+        self.format_gate().close(number, topic, self.partition_count(number) as usize);
+    }
+
+    /// Whether the partition of a record may get packs and partial aggregates.
+    #[inline]
+    pub(crate) fn accepts_new_formats(&self, topic: usize, partition: Option<i32>, key: Option<&[u8]>) -> bool {
+        let partitioning = &self.shared.topics[topic].partitioning;
+        let of_key = |count: usize| Some(partitioning.partition_among(key?, count.try_into().ok()?));
+        self.format_gate().is_open(topic, |count| partition.or_else(|| of_key(count)))
     }
 
     /// Whether repartition topics and changelogs get only records that earlier releases can process.
     #[inline]
     pub(crate) fn writes_plain_records(&self) -> bool {
-        self.shared.packing.is_plain.load(Ordering::Relaxed)
-    }
-
-    /// Whether any topic gets packs.
-    pub(crate) fn writes_packs(&self) -> bool {
-        (0..self.shared.packing.limits.len()).any(|topic| self.pack_limit(topic).is_some())
+        self.format_gate().is_plain()
     }
 
     /// The maximum size of a pack in a topic, or `None` if the topic gets no packs.

@@ -65,7 +65,7 @@ impl AssignedPartition {
     /// group starts at the log start offset.
     pub(crate) fn lag(&self, end: i64) -> i64 {
         let next = self.partition_state.next().or(self.committed).unwrap_or(0).max(self.first);
-        (end - next).max(0)
+        self.partition_state.pack_sizes.records(next, end)
     }
 
     /// A request to commit an offset that no new record has moved.

@@ -84,7 +84,8 @@ pub(crate) fn is_marked_unknown(metadata: &str) -> bool {
     metadata.contains(UNKNOWN_TOPIC_ID)
 }
 
-fn with_part(metadata: &str, part: &str) -> String {
+/// Inserts a part after the changelog ids.
+pub(crate) fn with_part(metadata: &str, part: &str) -> String {
     let (address, rest) = metadata.split_once(CHANGELOGS_LABEL).unwrap_or((metadata, ""));
     let (changelogs, rest) = split_at_next_part(rest);
     format!("{address}{CHANGELOGS_LABEL}{changelogs}{part}{rest}")

@@ -59,11 +59,14 @@ impl Output {
         self.producer.as_ref().is_none_or(Producer::writes_plain_records)
     }
 
-    /// Removes the last staged record if it is too large to be held. Returns whether it did.
+    /// Removes the last staged record, a partial aggregate, if it is too large to be held or if its partition must get
+    /// plain records. Returns whether it did.
     #[inline]
-    pub(crate) fn unstage_if_large(&mut self) -> bool {
+    pub(crate) fn unstage_if_unfit(&mut self) -> bool {
         let Some(producer) = &self.producer else { return false };
-        self.records.pop_if(|last| size(last, &self.bytes) > limit(producer, last.topic)).is_some()
+        let is_open =
+            |last: &Staged| producer.accepts_new_formats(last.topic, last.partition, last.key.of(&self.bytes));
+        self.records.pop_if(|last| size(last, &self.bytes) > limit(producer, last.topic) || !is_open(last)).is_some()
     }
 
     /// Holds the last staged record once its step has succeeded, if that is possible. `value` is its value.

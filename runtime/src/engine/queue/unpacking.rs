@@ -28,7 +28,7 @@ impl Unpacking {
         self.pack.is_some() || self.next < self.taken.len()
     }
 
-    /// Takes records of one pack, or the items up to the next pack. A corrupt pack is returned as it is.
+    /// Takes records of one pack, or the items up to the next pack. A pack without an intact record is returned as it is.
     pub(super) fn take(&mut self, limit: usize) -> RecordSource {
         loop {
             if let Some((pack, first)) = self.pack.take() {

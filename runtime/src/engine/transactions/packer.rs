@@ -44,7 +44,8 @@ impl Packer {
         let Some(limit) = commit_loop.producer.pack_limit(record.topic) else { return commit_loop.write_one(record) };
         // The client replaces timestamp 0 with 1, and the broker decides on a negative one.
         let (timestamp, size) = (record.timestamp.unwrap_or_else(time::now), record.bytes() + RECORD_OVERHEAD);
-        let Some(partition) = record.partition.filter(|_| size <= limit && timestamp > 0) else {
+        let is_open = commit_loop.producer.accepts_new_formats(record.topic, record.partition, None);
+        let Some(partition) = record.partition.filter(|_| is_open && size <= limit && timestamp > 0) else {
             let may_precede =
                 |to: &Destination| to.topic == record.topic && record.partition.is_none_or(|own| own == to.partition);
             self.flush(may_precede, commit_loop)?;

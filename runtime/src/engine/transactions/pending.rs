@@ -8,7 +8,8 @@ use super::memory::Reservation;
 use crate::client::producer::Broadcast;
 use crate::client::producer::buffer::RecordBuffer;
 use crate::client::producer::probe::Probe;
-use crate::engine::offset_metadata::OffsetMetadata;
+use crate::engine::offset_metadata::topic_id::with_part;
+use crate::engine::offset_metadata::{OffsetMetadata, READS_PACKS};
 use crate::engine::partition_state::PartitionState;
 use crate::engine::worker::{Origins, Rollback, RollbackCause};
 use crate::librdkafka::{OffsetCommit, TopicId};
@@ -30,6 +31,7 @@ pub(crate) struct ProcessedOffset {
 impl ProcessedOffset {
     pub(super) fn to_commit(&self, offset_metadata: &OffsetMetadata) -> OffsetCommit<'static> {
         let metadata = offset_metadata.of_offset((self.topic, self.end), self.topic_id);
+        let metadata = if self.partition_state.reads_packs() { with_part(&metadata, READS_PACKS) } else { metadata };
         OffsetCommit { topic: self.topic, partition: self.partition_state.partition(), offset: self.end, metadata }
     }
 }

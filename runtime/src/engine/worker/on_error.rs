@@ -139,6 +139,12 @@ impl TaskContext {
             Failure::Due { .. } => {
                 "fix the stage and restart: nothing was committed, and the result is due again".to_owned()
             }
+            Failure::CorruptPack(_) => format!(
+                "the intact records were processed. Check that no other client writes this topic. `topology replay {}` \
+                 rebuilds the state from the source topics; to continue without the other records, set \
+                 `on_error: {{ then: dead_letter }}`",
+                self.context.service().name
+            ),
             _ if ConsumedPack::error(topic, raw).is_some() => format!(
                 "none of its records was processed. Check that all instances run the same release, and that no other \
                  client writes this topic. `topology replay {0}` rebuilds the state from the source topics; to continue \

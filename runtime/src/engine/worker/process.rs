@@ -100,6 +100,9 @@ impl<H: EngineTask> Worker<H> {
     #[inline]
     fn count(&mut self, raw: &RawRecord<'_>, batch: &mut PendingBatch) {
         self.task.consume(raw, &mut self.task_state);
+        if let Some((pack, 0)) = raw.in_pack() {
+            self.partition_states[raw.input].pack_sizes.add(pack);
+        }
         let is_done = !batch.acks.is_open() && self.in_flight.is_empty();
         if is_done && self.task_context.transactions.is_none() && !self.task.is_stateful() && !self.task.needs_ends() {
             self.partition_states[raw.input].advance_to(raw.offset + 1);

@@ -1,11 +1,10 @@
 //! Decides which repartition topics get [packs](topology_codec::pack).
 //!
-//! An instance of an earlier release takes a pack for one record whose key cannot be decoded, and must not skip it. No
-//! packs are written while the group has an offset of such an instance. One that starts later cannot restore the
-//! checkpoints, and `then: stop` covers the time until those are written. Every stateful task reads packs, whatever is
-//! decided here.
+//! An instance of an earlier release takes a pack for one record whose key cannot be decoded, and must not skip it. The
+//! [`FormatGate`](crate::client::producer::format_gate::FormatGate) ensures that it never reads one. Every stateful task
+//! reads packs, whatever is decided here.
 
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
 
 use topology_codec::pack::may_hold_packs;
 
@@ -30,27 +29,39 @@ impl Definition {
     }
 }
 
+/// The formats of the repartition topics that stateful tasks read. Only those have a checkpoint for their progress within a pack.
+pub(crate) struct RepartitionFormats {
+    format: WriteFormat,
+    /// Whether an earlier release with the same `on_error` would stop at a pack.
+    stops: bool,
+    topics: Vec<&'static str>,
+    pub(crate) packed: Vec<&'static str>,
+}
+
 impl Processor {
-    /// The topics whose records are packed.
-    pub(crate) fn packed_topics(&self, format: WriteFormat) -> Vec<&'static str> {
+    pub(crate) fn repartition_formats(&self, format: WriteFormat) -> RepartitionFormats {
         let Self { application, streams, .. } = self;
         let stops = application.on_error.then == Then::Stop && application.failure_topics.is_empty();
-        let is_allowed = format == WriteFormat::Packed || (format == WriteFormat::Automatic && stops);
-        // Only a stateful task has a checkpoint for its progress within a pack.
-        let is_stateful = |topic: &&str| {
-            streams.topics.iter().any(|topics| topics.inputs.contains(topic) && !topics.changelogs.is_empty())
-        };
-        streams.packable.iter().copied().filter(|topic| is_allowed && is_stateful(topic)).collect()
+        let stateful =
+            streams.topics.iter().filter(|topics| !topics.changelogs.is_empty() && format != WriteFormat::Plain);
+        let is_own = |topic: &&'static str| may_hold_packs(topic) && application.own_topics.contains(topic);
+        let topics: Vec<_> = stateful.flat_map(|topics| topics.inputs.iter().copied()).filter(is_own).collect();
+        let packed = streams.packable.iter().copied().filter(|topic| topics.contains(topic)).collect();
+        RepartitionFormats { format, stops, topics, packed }
     }
 }
 
-/// Makes `producer` pack the records of `topics`, unless the processor turns out to take over from an earlier release.
-pub(super) fn start(producer: &Producer, topics: &[&'static str], format: WriteFormat, recovery: &Recovery) {
-    topics.iter().for_each(|topic| producer.pack(topic, PACK_BYTES));
-    match format {
-        WriteFormat::Automatic | WriteFormat::Packed => {
-            recovery.set_on_upgrade(producer.plain_records_flag());
+impl RepartitionFormats {
+    /// Makes `producer` write the new formats to each partition once `recovery` has found that this is safe.
+    pub(super) fn start(&self, producer: &Producer, recovery: &Recovery) {
+        self.topics.iter().for_each(|topic| producer.close_to_new_formats(topic));
+        self.packed.iter().for_each(|topic| producer.pack(topic, PACK_BYTES));
+        let gate = producer.format_gate();
+        match self.format {
+            WriteFormat::Plain => gate.keep_plain(),
+            WriteFormat::Automatic if !self.stops => {}
+            WriteFormat::Automatic | WriteFormat::Packed => gate.trust_new_group(),
         }
-        WriteFormat::Plain => producer.plain_records_flag().store(true, Ordering::Relaxed),
+        recovery.set_format_gate(Arc::clone(gate));
     }
 }

@@ -63,15 +63,14 @@ impl Processor {
         let config = for_bulk_reads(config::consumer_config(service, self.application.group));
         let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.shutdown()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
-        let format = service.settings().write_format();
-        let packed = self.packed_topics(format);
+        let formats = self.repartition_formats(service.settings().write_format());
         let Self { mut application, streams, .. } = self;
         let has_state = !streams.catalogs.is_empty() || !streams.globals.is_empty();
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;
         if let Some((producer, recovery)) = producer.as_ref().zip(recovery.as_ref()) {
-            super::packs::start(producer, &packed, format, recovery);
+            formats.start(producer, recovery);
         }
         let guard = CheckpointGuard::start(recovery.as_ref(), service).await?;
         service.look_up_optional(&application.inputs).await?;

@@ -69,7 +69,8 @@ impl Metrics {
         let lags = self.lag.all();
         let lags = lags.iter().map(|(key, lag)| (partition_labels("topic", *key), lag));
         let records = lags.clone().map(|(labels, lag)| (labels, lag.records.load(Relaxed)));
-        out.gauges("topology_consumer_lag", "Records in an assigned partition that are not yet processed.", records)?;
+        let help = "Records in an assigned partition that are not yet processed; an estimate in a repartition topic.";
+        out.gauges("topology_consumer_lag", help, records)?;
         let help = "Age of the last record consumed from a partition; 0 without lag.";
         let ages = lags.map(|(labels, lag)| (labels, Seconds(lag.millis.load(Relaxed) as f64 / 1000.0)));
         out.gauges("topology_consumer_lag_seconds", help, ages)

@@ -61,6 +61,7 @@ impl Monitor {
                 }
                 suspected = found;
                 self.check_inputs(&recovery).unwrap_or_else(|error| recovery.shutdown.fail(error));
+                recovery.update_formats();
             }
         };
         thread::Builder::new().name("changelogs".to_owned()).spawn(run).map(drop).map_err(ServiceError::Threads)

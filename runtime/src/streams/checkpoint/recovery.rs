@@ -5,7 +5,6 @@
 //! offset of a stateless task lacks its topic id. All methods block.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use auth::kafka::ClientConfig;
@@ -21,6 +20,7 @@ use super::loss::{Loss, Repair};
 use super::placement::{Placement, StateTopics};
 use super::probe::Probe;
 use super::scan::Scan;
+use crate::client::producer::format_gate::FormatGate;
 use crate::engine::flow_check::FlowCheck;
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::librdkafka::NO_TOPIC_ID;
@@ -52,9 +52,9 @@ pub(crate) struct Recovery {
     scan: Mutex<Scan>,
     /// A separate scan for [`Self::inputs_in`], which reads only some changelogs.
     partial: Mutex<Scan>,
-    on_upgrade: OnceLock<Arc<AtomicBool>>,
     /// Set once the offsets are verified.
     pub(super) read_partitions: OnceLock<ReadPartitions>,
+    pub(super) format_gate: OnceLock<Arc<FormatGate>>,
 }
 
 /// An input offset from a checkpoint. It belongs to the current topic, not to a deleted topic of the same name.
@@ -77,15 +77,9 @@ impl Recovery {
             config,
             scan: Mutex::default(),
             partial: Mutex::default(),
-            on_upgrade: OnceLock::new(),
             read_partitions: OnceLock::new(),
+            format_gate: OnceLock::new(),
         })
-    }
-
-    /// Sets `flag` before the member joins its group, if an earlier release has committed one of the group's offsets.
-    /// Instances of that release may still run, or may return with a rollback.
-    pub(crate) fn set_on_upgrade(&self, flag: Arc<AtomicBool>) {
-        self.on_upgrade.set(flag).ok();
     }
 
     pub(crate) fn flow_check(&self) -> Option<Arc<FlowCheck>> {
@@ -166,12 +160,7 @@ impl Recovery {
     pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
-        if let Some(flag) = self.on_upgrade.get().filter(|_| offsets.iter().any(GroupOffset::is_of_earlier_release)) {
-            tracing::info!(
-                "taking over from an earlier release: this instance writes its formats until it is restarted"
-            );
-            flag.store(true, Ordering::Relaxed);
-        }
+        self.choose_formats(&offsets);
         let lost = |before: &ChangelogIds| self.lost_changelog((before, ids), &offsets);
         if let Some(changelog) = offsets.iter().find_map(|offset| lost(&ChangelogIds::split(&offset.metadata).1)) {
             return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));

@@ -9,6 +9,7 @@
 //! * Version 1, which the generated code of earlier releases writes: a fingerprint, and the stored accumulator.
 //! * Version 2: the ids of the stage and of each function, the number of records, and an accumulator for each function.
 //!   Earlier releases cannot decode it, and stop.
+//! * Version 3, for a session: the same, with the event time of the earliest record after the number of records.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -59,6 +60,8 @@ pub enum Subtotal<V, T> {
 pub struct Partial<P> {
     /// The number of records.
     pub records: i64,
+    /// The earliest event time of the records, if they belong to a session. The latest is the timestamp.
+    pub first: Option<i64>,
     /// The accumulators.
     pub functions: P,
 }
@@ -75,6 +78,13 @@ pub enum Grouping {
         /// The offset of their starts, in milliseconds.
         offset: i64,
     },
+    /// Those of one session that are close enough for none to become late by waiting for the others.
+    Session {
+        /// The inactivity gap, in milliseconds.
+        gap: i64,
+        /// The grace period, in milliseconds.
+        grace: i64,
+    },
     /// None of them. Each record is still reduced to what the functions take from it.
     Record,
 }
@@ -89,6 +99,12 @@ impl Grouping {
                 let windows = TimeWindows { size, every: size, grace: 0 };
                 let grid = WindowGrid { windows, local: LocalTime { transitions: &[], shift: offset } };
                 grid.containing(time).next().map(|window| window.end.0)
+            }
+            // Records within the gap are in one session. A group takes records only until the task's event time, which
+            // bounds the downstream watermark, reaches its end. Within the grace period, no session near them closes.
+            Self::Session { gap, grace } => {
+                let size = gap.min(grace).saturating_add(1);
+                Some((time - time.rem_euclid(size)).saturating_add(size))
             }
             Self::Record => None,
         }
@@ -111,7 +127,9 @@ impl Output {
         add: impl FnOnce(&mut P, i64),
     ) -> Result<(), HandlerError> {
         // The accumulators are filled in place, because each move would copy hundreds of bytes.
-        let (time, mut partial) = (self.time(), Subtotal::Of(Partial { records: 1, functions: P::default() }));
+        let time = self.time();
+        let first = matches!(grouping, Grouping::Session { .. }).then_some(time);
+        let mut partial = Subtotal::Of(Partial { records: 1, first, functions: P::default() });
         let Subtotal::Of(Partial { functions, .. }) = &mut partial else { unreachable!("it was just created") };
         // Kafka replaces a timestamp of 0. A record whose argument panics must fail in the aggregation, as a plain record does.
         if self.writes_plain_records() || time <= 0 || catch_unwind(AssertUnwindSafe(|| add(functions, time))).is_err()
@@ -119,7 +137,7 @@ impl Output {
             return self.send(topic, key, value);
         }
         self.stage(&topic.with_partials::<P>(), key, &partial)?;
-        if self.unstage_if_large() {
+        if self.unstage_if_unfit() {
             return self.send(topic, key, value);
         }
         if let (Some(window_end), Subtotal::Of(partial)) = (grouping.end(time), partial) {
@@ -213,13 +231,13 @@ impl<P: PartialFunctions> Combinable for Partial<P> {
 
     #[inline]
     fn merge(&mut self, later: Self) {
-        self.records += later.records;
+        (self.records, self.first) = (self.records + later.records, self.first.min(later.first));
         self.functions.merge(later.functions);
     }
 
     #[inline]
     fn write(&self, out: &mut Vec<u8>) {
-        write_head(2, P::STAGE, out);
+        write_head(if self.first.is_some() { 3 } else { 2 }, P::STAGE, out);
         i64::try_from(P::FUNCTIONS.len()).unwrap_or_default().encode(out);
         // Without a check of the capacity for each id, this compiles to the copy of a constant.
         let start = out.len();
@@ -228,20 +246,23 @@ impl<P: PartialFunctions> Combinable for Partial<P> {
             *bytes = ids[0].to_be_bytes();
         }
         self.records.encode(out);
+        self.first.iter().for_each(|first| first.encode(out));
         self.functions.encode(out);
     }
 }
 
-/// Decodes a partial aggregate of version 2; `None` unless the bytes are one with the functions of `P`, in any order.
+/// Decodes a partial aggregate of version 2 or 3; `None` unless the bytes are one with the functions of `P`, in any order.
 pub(crate) fn read<P: PartialFunctions>(bytes: &[u8]) -> Option<Partial<P>> {
-    let mut cursor = read_head(2, P::STAGE, bytes)?;
+    let has_first = bytes.get(MARK.len()) == Some(&3);
+    let mut cursor = read_head(if has_first { 3 } else { 2 }, P::STAGE, bytes)?;
     let count = usize::try_from(cursor.long().ok()?).ok().filter(|count| *count == P::FUNCTIONS.len())?;
     let (ids, body) = cursor.rest().split_at_checked(count * size_of::<u32>())?;
     let ids = ids.as_chunks().0.iter().copied().map(u32::from_be_bytes);
     let is_in_order = ids.clone().eq(P::FUNCTIONS.iter().map(|own| own[0]));
     let positions = if is_in_order { Vec::new() } else { positions(ids, P::FUNCTIONS)? };
     let mut cursor = Cursor::new(body);
-    let mut partial = Partial { records: cursor.long().ok()?, functions: P::default() };
+    let (records, first) = (cursor.long().ok()?, has_first.then(|| cursor.long()).transpose().ok()?);
+    let mut partial = Partial { records, first, functions: P::default() };
     for index in 0..count {
         partial.functions.decode_function(positions.get(index).copied().unwrap_or(index), &mut cursor).ok()?;
     }

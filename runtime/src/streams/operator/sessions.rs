@@ -82,14 +82,25 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
 
     /// The session of a record with this event time; none if the record is late. If it bridges several sessions,
     /// `merge` merges each later value into the earliest.
-    pub fn of(&mut self, key: &K::Borrowed, time: i64, mut merge: impl FnMut(&mut V, V)) -> IntoIter<Window> {
+    pub fn of(&mut self, key: &K::Borrowed, time: i64, merge: impl FnMut(&mut V, V)) -> IntoIter<Window> {
+        self.of_span(key, (time, time), merge)
+    }
+
+    /// As [`of`](Self::of), for records from the event time `start` to `time`, which are at most the gap apart. They are
+    /// late only if the last is.
+    pub fn of_span(
+        &mut self,
+        key: &K::Borrowed,
+        (start, time): (i64, i64),
+        mut merge: impl FnMut(&mut V, V),
+    ) -> IntoIter<Window> {
         self.merged.clear();
         self.store.pass(time);
         let (gap, open) = (self.gap.gap, self.open());
         let key = written::<K>(&mut self.key, key);
         // Sessions do not overlap, so of those that start before `from`, only the last can be within the gap. On disk, the others
         // must not be loaded.
-        let from = time.saturating_sub(gap);
+        let from = start.saturating_sub(gap);
         let earliest = if self.store.is_on_disk() {
             self.store.last(key, i64::MIN..=from).map_or(from, |(first, ..)| first)
         } else {
@@ -100,7 +111,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         self.near
             .extend(sessions.map(|(first, _, last)| (first, last)).take_while(|(_, last)| *last >= open.max(from)));
         let near = self.near.as_slice();
-        let first = near.last().map_or(time, |(first, _)| time.min(*first));
+        let first = near.last().map_or(start, |(first, _)| start.min(*first));
         let last = near.first().map_or(time, |(_, last)| time.max(*last));
         if last < open {
             return None.into_iter();

@@ -3,6 +3,8 @@
 use std::io;
 use std::sync::Arc;
 
+use topology_codec::pack::may_hold_packs;
+
 use super::misrouted::CommandRouter;
 use super::{StreamTask, StreamTaskState, missing_state};
 use crate::client::producer::AckTracker;
@@ -42,6 +44,9 @@ impl Lifecycle for StreamTask {
         task_context: &TaskContext,
     ) -> Result<(), ServiceError> {
         let (partition, sizes) = (partition_state.partition(), &mut task_state.sizes);
+        if let Some(producer) = &self.resources.engine.producer {
+            self.inputs.iter().for_each(|input| producer.format_gate().note_assigned(input.schemas().topic, partition));
+        }
         let (active, replica) = self.replicas.as_ref().map(|replicas| replicas.take(partition)).unzip();
         task_state.active = active;
         task_state.output.attach(task_context, partition);
@@ -215,6 +220,12 @@ impl Lifecycle for StreamTask {
 
     fn checkpoint(&self, task_state: &mut StreamTaskState, ends: &[ProcessedOffset], acks: &mut AckTracker) {
         task_state.checkpoint.write(&mut task_state.stores, ends, acks);
+        if task_state.stores.checkpoints.iter().flatten().any(|checkpoint| checkpoint.may_have_packs) {
+            for end in ends.iter().filter(|end| may_hold_packs(end.topic) && !end.partition_state.reads_packs()) {
+                let partition_state = Arc::clone(&end.partition_state);
+                acks.on_commit(Box::new(move || partition_state.set_reads_packs()));
+            }
+        }
         let Some(end) = ends.first().filter(|_| task_state.stores.has_disks()) else { return };
         // The positions cover only earlier batches, so a restore from these checkpoints reapplies the current batch.
         self.advance_positions(&mut task_state.positions, end.partition_state.partition());

@@ -29,6 +29,7 @@ mod files;
 mod flows;
 mod instance;
 mod logs;
+mod packs;
 mod pipelines;
 mod sales;
 mod scheduler;

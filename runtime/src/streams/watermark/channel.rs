@@ -160,7 +160,7 @@ impl Channel {
     /// Queues a Kafka record. `restored` tells which records of a pack are already processed. Returns its size.
     #[inline]
     pub(super) fn push(&mut self, raw: &RawRecord<'_>, kind: Kind, restored: &PartlyProcessed) -> usize {
-        // A corrupt pack is queued like a record, so that it stops the task in its turn.
+        // A pack without an intact record is queued like a record, so that it fails in its turn.
         let queued = if let Some(Ok(pack)) = ConsumedPack::read(raw) {
             let (first, before) = (restored.first_unprocessed(&pack), (self.received.time, self.received.watermark));
             for index in first..pack.records.count() {

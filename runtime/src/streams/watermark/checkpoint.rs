@@ -38,7 +38,7 @@ pub(crate) struct Checkpoint {
     pub(crate) is_interrupted: bool,
     /// Whether the processor has begun to use packs. An earlier release, whose `on_error` could skip a pack as one
     /// record, cannot restore such a checkpoint.
-    pub(super) may_have_packs: bool,
+    pub(crate) may_have_packs: bool,
     pub(super) sequence: i64,
     /// The progress of each input, by topic.
     pub(super) inputs: Vec<(String, InputProgress)>,

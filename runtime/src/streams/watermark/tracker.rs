@@ -21,7 +21,6 @@ use super::plan::{Plan, Upstream};
 use super::report::Report;
 use super::skew::SkewGuard;
 use super::{UNBOUNDED, UNKNOWN};
-use crate::client::producer::Producer;
 use crate::engine::output::Output;
 use crate::engine::queue::merged::{Bound, Kind};
 use crate::engine::watermark::{Stamp, TaskId};
@@ -108,7 +107,10 @@ impl Tracker {
             idle_floors: vec![UNKNOWN; plan.inputs.len()],
             current: None,
             sequence: 0,
-            may_have_packs: engine.producer.as_ref().is_some_and(Producer::writes_packs),
+            may_have_packs: engine
+                .producer
+                .as_ref()
+                .is_some_and(|producer| producer.format_gate().needs_new_checkpoints()),
             horizon: *horizon,
             metrics: Arc::clone(&engine.metrics),
             skew: None,

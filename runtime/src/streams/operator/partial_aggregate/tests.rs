@@ -137,6 +137,20 @@ async fn a_record_that_may_be_late_is_not_combined() {
 }
 
 #[tokio::test]
+async fn the_records_of_a_session_are_combined_within_its_grace_period() {
+    let mut batch = Batch::new();
+    for time in [13, 11, 14, 15, 12, 19] {
+        batch.0.note_progress(time);
+        batch.step(time, |output| combine("a", 1, Grouping::Session { gap: 10, grace: 4 }, output)).await;
+    }
+    let written = batch.close().await;
+    let span = |(last, value): &(i64, Vec<u8>)| read::<Functions<0>>(value).map(|it| (it.first, *last, it.records));
+    let spans: Vec<_> = written.iter().filter_map(span).collect();
+    assert_eq!(spans, [(Some(11), 14, 3), (Some(12), 12, 1), (Some(15), 19, 2)]);
+    assert!(written[0].1.starts_with(b"\xffsum\x03\0\0\0\x07\x04\0\0\0\x01\0\0\0\x02\x06\x16\x06"), "{written:?}");
+}
+
+#[tokio::test]
 async fn a_record_replaces_only_those_with_no_later_time() {
     let mut batch = Batch::new();
     for (number, time) in (0..).zip([5, 6, 6, 4]) {

@@ -9,6 +9,8 @@ pub(super) type TopicPartition = (&'static str, i32);
 
 #[derive(Debug, Default)]
 pub(super) struct Broker {
+    /// Changes each record before it is appended.
+    pub(super) damage: Option<fn(OwnedRecord) -> OwnedRecord>,
     logs: BTreeMap<TopicPartition, Log>,
     states: Vec<TxnState>,
     /// The transactions without markers, each with the partitions that it has written.
@@ -183,6 +185,7 @@ impl Broker {
         if let Some(written) = transaction.and_then(|number| self.unmarked.get_mut(&number)) {
             written.insert(tp);
         }
+        let record = self.damage.unwrap_or(std::convert::identity)(record);
         let record = Some(OwnedRecord { offset: self.end_of(tp), ..record });
         self.logs.entry(tp).or_default().push(Entry { record, transaction }, &self.states);
     }

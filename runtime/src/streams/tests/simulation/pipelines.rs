@@ -178,6 +178,22 @@ fn partial_aggregates_of_tumbling_windows_lose_only_the_late_records() {
     });
 }
 
+#[test]
+fn partial_aggregates_of_sessions_lose_only_the_late_records() {
+    let edit = |pipeline: &mut Pipeline| {
+        (pipeline.side, pipeline.chain, pipeline.grace) = (None, None, pipeline.grace.max(300));
+        pipeline.levels = vec![Vec::new(), vec![super::batch::Operator::Session(200)]];
+    };
+    with_seeds(FLOWS / 4, |seed| {
+        let limits = if seed % 2 == 0 { Limits::Respected } else { Limits::Exceeded };
+        let outcome = simulate(seed, limits, edit);
+        assert!(limits == Limits::Exceeded || !outcome.has_drops());
+        assert!(seed != FLOWS / 4 - 1 || engine::SPANS.get() > 0, "no records were combined");
+        outcome.assert_results();
+        outcome.assert_counters();
+    });
+}
+
 /// In these seeds, upstream tasks become idle only after the last marker, and no record follows that would advance the watermark.
 #[test]
 fn the_last_results_do_not_wait_for_a_repeated_marker() {

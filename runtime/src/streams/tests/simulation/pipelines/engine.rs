@@ -28,6 +28,8 @@ const CHANGELOGS: [[&str; 2]; 3] =
 thread_local! {
     static PIPELINE: RefCell<Arc<Pipeline>> = RefCell::default();
     pub(super) static IS_ON_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+    /// How many partial aggregates of a session had several event times.
+    pub(super) static SPANS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
 /// Sets the pipeline that [`first_processor`] and [`second_processor`] run.
@@ -264,7 +266,35 @@ impl<const L: usize> Level<L> {
             Subtotal::Of(partial) => &partial.functions.0,
         };
         assert_eq!(records.iter().map(|(time, _)| *time).max(), Some(output.time()));
+        if let Subtotal::Of(Partial { first: Some(first), .. }) = value {
+            return level.session(key, (*first, output.time()), records, output);
+        }
         records.iter().try_for_each(|(time, value)| output.at(*time, |output| Self::main(key, value, level, output)))
+    }
+
+    /// Gives the records of a partial aggregate to the first stage at once.
+    fn session(
+        &mut self,
+        key: &str,
+        (first, time): (i64, i64),
+        records: &[(i64, i64)],
+        output: &mut Output,
+    ) -> Result<(), HandlerError> {
+        let Stage::Session(store) = &mut self.1[0] else { unreachable!("only a session needs the first time") };
+        SPANS.set(SPANS.get() + usize::from(first < time));
+        let window = store.of_span(key, (first, time), |all, one| *all = all.wrapping_add(one)).next();
+        let has_closed = window.is_some_and(|window| store.has_closed(window, first));
+        if let Some(window) = window {
+            store
+                .update(key, window, time, |sum| records.iter().for_each(|(_, value)| *sum = sum.wrapping_add(*value)));
+        }
+        for (own, value) in records {
+            let partly_late = (has_closed && *own == first).then_some(DropReason::PartlyLate);
+            let dropped = if window.is_none() { Some(DropReason::Late) } else { partly_late };
+            self.conclude(0, &Event { time: *own, key: key.to_owned(), value: *value }, (Vec::new(), dropped), output)?;
+        }
+        let due = self.1[0].due(time)?;
+        self.emit(0, &due, output)
     }
 
     fn side(key: &str, value: &i64, level: &mut Self, output: &mut Output) -> Result<(), HandlerError> {
@@ -371,8 +401,10 @@ fn forward<const TO_SIDE: bool>(key: &str, value: &i64, output: &mut Output) -> 
         output.send(&CHAINED, key, value)
     } else {
         let key = rekeyed(&Event { time: 0, key: key.to_owned(), value: *value }).key;
-        let reader = PIPELINE.with_borrow(|pipeline| pipeline.has_watermarks.then(|| pipeline.levels[1][0]));
-        match reader.filter(|_| !TO_SIDE).and_then(grouping) {
+        let reader = PIPELINE.with_borrow(|pipeline| {
+            pipeline.has_watermarks.then(|| grouping(pipeline.levels[1][0], pipeline.grace(1)))
+        });
+        match reader.filter(|_| !TO_SIDE).flatten() {
             Some(grouping) => output.combine(&INPUTS[1], (&key, value), (0, grouping), |listed: &mut Listed, time| {
                 listed.0.push((time, *value));
             }),

@@ -24,7 +24,7 @@ pub(super) struct Pipeline {
     /// The maximum disorder of each source partition.
     pub(super) disorder: i64,
     /// The grace period of every stage of the first processor.
-    grace: i64,
+    pub(super) grace: i64,
     /// Whether the flow declares its watermarks. If not, it runs as it did in `d97618be`.
     pub(super) has_watermarks: bool,
 }

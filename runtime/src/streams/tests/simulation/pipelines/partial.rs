@@ -26,11 +26,12 @@ impl PartialFunctions for Listed {
     }
 }
 
-/// How a stateless task combines the records for an operator, if it does.
-pub(super) fn grouping(operator: Operator) -> Option<Grouping> {
+/// How a stateless task combines the records for an operator with this grace period, if it does.
+pub(super) fn grouping(operator: Operator, grace: i64) -> Option<Grouping> {
     match operator {
         Operator::Window { size, every } if size == every => Some(Grouping::Tumbling { size, offset: 0 }),
-        Operator::Session(_) => Some(Grouping::Record),
+        Operator::Session(gap) => Some(Grouping::Session { gap, grace }),
+        Operator::Sliding(_) => Some(Grouping::Record),
         _ => None,
     }
 }
