@@ -39,7 +39,7 @@ impl History {
     /// Adds a poll. Returns its total lag, unless some is unknown: in a chart, that would look like a drop.
     pub(crate) fn add(&mut self, at: u64, status: &GroupStatus, backlog: &GroupBacklog) -> Option<u64> {
         self.add_consumed(at, status, backlog);
-        let lag = backlog.comparable_lag(status).filter(|_| status.problem.is_none())?;
+        let lag = backlog.comparable_lag(status).and(backlog.lag(status)).filter(|_| status.problem.is_none())?.value;
         let mut total = Point { at, committed: 0, end: 0, lag };
         for (partition, backlog) in backlog.of(status).filter(|(partition, _)| partition.lag.is_some()) {
             total.committed =

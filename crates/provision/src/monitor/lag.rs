@@ -72,8 +72,8 @@ pub struct PartitionLag {
     pub committed: Option<i64>,
     /// The end offset; `None` if the leader does not respond.
     pub end: Option<i64>,
-    /// The records that a `read_committed` consumer can read from the committed offset on, or an upper bound on them:
-    /// see [`Backlog::accuracy`]. A partition can have lag even without a commit.
+    /// The records that a `read_committed` consumer can read from the committed offset on, or an approximation:
+    /// see [`Backlog::lag`]. A partition can have lag even without a commit.
     pub lag: Option<u64>,
 }
 

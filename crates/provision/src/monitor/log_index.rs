@@ -5,9 +5,11 @@
 //! has not been read counts as one record per offset, and its count is marked as an upper bound.
 //!
 //! * `spans`: the counted ranges of a partition; `batches`: counts the batches of a response.
+//! * `packs`: estimates the single records in a repartition topic.
 //! * `partition`: decides what to read next; `fetch`: sends the requests within the budget.
 
 mod spans;
+mod packs;
 mod batches;
 pub(super) mod partition;
 mod fetch;
@@ -148,10 +150,7 @@ impl LogIndex {
     /// Ends a poll, and returns the record counts of all topics.
     pub(crate) fn finish(&mut self, now: Instant) -> BTreeMap<Arc<str>, TopicRecords> {
         let records = |(name, topic): (&Arc<str>, &mut Box<TopicIndex>)| {
-            let mut partitions: Box<[_]> = topic.partitions.iter().map(|index| index.records(now)).collect();
-            for partition in partitions.iter_mut().flatten().filter(|_| codec::pack::may_hold_packs(name)) {
-                partition.records = partition.records.of_packs();
-            }
+            let partitions: Box<[_]> = topic.partitions.iter().map(|index| index.records(now)).collect();
             topic.partitions.iter_mut().for_each(|index| index.finish(&mut topic.appended));
             let end: Option<i64> = topic.partitions.iter().map(|index| index.end).sum();
             let appended = end.map(|end| Appended { end, ..topic.appended });
@@ -197,7 +196,7 @@ impl LogIndex {
         let topic = self.topics.get_mut(name).expect("it was inserted");
         let count = count.max(metadata.as_ref().map_or(topic.partitions.len(), |metadata| metadata.partition_count()));
         topic.partitions.reserve_exact(count.saturating_sub(topic.partitions.len()));
-        topic.partitions.resize_with(count, PartitionIndex::default);
+        topic.partitions.resize_with(count, || PartitionIndex::of_topic(name));
         for info in
             metadata.iter().flat_map(|metadata| metadata.partitions_iter()).filter(|info| info.leader_epoch >= 0)
         {

@@ -77,8 +77,10 @@ pub struct Backlog {
     pub(crate) may_have_lost_a_marker: bool,
     /// Whether the group has no committed offset, and may or may not start at the log start offset.
     pub(crate) has_unknown_start: bool,
-    /// Whether a Kafka record can be a pack of several records, as in a repartition topic.
-    pub(crate) may_have_packs: bool,
+    /// The lag with each pack as one record, if the log was read.
+    pub(crate) kafka_records: Option<u64>,
+    /// The accuracy of the lag in single records, if the log was read.
+    pub(crate) unpacked_accuracy: Accuracy,
 }
 
 /// The member of a group that a partition is assigned to.
@@ -232,16 +234,11 @@ impl GroupBacklog {
 impl Backlog {
     /// The lag of the partition, with its accuracy.
     pub fn lag(&self, partition: &PartitionLag) -> Option<Quantity> {
-        self.kafka_records(partition).map(|lag| self.records(lag))
+        partition.lag.map(|value| Quantity { value, accuracy: self.accuracy.and(self.unpacked_accuracy) })
     }
 
     fn kafka_records(&self, partition: &PartitionLag) -> Option<Quantity> {
-        partition.lag.map(|value| Quantity { value, accuracy: self.accuracy })
-    }
-
-    /// How many records a number of this partition's Kafka records carry.
-    pub(crate) fn records(&self, kafka_records: Quantity) -> Quantity {
-        if self.may_have_packs { kafka_records.of_packs() } else { kafka_records }
+        self.kafka_records.or(partition.lag).map(|value| Quantity { value, accuracy: self.accuracy })
     }
 
     /// Whether the group consumes this partition. It does not if it would start at the end, and has no member there.

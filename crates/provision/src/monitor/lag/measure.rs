@@ -143,7 +143,6 @@ fn cursors<'a>(
             (backlog.problem, backlog.lost) = (Some(ReadProblem::Unavailable), Quantity::UNKNOWN);
             return None;
         };
-        backlog.may_have_packs = codec::pack::may_hold_packs(&partition.topic);
         backlog.has_unknown_start = partition.committed.is_none() && !starts_at_earliest;
         let position = Position { group: hasher.finish(), offset, previous: None, is_lost: false };
         (offset <= end).then_some(Cursor { group, partition, backlog, position })
@@ -168,17 +167,19 @@ impl Cursor<'_> {
             index.count(unread.clone(), now)
         };
         let lag = if backlog.has_unknown_start { Quantity::at_most(lag.value) } else { lag };
-        (partition.lag, backlog.accuracy) = (Some(lag.value), lag.accuracy);
+        let records = index.single_records(lag);
+        (partition.lag, backlog.accuracy) = (Some(records.value), lag.accuracy);
+        (backlog.kafka_records, backlog.unpacked_accuracy) = (Some(lag.value), records.accuracy);
         backlog.next = index.next_record(unread.clone());
         backlog.problem = index.problem().filter(|_| !lag.is_exact());
         if position.is_lost {
             backlog.lost = index.count(position.offset..unread.start, now);
             backlog.may_have_lost_a_marker =
                 backlog.lost == Quantity::at_most(1) && (index.has_transactions || backlog.next.is_none());
-            backlog.lost = backlog.records(backlog.lost);
+            backlog.lost = index.single_records(backlog.lost);
         }
         if let Some(previous) = position.previous.filter(|previous| partition.committed > Some(*previous)) {
-            backlog.consumed = backlog.records(index.estimate(previous..position.offset));
+            backlog.consumed = index.single_records(index.estimate(previous..position.offset));
         }
     }
 }

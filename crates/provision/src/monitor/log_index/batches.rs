@@ -1,7 +1,7 @@
 //! Counts the records of a Fetch response as a `read_committed` consumer would receive them.
 //!
-//! Batch headers give the counts. A batch is decompressed only if an offset that is asked about lies inside it, or if
-//! compaction may have removed its first record.
+//! Batch headers give the counts. A batch is decompressed only if an offset that is asked about lies inside it, if
+//! compaction may have removed its first record, or if it can have packs.
 
 use std::ops::Range;
 use std::time::Instant;
@@ -9,6 +9,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use krafka::__private::protocol::{RecordBatch, RecordBatchHeader, TimestampType};
 
+use super::packs::PackSample;
 use super::spans::{Span, distance};
 use crate::monitor::lag::backlog::{NextRecord, ReadProblem};
 use crate::monitor::log::Fetched;
@@ -28,17 +29,20 @@ pub(super) struct Scan {
     /// Contiguous spans from the requested offset on; empty if there was no whole batch.
     pub(super) spans: Vec<Span>,
     pub(super) has_transactions: bool,
+    /// The sample that the batches are added to, if they can have packs.
+    pub(super) packs: Option<PackSample>,
 }
 
 impl Scan {
     /// Counts the records in `range`, with a new span at each of the sorted `splits`.
-    pub(super) fn of(
+    pub(super) fn read(
+        self,
         mut fetched: Fetched,
         range: Range<i64>,
         splits: &[i64],
         now: Instant,
     ) -> Result<Self, ReadProblem> {
-        let (mut scan, mut offset) = (Self::default(), range.start);
+        let (mut scan, mut offset) = (self, range.start);
         while offset < range.end {
             let Some(raw) = fetched.next_batch().map_err(|_| ReadProblem::Format)? else { break };
             let RawBatch::Current { header, bytes, is_aborted } = raw else { return Err(ReadProblem::Format) };
@@ -46,6 +50,9 @@ impl Scan {
             let (size, is_skipped) = (bytes.len(), is_aborted || header.attributes.is_control_batch);
             let end = range.end.min(header.last_offset().saturating_add(1));
             let mut batch = Batch { header, bytes, decoded: Decoded::NotYet };
+            if let Some(packs) = scan.packs.as_mut().filter(|_| !is_skipped) {
+                packs.add(batch.decode().as_ref());
+            }
             while offset < end {
                 let split = splits.partition_point(|split| *split < offset);
                 let is_split = splits.get(split) == Some(&offset);
@@ -116,12 +123,15 @@ impl Batch {
         };
     }
 
+    fn decode(&self) -> Option<RecordBatch> {
+        let is_small = self.header.records_count <= MAX_DECODED_RECORDS;
+        is_small.then(|| RecordBatch::decode_with_limit(&mut self.bytes.clone(), MAX_DECODED_BYTES).ok())?
+    }
+
     /// The offset and the timestamp of each record; `None` if the batch is too large or corrupt.
     fn records(&mut self) -> Option<&[NextRecord]> {
         if matches!(self.decoded, Decoded::NotYet) {
-            let is_small = self.header.records_count <= MAX_DECODED_RECORDS;
-            let batch = is_small.then(|| RecordBatch::decode_with_limit(&mut self.bytes.clone(), MAX_DECODED_BYTES));
-            self.decoded = batch.and_then(Result::ok).map_or(Decoded::Failed, |batch| {
+            self.decoded = self.decode().map_or(Decoded::Failed, |batch| {
                 let records = batch.records.iter();
                 Decoded::Records(
                     records.map(|one| record(&self.header, one.offset_delta, one.timestamp_delta)).collect(),

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::batches::Scan;
+use super::packs::PackSample;
 use super::spans::{First, SPAN_BYTES, Spans, distance};
 use crate::monitor::lag::backlog::{Appended, NextRecord, PartitionRecords, ReadProblem};
 use crate::monitor::lag::quantity::{Accuracy, Quantity};
@@ -88,6 +89,8 @@ pub(crate) struct PartitionIndex {
     appended_to: Option<i64>,
     /// The offsets and the records of recent reads, from which other ranges are estimated.
     sample: (u64, u64),
+    /// `None` unless the topic can have packs.
+    packs: Option<Box<PackSample>>,
     pub(super) bytes_per_offset: u64,
     /// Smaller reads have returned nothing, because the batches are larger.
     pub(super) min_read_bytes: u64,
@@ -96,6 +99,15 @@ pub(crate) struct PartitionIndex {
 }
 
 impl PartitionIndex {
+    pub(super) fn of_topic(topic: &str) -> Self {
+        Self { packs: codec::pack::may_hold_packs(topic).then(Box::default), ..Self::default() }
+    }
+
+    /// How many single records a number of this partition's Kafka records carry.
+    pub(crate) fn single_records(&self, kafka_records: Quantity) -> Quantity {
+        self.packs.as_ref().map_or(kafka_records, |packs| packs.single_records(kafka_records))
+    }
+
     /// Sets the end offset. A lower one means that the log was truncated or recreated.
     pub(super) fn set_end(&mut self, end: Option<i64>) {
         self.end = end;
@@ -150,7 +162,7 @@ impl PartitionIndex {
     pub(super) fn records(&self, now: Instant) -> Option<PartitionRecords> {
         let (start, end) = self.start.zip(self.end)?;
         let records = self.spans.count(self.unread(start), self.fresh_since(now, TOTAL_TTL)).bound();
-        Some(PartitionRecords { start, end, records })
+        Some(PartitionRecords { start, end, records: self.single_records(records) })
     }
 
     /// The next read for this purpose; `None` if nothing is missing, or if it is too large to count.
@@ -183,12 +195,14 @@ impl PartitionIndex {
         splits.extend(self.spans.boundaries().chain(self.positions.iter().filter_map(|position| position.previous)));
         splits.sort_unstable();
         splits.dedup();
-        let scan = Scan::of(fetched, offset..self.readable_end(), &splits, now)?;
+        let scan = Scan { packs: self.packs.as_ref().map(|packs| packs.aged()), ..Scan::default() };
+        let scan = scan.read(fetched, offset..self.readable_end(), &splits, now)?;
         let Some(last) = scan.spans.last() else { return Ok(false) };
         let (offsets, records) = (distance(offset, last.end), scan.spans.iter().map(|span| span.records).sum::<u64>());
         self.sample = (self.sample.0 - self.sample.0 / 4 + offsets, self.sample.1 - self.sample.1 / 4 + records);
         self.bytes_per_offset = scan.spans.iter().map(|span| span.bytes).sum::<u64>() / offsets;
         self.spans.insert(&scan.spans);
+        self.packs = scan.packs.map(Box::new);
         self.has_transactions |= scan.has_transactions;
         (self.read_at, self.failure) = (Some(now), None);
         Ok(true)

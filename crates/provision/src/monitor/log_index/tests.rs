@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use bytes::{BufMut as _, BytesMut};
-use krafka::__private::protocol::{Compression, Record, RecordBatch};
+use krafka::__private::protocol::{Compression, Record, RecordBatch, RecordHeader};
 
 use super::partition::{PartitionIndex, Position, Purpose};
 use crate::monitor::lag::backlog::{Appended, NextRecord};
@@ -108,6 +108,28 @@ fn read(index: &mut PartitionIndex, model: &mut Model, budget: usize, now: Insta
         }
     }
     reads
+}
+
+#[test]
+fn the_records_in_packs_are_estimated_from_the_batches_that_are_read() {
+    let mut writer = codec::pack::PackWriter::default();
+    let record = codec::pack::PackedRecord { key: None, value: None, timestamp: 1, stamp: None };
+    (0..100).for_each(|_| writer.push(record, std::iter::empty()));
+    let (mut model, mut index, now) = (Model::default(), PartitionIndex::of_topic("a-repartition"), Instant::now());
+    assert_eq!(index.single_records(Quantity::at_most(0)), Quantity::exact(0));
+    let mut lag = |model: &mut Model| {
+        index.set_end(Some(model.end));
+        index.positions = vec![Position { group: 0, offset: 0, previous: None, is_lost: false }];
+        read(&mut index, model, 100, now);
+        index.single_records(index.count(0..model.end, now)).to_string()
+    };
+    model.append(2, None);
+    assert_eq!(lag(&mut model), "2");
+    model.append(4, None);
+    for record in &mut model.batches[1].records {
+        record.headers.push(RecordHeader::new(codec::pack::HEADER, writer.header()));
+    }
+    assert_eq!(lag(&mut model), "about 402");
 }
 
 #[test]
