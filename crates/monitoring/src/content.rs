@@ -78,6 +78,7 @@ impl<'a> Content<'a> {
             "json" => "JSON",
             "uuid" => "UUID",
             "uuid_text" => "UUID text",
+            "partial_aggregate" => "partial aggregate",
             name => name,
         })
     }

@@ -52,6 +52,7 @@ pub(crate) enum Format {
     Uuid,
     /// A UUID as 36 characters, as Kafka's `UUIDSerializer` writes it.
     UuidText,
+    PartialAggregate,
     Binary,
 }
 
@@ -95,6 +96,7 @@ impl Format {
             Self::Integer(_) => "int64",
             Self::Uuid => "uuid",
             Self::UuidText => "uuid_text",
+            Self::PartialAggregate => "partial_aggregate",
             Self::Binary => "binary",
         }
     }

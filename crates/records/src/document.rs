@@ -24,6 +24,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Map, Value, json};
 
 use crate::decode::{Content, Decoder, Part, RecordTypes, Schemas};
+use crate::deserializer::Format;
 use crate::headers::Header;
 use crate::plain::{self, Payload};
 use crate::read::Record;
@@ -144,7 +145,7 @@ pub fn original_bytes(record: &Value, name: &str) -> Option<Vec<u8>> {
         Value::String(_) => [Payload::Unknown, Payload::Bytes]
             .into_iter()
             .any(|payload| plain::read(payload, &bytes).is_ok_and(|value| value == *shown)),
-        _ => false,
+        _ => record[format!("{name}_format")] == Format::PartialAggregate.name(),
     };
     is_unedited.then_some(bytes)
 }

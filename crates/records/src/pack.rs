@@ -6,7 +6,8 @@ use crate::headers::Header;
 use crate::read::Record;
 
 impl Record {
-    /// The records of a pack, which all have its offset. `None` for any other record, and for a pack that is corrupt.
+    /// The records of a pack, which all have its offset. The damaged rest of a pack is one more record, without a key.
+    /// `None` for any other record, and for a pack without an intact record.
     pub fn unpack(&self) -> Option<Vec<Self>> {
         let pack = Pack::read(self.pack_header()?, self.value.as_deref()?).ok()?;
         let owned = |bytes: Option<&[u8]>| bytes.map(<[u8]>::to_vec);

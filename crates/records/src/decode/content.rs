@@ -1,6 +1,7 @@
 //! A key, a value or a header whose format is known: as a view for filters, and as JSON for display.
 
-use serde_json::Value;
+use codec::partial_aggregate::PartialSummary;
+use serde_json::{Map, Value, json};
 
 use super::{Part, Reading, Schema};
 use crate::avro::{self, Encoded};
@@ -9,7 +10,7 @@ use crate::deserializer::Format;
 use crate::frame::Frame;
 use crate::plain::{self, Payload};
 use crate::validation::ValidationError;
-use crate::{detect, json_text, precision};
+use crate::{detect, json_text, precision, timestamp};
 
 /// Bytes with their format and their schema.
 #[derive(Clone, Copy)]
@@ -50,6 +51,7 @@ impl<'a> Content<'a> {
             _ if self.reading.is_detected => plain::read(Payload::Unknown, bytes),
             (.., Format::Integer(_)) => Ok(detect::integer(bytes).map_or(Value::Null, Value::from)),
             (.., Format::Uuid) => Ok(detect::uuid(bytes).map_or(Value::Null, Value::from)),
+            (.., Format::PartialAggregate) => Ok(summary(PartialSummary::read(bytes).unwrap_or_default())),
             (.., Format::Binary) => plain::read(Payload::Bytes, bytes),
             _ => plain::read(Payload::String, bytes),
         };
@@ -86,4 +88,16 @@ impl<'a> Content<'a> {
     fn lost(self) -> Option<&'a ValidationError> {
         self.reading.error.as_ref().filter(|_| self.reading.format != Format::Text)
     }
+}
+
+/// A partial aggregate as JSON. Its accumulators are omitted, because only the processor knows their types.
+fn summary(PartialSummary { version, functions, records, first }: PartialSummary) -> Value {
+    let fields = [
+        ("records", records.map(Value::from)),
+        ("first_timestamp", first.map(|first| timestamp::text(first).into())),
+        ("functions", functions.map(Value::from)),
+        ("version", Some(version.into())),
+    ];
+    let fields: Map<_, _> = fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
+    json!({ "partial_aggregate": fields })
 }

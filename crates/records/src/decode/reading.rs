@@ -3,6 +3,8 @@
 //! A chosen deserializer comes first, then the manifest, then detection. Detection must tell the wire format from
 //! other bytes that start with zero, because it reports a record in the wire format that does not match its schema.
 
+use codec::partial_aggregate::{PartialSummary, is_partial_aggregate};
+
 use super::{Decoder, FORBIDDEN_NULL, RecordTypes, Schema, Schemas};
 use crate::avro::{self, Encoded};
 use crate::deserializer::{Deserializer, Format};
@@ -72,6 +74,12 @@ impl<S: Schemas> Decoder<S> {
 
     pub(crate) fn value_reading(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Reading, S::Error> {
         let Some(bytes) = &record.value else { return Ok(Reading::null(types.requires_value)) };
+        if self.deserializers.value == Deserializer::Auto
+            && is_partial_aggregate(types.topic, Some(bytes))
+            && PartialSummary::read(bytes).is_some()
+        {
+            return Ok(Reading::of(Format::PartialAggregate));
+        }
         self.reading(self.deserializers.value, types.value, Slot::Value(Some(types.topic)), bytes)
     }
 

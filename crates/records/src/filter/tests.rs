@@ -307,3 +307,14 @@ fn eight_bytes_are_unreadable_while_the_schemas_of_their_subject_are_unknown() {
     let small = Record { key: Some(7_i64.to_be_bytes().into()), ..record(b"text") };
     assert_eq!(describe(&small, types, &mut decoder).unwrap().document["key_decoded"], "7");
 }
+
+#[test]
+fn a_partial_aggregate_is_summarized_only_in_a_repartition_topic() {
+    let value = b"\xffsum\x03\0\0\0\x07\x02\0\0\0\x01\x06\x16\x06";
+    let show = |topic| describe(&record(value), RecordTypes { topic, ..TYPES }, &mut Decoder::new(Registry)).unwrap();
+    let document = show("a-repartition").document;
+    let summary = serde_json::json!({ "records": 3, "first_timestamp": crate::timestamp::text(11), "functions": 1, "version": 3 });
+    assert_eq!(document["value"]["partial_aggregate"], summary);
+    assert_eq!(crate::document::original_bytes(&document, "value"), Some(value.to_vec()));
+    assert_eq!(show("a").document["value_format"], "binary");
+}
