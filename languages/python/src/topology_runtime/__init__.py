@@ -1,0 +1,63 @@
+"""The run-time code of Python services, on `confluent-kafka`.
+
+In reading order:
+
+* `errors`, `values`, `message`: what handlers raise, and the types that they receive.
+* `schema`, `avro`, `json_schema`, `protobuf`: the encoding of values.
+* `variables`, `http`, `tokens`, `registry`, `logs`, `config`: the `TOPOLOGY_*` variables, logins and client properties.
+* `topic`: the binding of a topic, which also works with a bare client.
+* `service`, `metrics`, `status`, `process`: the process around a service.
+* `cluster`, `sender`, `producer`: writing records, and the services that only do that.
+* `partition`, `failure`, `output`, `processor`, `workers`, `progress`, `group`, `consumer`: consumers.
+* `testing`: services without a cluster.
+"""
+
+from .config import Config
+from .errors import ConfigError, DecodeError, EncodeError, RegistryError, Reject, SendError, ServiceError
+from .message import Context, Headers, Message
+from .producer import Delivery
+from .testing import DeadLetter, Harness, Outcome, Written
+from .topic import Binding, Topic
+from .values import (
+    ABSENT,
+    Absent,
+    Duration,
+    Float32,
+    Int32,
+    JsonValue,
+    LocalTimestampNanos,
+    Secret,
+    TimeMillis,
+    TimestampNanos,
+)
+
+__all__ = [
+    "ABSENT",
+    "Absent",
+    "Binding",
+    "Config",
+    "ConfigError",
+    "Context",
+    "DeadLetter",
+    "DecodeError",
+    "Delivery",
+    "Duration",
+    "EncodeError",
+    "Float32",
+    "Harness",
+    "Headers",
+    "Int32",
+    "JsonValue",
+    "LocalTimestampNanos",
+    "Message",
+    "Outcome",
+    "RegistryError",
+    "Reject",
+    "Secret",
+    "SendError",
+    "ServiceError",
+    "TimeMillis",
+    "TimestampNanos",
+    "Topic",
+    "Written",
+]

@@ -1,0 +1,158 @@
+"""Creates the Kafka clients of a service, and waits for what they need: a token, schemas and topics."""
+
+import json
+import logging
+import time
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, TypeVar
+
+from confluent_kafka import KafkaError, KafkaException, TopicCollection
+from confluent_kafka.admin import AdminClient
+
+from .errors import RegistryError, ServiceError
+from .logs import KafkaLogger, log
+from .process import Process, backoff
+from .registry import NotFoundError
+from .topic import REGISTRATION_TIMEOUT, Binding
+
+C = TypeVar("C")
+
+REQUEST_TIMEOUT = 5.0
+
+_NO_BROKER = "no broker can be reached"
+_kafka = logging.getLogger("kafka")
+
+
+class Cluster:
+    """The connection of one service. Its methods raise `Halted` if the service stops while they wait."""
+
+    def __init__(self, process: Process) -> None:
+        self._process, self._status = process, process.status
+        self._login_failure: str | None = None
+        self._connected_at = time.monotonic()
+        self._admin: AdminClient | None = None
+
+    def client(self, create: Callable[[dict[str, Any]], C], properties: dict[str, Any], on_statistics: Any = None) -> C:
+        """Creates a client that reports its errors and its connections to `/ready`."""
+        config = self._process.config
+        self._await_token()
+
+        def statistics(text: str) -> None:
+            parsed = json.loads(text)
+            self._note_brokers(parsed)
+            if on_statistics is not None:
+                on_statistics(parsed)
+
+        own = {"statistics.interval.ms": 2000, "stats_cb": statistics, "error_cb": self.note_error}
+        client_id = f"{self._process.service.name}-{config.instance}"
+        try:
+            return create({"client.id": client_id, "logger": KafkaLogger()} | properties | own)
+        except KafkaException as error:
+            reason = reason_of(error)
+            for value in config.overrides.values():
+                reason = reason.replace(f'"{value}"', '"***"')
+            help_ = "check TOPOLOGY_KAFKA_* and the variables of the login"
+            raise ServiceError(f"cannot create the Kafka client: {reason}\n  help: {help_}") from None
+
+    def look_up(self, bindings: Iterable[Binding[Any, Any]], *, is_required: bool) -> None:
+        """Looks up the ids of schemas. Those that are only read need not be registered."""
+        codecs = (codec for binding in bindings for codec in (binding.keys, binding.values))
+        for codec, subject, schema in [(side, *it) for side in codecs for it in side.schemas]:
+            since = time.monotonic()
+            for pause in backoff():
+                try:
+                    codec.look_up(subject, schema)
+                    break
+                except NotFoundError as error:
+                    if not is_required:
+                        log.warning("the service's reader schema is not registered under subject `%s`", subject)
+                        break
+                    if time.monotonic() - since > REGISTRATION_TIMEOUT:
+                        raise ServiceError(str(error)) from None
+                    self._status.waits("schemas", f"the schema of subject `{subject}` is not registered yet")
+                except RegistryError as error:
+                    if error.is_permanent:
+                        raise ServiceError(f"cannot look up the schema of subject `{subject}`: {error}") from None
+                    self._status.waits("schemas", f"waiting for the schema registry: {error}")
+                self._process.pause(pause)
+        self._status.met("schemas")
+
+    def await_topics(self, topics: Sequence[str]) -> dict[str, Any]:
+        """Waits until all topics exist, and returns their descriptions."""
+        self._status.waits("topics", "fetching topic metadata from the cluster", is_expected=True)
+        pauses = backoff()
+        while True:
+            found = self.describe(topics)
+            problem = next((it for it in found.values() if isinstance(it, str)), None)
+            if problem is None:
+                self._status.met("topics")
+                return found
+            self._status.waits("topics", problem)
+            self._process.pause(next(pauses))
+
+    def describe(self, topics: Sequence[str]) -> dict[str, Any]:
+        """The `TopicDescription` of each topic, or else why it cannot be used, as a string."""
+        if self._admin is None:
+            self._admin = self.client(AdminClient, self._process.config.client())
+        futures = self._admin.describe_topics(TopicCollection([*{*topics}]), request_timeout=REQUEST_TIMEOUT)
+        found: dict[str, Any] = {}
+        for topic, future in sorted(futures.items()):
+            error = future.exception()
+            self._admin.poll(0)
+            code = error.args[0].code() if isinstance(error, KafkaException) else None
+            if error is None:
+                found[topic] = future.result()
+            elif code == KafkaError.UNKNOWN_TOPIC_OR_PART:
+                found[topic] = f"topic `{topic}` does not exist on the cluster; `topology apply` creates it"
+            elif code is not None and code < 0:
+                # A failed login makes the request time out; its reason arrives as an error of the client.
+                found[topic] = f"no broker responded: {self._login_failure or reason_of(error)}"
+            else:
+                found[topic] = f"topic `{topic}` cannot be used: {reason_of(error)}"
+        return found
+
+    def close_admin(self) -> None:
+        """Releases the client of `describe`, whose events would otherwise pile up."""
+        self._admin = None
+
+    def note_error(self, error: KafkaError) -> None:
+        reason, code = error.str(), error.code()
+        if error.fatal() or code == KafkaError._FATAL:
+            self._process.fail(ServiceError(f"the Kafka client reported a fatal error: {reason}"))
+        elif code in (KafkaError._AUTHENTICATION, KafkaError._SSL) or " alert " in reason:
+            # Every client repeats this every second: `ssl://host:9093/1: CAUSE (after 3ms in state UP)`.
+            cause = (reason.partition(": ")[2] if "://" in reason.partition(": ")[0] else reason).split(" (after ")[0]
+            if cause != self._login_failure:
+                _kafka.warning("%s", reason)
+            self._login_failure, self._status.last_error = cause, reason
+        elif code in (KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN, KafkaError._RESOLVE):
+            _kafka.debug("%s", reason)
+        elif reason != self._status.last_error:
+            _kafka.warning("%s", reason)
+            self._status.last_error = reason
+
+    def _note_brokers(self, statistics: dict[str, Any]) -> None:
+        """A client connects only to the brokers that it needs, so an outage requires that no client is connected."""
+        if any(broker["state"] == "UP" for broker in statistics["brokers"].values()):
+            self._connected_at, self._login_failure = time.monotonic(), None
+            self._status.met("brokers")
+        elif time.monotonic() - self._connected_at > 5:
+            self._status.waits("brokers", _NO_BROKER)
+
+    def _await_token(self) -> None:
+        """`confluent_kafka` cannot create a client without its first token."""
+        source = self._process.config.tokens
+        pauses = backoff()
+        while source is not None:
+            try:
+                source.current()
+                break
+            except OSError as error:
+                self._status.waits("token", str(error))
+            self._process.pause(next(pauses))
+        self._status.met("token")
+
+
+def reason_of(error: BaseException) -> str:
+    cause = error.args[0] if error.args else None
+    return cause.str() if isinstance(cause, KafkaError) else str(error)

@@ -1,0 +1,319 @@
+"""The member of the consumer group: polls, answers rebalances and stores offsets.
+
+It has its own thread, which runs no user code, so a slow handler does not cost the membership. librdkafka commits the
+stored offsets every second, before a revocation completes, and when the consumer closes.
+"""
+
+import time
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from typing import Any
+
+import confluent_kafka
+from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, TopicPartition
+
+from .cluster import REQUEST_TIMEOUT, Cluster, reason_of
+from .errors import Halted, ServiceError
+from .logs import log
+from .message import Record, offset_of
+from .partition import MAX_RECORDS, Chunk, Partition
+from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process, backoff
+from .progress import Progress
+from .service import ConsumerService
+from .workers import Worker
+
+_POLL_TIMEOUT = 0.05
+_MAX_BUFFERED_BYTES = 4 << 20
+_FULL_TIMEOUT = 0.5
+"""How long full buffers may keep the consumer from polling. Pausing a partition discards its prefetched records."""
+_GROUP_HAS_MEMBERS = (KafkaError.UNKNOWN_MEMBER_ID, KafkaError.ILLEGAL_GENERATION, KafkaError.REBALANCE_IN_PROGRESS)
+
+
+class Member:
+    def __init__(self, process: Process, service: ConsumerService, cluster: Cluster, worker: Worker) -> None:
+        self._process, self._service, self._cluster, self._worker = process, service, cluster, worker
+        self._progress = Progress(process)
+        self._topics = [*worker.processor.routes, *worker.processor.delays]
+        self._recreated: list[str] = []
+        self._full_since: float | None = None
+        self._statistics: dict[str, Any] | None = None
+        own = {"enable.auto.commit": True, "enable.auto.offset.store": False, "on_commit": self._on_commit}
+        properties = {"auto.commit.interval.ms": 1000} | process.config.consumer(service.group) | own
+        self._consumer = cluster.client(confluent_kafka.Consumer, properties, self._on_statistics)
+
+    def join(self, described: dict[str, Any]) -> None:
+        """Starts the threads. `described` has the description of each topic."""
+        if self._service.start == "latest":
+            self._await(lambda: self._commit_ends(described), "commit the group's initial offsets")
+        self._process.status.waits("group", "joining the consumer group", is_expected=True)
+        self._consumer.subscribe(self._topics, self._on_assign, self._on_revoke, self._on_lost)
+        self._process.spawn("topics", lambda: self._watch_topics(described))
+        self._process.spawn("consumer", self._run)
+
+    def _run(self) -> None:
+        try:
+            try:
+                self._poll_until_stopped()
+            except BaseException as error:
+                self._process.fail(error)
+            self._settle(self._worker.partitions.values(), self._process.stopping_since)
+            self._worker.partitions = {}
+            self._consumer.close()
+        except BaseException as error:
+            self._process.fail(error)
+        finally:
+            self._process.is_closed.set()
+
+    def _poll_until_stopped(self) -> None:
+        worker, has_backlog = self._worker, False
+        while not self._process.stopping.is_set():
+            worker.has_taken.clear()
+            if self._is_full():
+                worker.has_taken.wait(_POLL_TIMEOUT)
+            else:
+                # `consume` waits until it has all records that were asked for.
+                if not has_backlog and (first := self._consumer.poll(_POLL_TIMEOUT)) is not None:
+                    self._distribute([first])
+                records = self._consumer.consume(MAX_RECORDS, 0)
+                self._distribute(records)
+                has_backlog = len(records) == MAX_RECORDS
+                if any(partition.chunks for partition in worker.partitions.values()):
+                    worker.wake()
+            self._store(worker.partitions.values())
+            while self._recreated:
+                self._rewind(self._recreated.pop())
+            self._progress.check(worker.partitions.values())
+            if self._statistics is not None:
+                self._progress.measure_lag(worker.partitions.values(), self._statistics, self._end_of)
+                self._statistics = None
+
+    def _is_full(self) -> bool:
+        """Whether to wait for the worker. Pauses the partitions that stay full, and resumes those that are empty."""
+        partitions = self._worker.partitions.values()
+        self._set_paused([it for it in partitions if it.is_paused and not it.chunks], is_paused=False)
+        chunks = [chunk for partition in partitions if not partition.is_paused for chunk in partition.chunks.copy()]
+        if sum(len(it.records) for it in chunks) < MAX_RECORDS and sum(it.size for it in chunks) < _MAX_BUFFERED_BYTES:
+            self._full_since = None
+            return False
+        self._full_since = self._full_since or time.monotonic()
+        if time.monotonic() - self._full_since < _FULL_TIMEOUT:
+            return True
+        self._set_paused([it for it in partitions if it.chunks and not it.is_paused], is_paused=True)
+        self._full_since = None
+        return False
+
+    def _set_paused(self, partitions: list[Partition], *, is_paused: bool) -> None:
+        if partitions:
+            change = self._consumer.pause if is_paused else self._consumer.resume
+            change([TopicPartition(it.topic, it.number) for it in partitions])
+            for partition in partitions:
+                partition.is_paused = is_paused
+
+    def _distribute(self, records: list[Record]) -> None:
+        runs: dict[tuple[str | None, int | None], list[Record]] = {}
+        topic, number, run = None, None, []
+        for record in records:
+            if record.error() is not None:
+                self._cluster.note_error(record.error())  # type: ignore[arg-type]
+            elif record.partition() == number and record.topic() == topic:
+                run.append(record)
+            else:
+                topic, number = record.topic(), record.partition()
+                run = runs.setdefault((topic, number), [])
+                run.append(record)
+        for key, run in runs.items():
+            partition = self._worker.partitions.get(key)
+            if partition is not None and self._check_gaps(partition, run):
+                partition.chunks.append(Chunk(run, sum(map(len, run)), time.monotonic()))
+
+    def _check_gaps(self, partition: Partition, records: list[Record]) -> bool:
+        """Reports offsets that were deleted before they were read, and returns whether to continue.
+
+        Compaction and transactions also leave offsets without records, so a jump is a gap only if it begins before the
+        start of the log.
+        """
+        expected = offset_of(records[0]) if partition.expected is None else partition.expected
+        partition.expected = offset_of(records[-1]) + 1
+        if partition.expected - expected == len(records):
+            return True
+        topic, number = partition.topic, partition.number
+        log_start = self._consumer.get_watermark_offsets(TopicPartition(topic, number), cached=True)[0]
+        for offset in map(offset_of, records):
+            if expected >= log_start:
+                break
+            # A jump of one offset is a transaction marker between records that were deleted after their fetch.
+            if offset > expected and not expected + 1 == offset < log_start:
+                end = min(offset, log_start)
+                self._process.metrics.topics[topic].lost += end - expected
+                what = f"offsets {expected} to {end - 1} of {topic}[{number}] were deleted before they were read"
+                self._process.status.last_error = what = f"{what}, by retention or by a request"
+                if self._process.config.stops_on_gap:
+                    reset = f"topology offsets reset {self._service.name} --topic {topic} --partition {number}"
+                    help_ = f"TOPOLOGY_ON_GAP is `stop`. To continue without these records, run `{reset} --to earliest`"
+                    self._process.fail(ServiceError(f"{what}\n  help: {help_}"))
+                    return False
+                log.warning("%s. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop to stop instead", what)
+            expected = offset + 1
+        return True
+
+    def _store(self, partitions: Iterable[Partition]) -> None:
+        if self._worker.processor.sender is not None:
+            self._worker.processor.sender.serve_if_neglected()
+        offsets = [TopicPartition(it.topic, it.number, it.position or 0) for it in partitions if it.advance()]
+        try:
+            if offsets:
+                self._consumer.store_offsets(offsets=offsets)
+        except KafkaException as error:
+            log.debug("cannot store offsets, so their records will be processed again: %s", reason_of(error))
+
+    def _settle(self, partitions: Iterable[Partition], since: float) -> None:
+        """Halts partitions, waits for their running handlers and their output, and stores their offsets."""
+        process, sender, partitions = self._process, self._worker.processor.sender, list(partitions)
+        self._halt(partitions)
+        while time.monotonic() < since + WORK_TIMEOUT and not process.has_returned.is_set():
+            if not any(partition.is_in_handler() for partition in partitions):
+                break
+            time.sleep(0.002)
+            self._store(partitions)
+        if sender is not None:
+            while any(partition.is_unacknowledged() for partition in partitions) and len(sender):
+                if time.monotonic() > min(since, process.stopping_since) + FLUSH_TIMEOUT:
+                    break
+                sender.serve(0.01)
+            if process.stopping.is_set():
+                sender.flush_for_shutdown()
+        self._store(partitions)
+
+    def _halt(self, partitions: Iterable[Partition]) -> None:
+        for partition in partitions:
+            partition.is_halted = True
+        self._worker.wake()
+
+    def _on_assign(self, _: object, assigned: list[TopicPartition]) -> None:
+        committed: list[TopicPartition] = []
+        with suppress(Halted):
+            committed = self._await(lambda: self._committed(assigned), "fetch the group's offsets") if assigned else []
+        self._worker.partitions = self._worker.partitions | {
+            (it.topic, it.partition): Partition(it.topic, it.partition, it.offset if it.offset >= 0 else None)
+            for it in committed
+        }
+        self._process.status.met("group")
+        self._note_rebalance("assigned", assigned)
+
+    def _on_revoke(self, _: object, revoked: list[TopicPartition]) -> None:
+        self._settle(self._remove(revoked), time.monotonic())
+        self._note_rebalance("revoked", revoked)
+
+    def _on_lost(self, _: object, lost: list[TopicPartition]) -> None:
+        """Other members may own these partitions already, so nothing more is committed."""
+        self._halt(self._remove(lost))
+        self._process.status.waits("group", "the partitions were lost; joining the consumer group again")
+        self._note_rebalance("lost", lost)
+
+    def _remove(self, listed: list[TopicPartition]) -> list[Partition]:
+        kept = self._worker.partitions.copy()
+        removed = [kept.pop(key) for it in listed if (key := (it.topic, it.partition)) in kept]
+        self._worker.partitions = kept
+        # librdkafka would keep a partition paused for its next assignment.
+        self._set_paused([partition for partition in removed if partition.is_paused], is_paused=False)
+        return removed
+
+    def _note_rebalance(self, what: str, partitions: list[TopicPartition]) -> None:
+        self._process.metrics.rebalances += 1
+        if partitions:
+            log.info("%s: %s", what, ", ".join(f"{it.topic}[{it.partition}]" for it in partitions))
+
+    def _on_commit(self, error: KafkaError | None, partitions: list[TopicPartition]) -> None:
+        error = error or next((partition.error for partition in partitions if partition.error), None)
+        if error is not None and error.code() != KafkaError._NO_OFFSET:
+            self._process.metrics.commits_failed += 1
+            self._process.status.last_error = f"cannot commit offsets: {error.str()}"
+            log.warning("%s", self._process.status.last_error)
+
+    def _on_statistics(self, statistics: dict[str, Any]) -> None:
+        self._statistics = statistics
+
+    def _end_of(self, partition: Partition) -> int | None:
+        with suppress(KafkaException):
+            return self._consumer.get_watermark_offsets(TopicPartition(partition.topic, partition.number), 0.2)[1]
+        return None
+
+    def _await(self, request: Callable[[], Any], what: str) -> Any:
+        for pause in backoff():
+            try:
+                result = request()
+            except KafkaException as error:
+                self._process.status.waits("offsets", f"waiting to {what}: {reason_of(error)}")
+                self._process.pause(pause)
+            else:
+                self._process.status.met("offsets")
+                return result
+        return None
+
+    def _committed(self, partitions: Sequence[TopicPartition]) -> list[TopicPartition]:
+        found = self._consumer.committed([TopicPartition(it.topic, it.partition) for it in partitions], REQUEST_TIMEOUT)
+        _raise_errors(found)
+        return found
+
+    def _commit_ends(self, described: dict[str, Any]) -> None:
+        """Commits the end of each topic that the group has never read.
+
+        With `auto.offset.reset=latest`, a member would skip records if it restarted before its first commit.
+        """
+        topics = self._worker.processor.routes
+        committed = self._committed([TopicPartition(it, part.id) for it in topics for part in described[it].partitions])
+        known = {partition.topic for partition in committed if partition.offset >= 0}
+        new = [partition for partition in committed if partition.topic not in known]
+        if not new:
+            return
+        ends = [
+            TopicPartition(it.topic, it.partition, self._consumer.get_watermark_offsets(it, REQUEST_TIMEOUT)[1])
+            for it in new
+        ]
+        try:
+            _raise_errors(self._consumer.commit(offsets=ends, asynchronous=False))
+        except KafkaException as error:
+            # The first member of the group has committed the offsets.
+            if error.args[0].code() in _GROUP_HAS_MEMBERS:
+                return
+            raise
+        log.warning(
+            "no committed offset in %s: starting at the end (`start: latest`) and skipping earlier records. If the "
+            "group has run before, its offsets have expired (`offsets.retention.minutes`)",
+            ", ".join(sorted({partition.topic for partition in new})),
+        )
+
+    def _watch_topics(self, described: dict[str, Any]) -> None:
+        """Detects topics that are deleted or recreated. A broker with stale metadata may report an old id again."""
+        ids = {topic: {str(described[topic].topic_id)} for topic in self._topics}
+        while not self._process.stopping.wait(1):
+            for topic, found in self._cluster.describe(self._topics).items():
+                if isinstance(found, str):
+                    if "does not exist" in found:
+                        self._process.status.waits(f"topic {topic}", found)
+                    continue
+                self._process.status.met(f"topic {topic}")
+                if str(found.topic_id) not in ids[topic]:
+                    ids[topic].add(str(found.topic_id))
+                    self._recreated.append(topic)
+
+    def _rewind(self, topic: str) -> None:
+        """The client would continue at its old offsets, and so skip the first records of the new topic."""
+        log.warning("topic `%s` was deleted and recreated; reading it from its beginning", topic)
+        old = [TopicPartition(topic, it.number, 0) for it in self._worker.partitions.values() if it.topic == topic]
+        self._halt(self._remove(old))
+        self._worker.partitions = self._worker.partitions | {
+            (topic, it.partition): Partition(topic, it.partition) for it in old
+        }
+        for partition in old:
+            self._consumer.seek(TopicPartition(topic, partition.partition, OFFSET_BEGINNING))
+        if old:
+            with suppress(KafkaException):
+                self._consumer.store_offsets(offsets=old)
+                self._consumer.commit(offsets=old, asynchronous=True)
+
+
+def _raise_errors(partitions: list[TopicPartition]) -> None:
+    for partition in partitions:
+        if partition.error is not None:
+            raise KafkaException(partition.error)

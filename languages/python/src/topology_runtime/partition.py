@@ -1,0 +1,117 @@
+"""The state of an assigned partition, which the thread that polls shares with the one that runs handlers.
+
+The first appends to `chunks` and removes from `segments`; the second does the opposite. That needs no lock.
+"""
+
+import time
+from collections import deque
+from typing import NamedTuple
+
+from confluent_kafka import KafkaError
+
+from .errors import ServiceError
+from .message import HeaderList, Record, offset_of
+from .process import Process
+from .sender import Outgoing, Sender
+
+MAX_RECORDS = 2000
+"""The most records that are polled, or taken for processing, at once."""
+
+
+class Chunk(NamedTuple):
+    records: list[Record]
+    size: int
+    arrived: float
+
+
+class Segment:
+    """Consecutive records of a partition that are being processed, and the acknowledgements of their output."""
+
+    __slots__ = ("_process", "_produced", "_sender", "acked", "current", "end", "sent", "since")
+
+    def __init__(self, process: Process, sender: Sender | None, first: Record) -> None:
+        self._process, self._sender, self._produced = process, sender, process.metrics.produced
+        self.current = first
+        """The handlers of all earlier records of the segment have returned."""
+        self.end: int | None = None
+        """The offset after the segment, once all its handlers have returned."""
+        self.since: float | None = None
+        """When the running handler was called, by `time.monotonic`."""
+        self.sent = self.acked = 0
+
+    def close(self, last: Record) -> None:
+        self.end = offset_of(last) + 1
+        self.since = None
+
+    def send(self, record: Outgoing, timestamp: int, inherited: HeaderList | None) -> None:
+        assert self._sender is not None
+        # It counts first, because another thread may serve the report before `send` returns.
+        self.sent += 1
+        try:
+            self._sender.send(record, self.report, timestamp, inherited)
+        except Exception:
+            self.sent -= 1
+            raise
+
+    def report(self, error: KafkaError | None, record: Record) -> None:
+        if error is None:
+            self._produced[record.topic()] += 1
+            self.acked += 1
+        elif self._sender is not None:
+            failure = self._sender.failure(record.topic(), error)
+            remedy = "fix the cause and restart: its input was not committed and will be redelivered"
+            self._process.fail(ServiceError(f"an output was not written: {failure}\n  help: {remedy}"))
+
+
+class Partition:
+    def __init__(self, topic: str, number: int, committed: int | None = None) -> None:
+        self.topic, self.number = topic, number
+        self.chunks: deque[Chunk] = deque()
+        self.segments: deque[Segment] = deque()
+        self.position = committed
+        """All earlier records are processed and their output is acknowledged."""
+        self.expected = committed
+        """The offset after the last record that was polled."""
+        self.arrived = time.monotonic()
+        """When the records that were taken last were polled."""
+        self.record_time: int | None = None
+        """The timestamp of the first record that was taken last."""
+        self.is_busy = False
+        """Whether records were taken that are not in a segment yet."""
+        self.is_halted = False
+        self.is_paused = False
+        self.stall: str | None = None
+        """Why it makes no progress."""
+
+    def take(self) -> list[Record]:
+        """Removes the next records, if there are any."""
+        records: list[Record] = []
+        while self.chunks and len(records) < MAX_RECORDS and not self.is_halted:
+            self.is_busy = True
+            chunk = self.chunks.popleft()
+            records += chunk.records
+            self.arrived = chunk.arrived
+        self.is_busy = bool(records)
+        return records
+
+    def advance(self) -> bool:
+        """Moves `position` over all complete records, and returns whether it has changed."""
+        before = self.position
+        while self.segments:
+            segment = self.segments[0]
+            # These are read before the counters, which then include the output of all records before them.
+            end, current = segment.end, segment.current
+            if segment.acked != segment.sent:
+                break
+            if end is None:
+                self.position = offset_of(current)
+                break
+            self.position = end
+            self.segments.popleft()
+        return self.position != before
+
+    def is_in_handler(self) -> bool:
+        return any(segment.since is not None for segment in self.segments.copy())
+
+    def is_unacknowledged(self) -> bool:
+        return any(segment.acked != segment.sent for segment in self.segments.copy())

@@ -1,0 +1,75 @@
+"""Observes the assigned partitions for `/ready` and `/metrics`: stuck handlers, stalls and lag."""
+
+import time
+from collections.abc import Callable, Collection
+from typing import Any
+
+from .logs import log
+from .message import offset_of
+from .partition import Partition
+from .process import Process
+from .status import Stuck
+
+_INTERVAL = 0.25
+_ACK_TIMEOUT = 15.0
+
+
+class Progress:
+    def __init__(self, process: Process) -> None:
+        self._process = process
+        self._checked_at = 0.0
+        self._unacknowledged: dict[Partition, tuple[object, float]] = {}
+        """For each partition that waits for an acknowledgement: its progress, and since when that is unchanged."""
+
+    def check(self, partitions: Collection[Partition]) -> None:
+        now, status = time.monotonic(), self._process.status
+        if now - self._checked_at < _INTERVAL:
+            return
+        self._checked_at = now
+        stalls = {partition.stall for partition in partitions if partition.stall} | self._unwritten(partitions, now)
+        stuck = [
+            Stuck(partition.topic, partition.number, offset_of(segment.current), int(now - since))
+            for partition in partitions
+            for segment in partition.segments.copy()
+            if (since := segment.since) is not None and now - since > self._process.config.stuck_after
+        ]
+        for reason in stalls.difference(status.stalls):
+            log.warning("%s", reason)
+        for record in stuck:
+            if all(record[:3] != known[:3] for known in status.stuck):
+                log.warning("%s; to time out its handler, set the consumer's `deadline`", record)
+        status.stalls, status.stuck = sorted(stalls), stuck
+
+    def _unwritten(self, partitions: Collection[Partition], now: float) -> set[str]:
+        waiting = {}
+        for partition in partitions:
+            if partition.segments and (head := partition.segments[0]).acked != head.sent:
+                known = self._unacknowledged.get(partition)
+                waiting[partition] = known if known and known[0] == (head, head.acked) else ((head, head.acked), now)
+        self._unacknowledged = waiting
+        return {
+            f"the brokers have not acknowledged the output of {it.topic}[{it.number}] for {_ACK_TIMEOUT:.0f} s"
+            for it, (_, since) in waiting.items()
+            if now - since > _ACK_TIMEOUT
+        }
+
+    def measure_lag(
+        self, partitions: Collection[Partition], statistics: dict[str, Any], end_of: Callable[[Partition], int | None]
+    ) -> None:
+        """`statistics` are librdkafka's. They have no new end for a paused partition, so `end_of` requests that."""
+        lags, is_reachable = {}, True
+        for partition in partitions:
+            found = statistics["topics"].get(partition.topic, {}).get("partitions", {}).get(str(partition.number))
+            if found is None or found["ls_offset"] < 0:
+                continue
+            end = found["ls_offset"]
+            if partition.is_paused and is_reachable:
+                is_reachable = (requested := end_of(partition)) is not None
+                end = requested or end
+            is_idle = not (partition.chunks or partition.is_busy or partition.segments or found["fetchq_cnt"])
+            # The last offsets may be transaction markers, which no handler sees.
+            position = max(partition.position or 0, found["lo_offset"], found["next_offset"] if is_idle else 0)
+            records = max(end - position, 0)
+            age = time.time() - partition.record_time / 1000 if records and partition.record_time else 0
+            lags[partition.topic, partition.number] = (records, max(age, 0))
+        self._process.metrics.lag = lags

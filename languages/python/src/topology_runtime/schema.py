@@ -1,0 +1,124 @@
+"""A schema as the registry stores it, and the interface of the three formats."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar, TypeAlias
+
+FRAME_LENGTH = 5
+"""The length of the zero byte and the schema id that precede a key or value."""
+
+Convert: TypeAlias = Callable[[Any], Any]
+
+
+@dataclass(frozen=True)
+class Reference:
+    """A schema that another schema refers to."""
+
+    name: str
+    text: str
+    refers_to: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class Contract:
+    """A schema in the form in which `topology apply` registers it."""
+
+    name: str
+    """The full name of the Avro record or Protobuf message, or the title of the JSON Schema."""
+    text: str
+    refers_to: Sequence[str] = ()
+    references: Sequence[Reference] = ()
+    """The transitive references, each after those that it refers to."""
+
+
+@dataclass(frozen=True)
+class WriterSchema:
+    """The schema that the id of a record names."""
+
+    kind: str
+    text: str
+    references: Sequence[str] = ()
+
+
+class Schema(ABC):
+    """A schema of the manifest, with its Python type."""
+
+    kind: ClassVar[str]
+    """The registry's `schemaType`."""
+    contract: Contract
+    python_type: type | None
+    """The class of all its values, if there is one."""
+
+    @abstractmethod
+    def encoder(self, frame: bytes) -> Callable[[Any], bytes]:
+        """A function that writes a value after `frame`."""
+
+    @abstractmethod
+    def decoder(self, writer: WriterSchema, alternatives: Sequence["Schema"]) -> Callable[[bytes], Any]:
+        """A function that reads framed payloads of `writer`. `alternatives` are all schemas that the topic allows.
+
+        Raises `DecodeError` if none of these payloads can be read.
+        """
+
+    def as_writer(self) -> WriterSchema:
+        """This schema, for the records that have its own id."""
+        return WriterSchema(self.kind, self.contract.text)
+
+    def may_read(self, writer: WriterSchema) -> bool:
+        """Whether a record of `writer` is meant to have this schema, and not another one of its topic."""
+        return True
+
+
+def mistyped(expected: str, value: object) -> TypeError:
+    """The error for a value of the wrong type. It omits the value, which may be personal data."""
+    return TypeError(f"expected {expected}, found {'None' if value is None else type(value).__name__}")
+
+
+def located(error: Exception, name: str) -> Exception:
+    """Prefixes an error with the name of the field in which it occurred."""
+    if isinstance(error, RecursionError):
+        return error
+    text = str(error)
+    return ValueError(f"at `{name}.{text[4:]}" if text.startswith("at `") else f"at `{name}`: {text}")
+
+
+def integer(low: int, high: int) -> Callable[[Any], int]:
+    """A function that accepts the integers from `low` to `high`."""
+
+    def check(value: Any) -> int:
+        if type(value) is not int:
+            if isinstance(value, bool) or not hasattr(value, "__index__"):
+                raise mistyped("an int", value)
+            value = int(value.__index__())
+        if low <= value <= high:
+            return value  # type: ignore[no-any-return]
+        raise ValueError(f"{value} is not in the range from {low} to {high}")
+
+    return check
+
+
+int32 = integer(-(2**31), 2**31 - 1)
+int64 = integer(-(2**63), 2**63 - 1)
+
+
+def double(value: Any) -> float:
+    """Accepts a float, or an integer that a float holds exactly."""
+    if isinstance(value, float):
+        return value
+    if isinstance(value, bool) or not isinstance(value, int):
+        raise mistyped("a float", value)
+    if float(value) != value:
+        raise ValueError(f"a float cannot hold {value} exactly")
+    return float(value)
+
+
+def instance_of(*types: type) -> Convert:
+    """A function that accepts the instances of these types."""
+
+    def check(value: Any) -> Any:
+        if isinstance(value, types):
+            return value
+        raise mistyped("None" if types[0] is type(None) else types[0].__name__, value)
+
+    return check

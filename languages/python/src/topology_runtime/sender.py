@@ -1,0 +1,130 @@
+"""Hands encoded records to a Kafka producer, and serves its delivery reports."""
+
+import threading
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Protocol, TypeAlias
+
+from confluent_kafka import KafkaError, KafkaException
+
+from .errors import RefusedError, SendError, ServiceError
+from .message import HeaderList, Headers, Record, header_list
+from .process import FLUSH_TIMEOUT, Process
+from .topic import Binding
+
+Report: TypeAlias = Callable[[KafkaError | None, Record], None]
+Outgoing: TypeAlias = tuple[str, bytes | None, bytes | None, int, int | None, HeaderList | None]
+"""A topic on the cluster, key, value, partition (-1 for that of the key), timestamp and headers."""
+
+_BATCH_OVERHEAD = 128
+_HEADER_OVERHEAD = 10
+_REFUSALS = (KafkaError.MSG_SIZE_TOO_LARGE, KafkaError.INVALID_RECORD, KafkaError.INVALID_TIMESTAMP)
+
+
+class Client(Protocol):
+    """The part of `confluent_kafka.Producer` that services use."""
+
+    @property
+    def produce(self) -> Callable[..., None]: ...
+
+    def poll(self, timeout: float) -> int: ...
+
+    def __len__(self) -> int: ...
+
+
+class Target:
+    """A topic that the service writes."""
+
+    def __init__(self, binding: Binding[Any, Any]) -> None:
+        self._name, self._key, self._value = binding.name, binding.keys.encode, binding.values.encode
+        self._limit = binding.topic.max_message_bytes - _BATCH_OVERHEAD
+
+    def prepare(
+        self, key: Any, value: Any, headers: Headers | None, timestamp: int | None, partition: int | None
+    ) -> Outgoing:
+        key, value = self._key(key), self._value(value)
+        size, pairs = len(key or b"") + len(value or b""), None
+        if headers is not None:
+            pairs = header_list(headers)
+            size += _size_of(pairs)
+        if size > self._limit:
+            raise _too_large(self._name, size)
+        if timestamp is not None and (type(timestamp) is not int or not 0 < timestamp < 2**63):
+            raise ValueError(f"expected a timestamp in Unix milliseconds after 1970, found {timestamp!r}")
+        if partition is not None and (type(partition) is not int or not 0 <= partition < 2**31):
+            raise ValueError(f"expected the number of a partition, found {partition!r}")
+        return self._name, key, value, -1 if partition is None else partition, timestamp, pairs
+
+
+class Sender:
+    """The producer of a service. `limits` has the `max.message.bytes` of each topic."""
+
+    def __init__(self, process: Process, client: Client, limits: Mapping[str, int]) -> None:
+        self._process, self._client, self._limits = process, client, limits
+        self._produce = client.produce
+        self._lock = threading.Lock()
+        self._served_at = 0.0
+        process.metrics.produced.update(dict.fromkeys(limits, 0))
+
+    def send(self, record: Outgoing, report: Report, timestamp: int = 0, inherited: HeaderList | None = None) -> None:
+        """Queues a record, and waits while the queue is full. Its own timestamp takes precedence."""
+        topic, key, value, partition, own_timestamp, headers = record
+        if inherited:
+            headers = inherited + headers if headers else inherited
+        while True:
+            try:
+                return self._produce(topic, value, key, partition, report, None, own_timestamp or timestamp, headers)
+            except BufferError:
+                if time.monotonic() > self._process.stopping_since + FLUSH_TIMEOUT:
+                    raise SendError(f"the service stopped before topic `{topic}` accepted the record") from None
+                self.serve(0.05)
+            except KafkaException as error:
+                raise self.failure(topic, error.args[0]) from None
+
+    def check_size(self, record: Outgoing) -> None:
+        topic, key, value, _, _, headers = record
+        size = len(key or b"") + len(value or b"") + _size_of(headers or ())
+        if size > self._limits[topic] - _BATCH_OVERHEAD:
+            raise _too_large(topic, size)
+
+    def failure(self, topic: str | None, error: KafkaError) -> SendError:
+        """Counts a record that was not written, and describes why."""
+        self._process.metrics.unproduced[topic] += 1
+        if error.code() in _REFUSALS:
+            return RefusedError(f"topic `{topic}` did not accept the record: {error.str()}")
+        if error.code() == KafkaError._MSG_TIMED_OUT:
+            return SendError(f"topic `{topic}` did not acknowledge the record in time: {error.str()}")
+        return SendError(f"cannot write to topic `{topic}`: {error.str()}")
+
+    def serve(self, timeout: float = 0.0) -> None:
+        """Calls the reports that have arrived. Only one thread does so at a time."""
+        if self._lock.acquire(timeout=timeout):
+            try:
+                self._client.poll(timeout)
+            finally:
+                self._served_at = time.monotonic()
+                self._lock.release()
+
+    def serve_if_neglected(self) -> None:
+        """For threads beside the one that sends: each report takes the GIL, which a busy thread yields only slowly."""
+        if time.monotonic() - self._served_at > 0.1:
+            self.serve()
+
+    def flush_for_shutdown(self) -> None:
+        """Waits for all acknowledgements, and fails the service if they do not arrive in time."""
+        while len(self._client) and time.monotonic() < self._process.stopping_since + FLUSH_TIMEOUT:
+            self.serve(0.05)
+        self.serve()
+        if pending := len(self._client):
+            self._process.fail(ServiceError(f"{pending} records were not acknowledged in time and may be lost"))
+
+    def __len__(self) -> int:
+        return len(self._client)
+
+
+def _size_of(headers: Sequence[tuple[str, bytes | None]]) -> int:
+    return sum(len(name.encode()) + len(value or b"") + _HEADER_OVERHEAD for name, value in headers)
+
+
+def _too_large(topic: str, size: int) -> RefusedError:
+    return RefusedError(f"topic `{topic}` did not accept the record: {size} bytes exceed its `max.message.bytes`")

@@ -1,0 +1,64 @@
+"""What the manifest says about a service. Generated modules define these values as constants."""
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from .config import Config
+from .errors import ConfigError
+from .topic import Topic
+from .variables import Setting, Variables
+
+
+@dataclass(frozen=True, kw_only=True)
+class Service:
+    """A producer, or what a consumer has in common with it."""
+
+    topology: str
+    name: str
+    writes: Sequence[Topic[Any, Any]] = ()
+    settings: Sequence[Setting] = ()
+
+    def read_settings(self) -> list[Any]:
+        """The value of each setting. Exits if there are problems, and reports those of all other variables too."""
+        variables = Variables(os.environ)
+        values = [variables.setting(setting) for setting in self.settings]
+        if variables.problems:
+            try:
+                self.read_config()
+            except ConfigError as error:
+                variables.problems += [it for it in error.problems if it not in variables.problems]
+            raise SystemExit(f"error: {ConfigError(variables.problems)}")
+        return values
+
+    def read_config(self) -> Config:
+        """The variables of a process that runs only this service."""
+        variables = Variables(os.environ)
+        variables.refuse_other_settings(self.settings)
+        try:
+            config = Config.from_env()
+        except ConfigError as error:
+            raise ConfigError(variables.problems + error.problems) from None
+        if variables.problems:
+            raise ConfigError(variables.problems)
+        return config
+
+
+@dataclass(frozen=True, kw_only=True)
+class ConsumerService(Service):
+    """A consumer. All times are in seconds."""
+
+    group: str
+    reads: Sequence[Topic[Any, Any]]
+    start: Literal["earliest", "latest"] = "earliest"
+    retries: int = 5
+    backoff: tuple[float, float] = (0.2, 30.0)
+    then: Literal["stop", "skip", "dead_letter"] = "stop"
+    retry_topics: Sequence[tuple[str, float]] = ()
+    """By ascending delay. One without a delay has the dead letters that were replayed."""
+    dead_letters: str | None = None
+    batch: int | None = None
+    deadline: float | None = None
+    concurrency: int | None = None
+    """If it is set, the handlers are coroutine functions."""

@@ -1,0 +1,245 @@
+"""A topic of the manifest, and its binding to a cluster: its name there, and the encoding of its keys and values.
+
+Keys and values with a schema have Confluent's wire format. The others match Kafka's built-in serializers.
+"""
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Generic, Literal, TypeAlias, TypeVar
+
+from .config import MAX_MESSAGE_BYTES, Config
+from .errors import DecodeError, EncodeError, RegistryError
+from .registry import NotFoundError, Registry
+from .schema import FRAME_LENGTH, Schema, WriterSchema, instance_of, int32, int64, mistyped
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long"] | list[tuple[str, Schema]]
+"""A built-in encoding, or the allowed schemas with their subjects."""
+
+REGISTRATION_TIMEOUT = 5.0
+"""How long a schema may be missing, because the followers of a registry learn of it later than its leader."""
+_UNREGISTERED_TTL = 10.0
+_MAX_UNREGISTERED = 1000
+
+
+@dataclass(frozen=True, eq=False)
+class Topic(Generic[K, V]):
+    """A topic with keys of type `K` and values of type `V`."""
+
+    name: str
+    """Its name in the manifest."""
+    key: Format
+    value: Format
+    tombstones: bool = False
+    """Whether a value may be `None`, which deletes its key."""
+    max_message_bytes: int = MAX_MESSAGE_BYTES
+
+    def bind(self, config: Config) -> "Binding[K, V]":
+        """The name and the encodings of this topic in an environment. Keep the result: it caches schemas."""
+        return Binding(self, config.topic_prefix(self.name), config.registry)
+
+    def __repr__(self) -> str:
+        return f"Topic({self.name!r})"
+
+
+class Binding(Generic[K, V]):
+    """Encodes and decodes the records of a topic for any Kafka client. It is thread-safe.
+
+    The first use of a schema blocks for a request to the registry, and raises `RegistryError` if that fails. Try again
+    then: only `DecodeError` and `EncodeError` say that the record is at fault.
+    """
+
+    def __init__(self, topic: Topic[K, V], prefix: str, registry: Registry) -> None:
+        self.topic = topic
+        self.name = prefix + topic.name
+        """The name of the topic on the cluster."""
+        self.keys = Codec("key", topic.key, prefix, registry, is_nullable=False)
+        self.values = Codec("value", topic.value, prefix, registry, is_nullable=topic.tombstones)
+
+    def encode_key(self, key: K) -> bytes | None:
+        """The bytes of a key."""
+        return self.keys.encode(key)
+
+    def encode_value(self, value: V) -> bytes | None:
+        """The bytes of a value; `None` for a tombstone."""
+        return self.values.encode(value)
+
+    def decode_key(self, payload: bytes | None) -> K:
+        """Reads a key that was written with any compatible version of its schema."""
+        return self.keys.decode_blocking(payload)  # type: ignore[no-any-return]
+
+    def decode_value(self, payload: bytes | None) -> V:
+        """Reads a value that was written with any compatible version of its schema."""
+        return self.values.decode_blocking(payload)  # type: ignore[no-any-return]
+
+
+class UnknownSchema(Exception):
+    """Not yet a failure: the writer's schema must be fetched first."""
+
+    def __init__(self, codec: "Codec", schema_id: int) -> None:
+        super().__init__(f"schema id {schema_id} is not known yet")
+        self.codec, self.schema_id = codec, schema_id
+
+
+class Codec:
+    """The encoding of a topic's keys or values. `decode` never blocks: it raises `UnknownSchema` instead."""
+
+    def __init__(self, side: str, format_: Format, prefix: str, registry: Registry, *, is_nullable: bool) -> None:
+        self._side, self._prefix, self._registry = side, prefix, registry
+        self._is_nullable = is_nullable or format_ == "nothing"
+        self.schemas = [] if isinstance(format_, str) else [(prefix + subject, it) for subject, it in format_]
+        self._encoders: dict[Schema, Callable[[Any], bytes]] = {}
+        self._by_type: dict[type, Callable[[Any], bytes | None]] = {}
+        self._by_frame: dict[bytes, Callable[[bytes], Any]] = {}
+        self._unregistered: dict[int, float] = {}
+        self._write: Callable[[Any], bytes | None] = self._write_framed
+        self.decode: Callable[[bytes | None], Any] = self._decode_framed
+        if isinstance(format_, str):
+            self._write, self._read = _BUILT_IN[format_]
+            self.decode = self._decode_plain
+
+    def encode(self, value: Any) -> bytes | None:
+        if value is None and self._is_nullable:
+            return None
+        try:
+            return self._by_type.get(type(value), self._write)(value)
+        except RegistryError:
+            raise
+        except Exception as error:
+            raise EncodeError(f"the {self._side} cannot be encoded: {error}") from None
+
+    def decode_blocking(self, payload: bytes | None) -> Any:
+        try:
+            return self.decode(payload)
+        except UnknownSchema as unknown:
+            schema_id, since = unknown.schema_id, time.monotonic()
+        while not self.fetch(schema_id, since):
+            time.sleep(0.25)
+        return self.decode(payload)
+
+    def look_up(self, subject: str, schema: Schema) -> None:
+        """Requests the id of one of `schemas`."""
+        try:
+            frame = _frame(self._registry.look_up(subject, schema, self._prefix))
+        except NotFoundError:
+            problem = f"schema `{schema.contract.name}` is not registered under subject `{subject}`"
+            raise NotFoundError(f"{problem}\n  help: run `topology apply`", is_permanent=True) from None
+        self._by_frame[frame] = schema.decoder(schema.as_writer(), [it for _, it in self.schemas])
+        self._encoders[schema] = schema.encoder(frame)
+        if schema.python_type is not None:
+            self._by_type[schema.python_type] = self._encoders[schema]
+
+    def fetch(self, schema_id: int, arrived: float) -> bool:
+        """Requests a writer's schema. Returns false if the registry may not know it yet."""
+        try:
+            writer = self._registry.writer_schema(schema_id)
+        except NotFoundError:
+            if time.monotonic() - arrived < REGISTRATION_TIMEOUT:
+                return False
+            # Arbitrary bytes can look like any id.
+            if len(self._unregistered) >= _MAX_UNREGISTERED:
+                self._unregistered.clear()
+            self._unregistered[schema_id] = time.monotonic() + _UNREGISTERED_TTL
+            return True
+        self._by_frame[_frame(schema_id)] = self._decoder(schema_id, writer)
+        return True
+
+    def _decoder(self, schema_id: int, writer: WriterSchema) -> Callable[[bytes], Any]:
+        schemas = [schema for _, schema in self.schemas]
+        try:
+            for schema in schemas:
+                if schema.kind == writer.kind and (len(schemas) == 1 or schema.may_read(writer)):
+                    return schema.decoder(writer, schemas)
+            reason = f"it is another {writer.kind} schema"
+        except Exception as error:
+            reason = str(error)
+
+        def refuse(_: bytes) -> Any:
+            names = " or ".join(f"`{schema.contract.name or subject}`" for subject, schema in self.schemas)
+            raise DecodeError(f"schema id {schema_id} cannot be read as {names}: {reason}")
+
+        return refuse
+
+    def _write_framed(self, value: Any) -> bytes:
+        """Writes the first value of a class, or one whose class does not identify its schema."""
+        candidates = [it for it in self.schemas if it[1].python_type and isinstance(value, it[1].python_type)]
+        candidates = candidates or [it for it in self.schemas if len(self.schemas) == 1 or not it[1].python_type]
+        if len(candidates) > 1:
+            candidates = [it for it in candidates if _accepts(it[1], value)]
+        if len(candidates) != 1:
+            raise mistyped(f"exactly one of {', '.join(it.contract.name for _, it in self.schemas)}", value)
+        subject, schema = candidates[0]
+        if schema not in self._encoders:
+            self.look_up(subject, schema)
+        return self._encoders[schema](value)
+
+    def _decode_plain(self, payload: bytes | None) -> Any:
+        if payload is None:
+            return self._null()
+        try:
+            return self._read(payload)
+        except ValueError as error:
+            raise self._poison(str(error)) from None
+
+    def _decode_framed(self, payload: bytes | None) -> Any:
+        if payload is None:
+            return self._null()
+        decode = self._by_frame.get(payload[:FRAME_LENGTH])
+        if decode is None:
+            raise self._unknown(payload)
+        try:
+            return decode(payload)
+        except MemoryError:
+            raise
+        except Exception as error:
+            raise self._poison("it is truncated" if isinstance(error, EOFError) else str(error)) from None
+
+    def _null(self) -> None:
+        if not self._is_nullable:
+            raise self._poison("it is null, but the topic does not allow null")
+
+    def _unknown(self, payload: bytes) -> Exception:
+        if len(payload) < FRAME_LENGTH or payload[0] != 0:
+            found = f"{len(payload)} bytes" if len(payload) < FRAME_LENGTH else f"first byte {payload[0]:#04x}"
+            return self._poison(f"it is not framed: expected a zero byte and a four-byte schema id, found {found}")
+        schema_id = int.from_bytes(payload[1:FRAME_LENGTH])
+        if self._unregistered.get(schema_id, 0) > time.monotonic():
+            return self._poison(f"the registry has no schema with id {schema_id}")
+        return UnknownSchema(self, schema_id)
+
+    def _poison(self, reason: str) -> DecodeError:
+        return DecodeError(f"its {self._side} cannot be decoded: {reason}")
+
+
+def _frame(schema_id: int) -> bytes:
+    return schema_id.to_bytes(FRAME_LENGTH)
+
+
+def _accepts(schema: Schema, value: Any) -> bool:
+    with suppress(TypeError, ValueError):
+        schema.encoder(b"")(value)
+        return True
+    return False
+
+
+def _number(size: int, check: Callable[[Any], int]) -> tuple[Callable[[Any], bytes], Callable[[bytes], int]]:
+    def read(payload: bytes) -> int:
+        if len(payload) != size:
+            raise ValueError(f"expected {size} bytes, found {len(payload)}")
+        return int.from_bytes(payload, signed=True)
+
+    return lambda value: check(value).to_bytes(size, signed=True), read
+
+
+_bytes = instance_of(bytes, bytearray, memoryview)
+_BUILT_IN: dict[str, tuple[Callable[[Any], bytes | None], Callable[[bytes], Any]]] = {
+    "nothing": (instance_of(type(None)), lambda _: None),
+    "bytes": (lambda value: bytes(_bytes(value)), bytes),
+    "string": (str.encode, bytes.decode),
+    "int": _number(4, int32),
+    "long": _number(8, int64),
+}
