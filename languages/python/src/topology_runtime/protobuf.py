@@ -45,9 +45,8 @@ class ProtobufSchema(Schema):
 
     kind = "PROTOBUF"
 
-    def __init__(self, contract: Contract, indexes: Sequence[int]) -> None:
-        self.contract, self._indexes = contract, list(indexes)
-        self.python_type = message(contract.name)
+    def __init__(self, contract: Contract, python_type: type, indexes: Sequence[int]) -> None:
+        self.contract, self.python_type, self._indexes = contract, python_type, list(indexes)
 
     def encoder(self, frame: bytes) -> Callable[[Any], bytes]:
         numbers = [0] if self._indexes == [0] else [len(self._indexes), *self._indexes]

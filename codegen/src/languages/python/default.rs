@@ -1,0 +1,121 @@
+//! The default of an Avro field as a Python expression. Schema resolution uses it too.
+
+use schema::avro::{FixedLogical, Logical};
+use schema::json::{Json, JsonKind};
+
+use super::annotation::Scope;
+use super::events::{attributes, members};
+use super::names::built_in;
+use super::source::{bytes, float, string};
+use crate::languages::description::{DefinitionId, Kind, Type};
+
+/// What follows the `=` of a field. Only literals and the members of enums are shared between instances.
+pub(super) fn of(scope: Scope<'_>, value: &Type, json: &Json) -> Option<String> {
+    let expression = expression(scope, value, json, None)?;
+    let is_literal = !expression.ends_with([')', ']', '}']);
+    let factory = match expression.as_str() {
+        _ if is_literal => return Some(expression),
+        "[]" => built_in("list", scope.members),
+        "{}" => built_in("dict", scope.members),
+        other => format!("lambda: {other}"),
+    };
+    Some(format!("_dataclasses.field(default_factory={factory})"))
+}
+
+/// `None` if the JSON is not a value of the type. `tag` is the class of the value, if it is a tagged branch.
+fn expression(scope: Scope<'_>, value: &Type, json: &Json, tag: Option<&str>) -> Option<String> {
+    let plain = match (value, &json.kind) {
+        (Type::Null, JsonKind::Null) => "None".to_owned(),
+        (Type::Boolean, JsonKind::Bool(truth)) => if *truth { "True" } else { "False" }.to_owned(),
+        (Type::Int, JsonKind::Number(number)) => number.parse::<i32>().ok()?.to_string(),
+        (Type::Long, JsonKind::Number(number)) => number.parse::<i64>().ok()?.to_string(),
+        (Type::Float, JsonKind::Number(number)) => float(number.parse::<f32>().ok()?.into(), "float"),
+        (Type::Double, JsonKind::Number(number)) => float(number.parse().ok()?, "float"),
+        (Type::String, JsonKind::String(text)) => string(text),
+        (Type::Bytes, JsonKind::String(text)) => bytes(&code_points(text)?),
+        (Type::List(item), JsonKind::Array(items)) => {
+            let items = items.iter().map(|json| expression(scope, item, json, None));
+            format!("[{}]", items.collect::<Option<Vec<_>>>()?.join(", "))
+        }
+        (Type::Map(item), JsonKind::Object(members)) => {
+            let entries = members.iter().map(|member| {
+                Some(format!("{}: {}", string(&member.key), expression(scope, item, &member.value, None)?))
+            });
+            format!("{{{}}}", entries.collect::<Option<Vec<_>>>()?.join(", "))
+        }
+        (Type::Union(branches), _) => {
+            let of = |branch| expression(scope, branch, json, scope.tag(branch, branches).as_deref());
+            return branches.iter().find_map(of);
+        }
+        (Type::Logical(logical), _) => {
+            let (name, base, scale) = parts(*logical);
+            return Some(converted(name, &expression(scope, &base, json, None)?, scale, tag));
+        }
+        (Type::Named(id), _) => return named(scope, *id, json, tag),
+        _ => return None,
+    };
+    Some(tagged(plain, tag))
+}
+
+fn named(scope: Scope<'_>, id: DefinitionId, json: &Json, tag: Option<&str>) -> Option<String> {
+    let class = &scope.names.definitions[id];
+    match (scope.kind(id), &json.kind) {
+        (Kind::Enum { symbols, .. }, JsonKind::String(text)) => {
+            let position = symbols.iter().position(|symbol| **symbol == **text)?;
+            Some(format!("{class}.{}", members(symbols)[position]))
+        }
+        (Kind::Fixed { size, logical }, JsonKind::String(text)) => {
+            let plain = bytes(&code_points(text).filter(|content| u32::try_from(content.len()) == Ok(*size))?);
+            Some(match logical {
+                None => tagged(plain, tag),
+                Some(FixedLogical::Decimal { scale, .. }) => converted("decimal", &plain, *scale, tag),
+                Some(FixedLogical::Duration) => converted("duration", &plain, 0, tag),
+                Some(FixedLogical::Uuid) => converted("uuid", &plain, 0, tag),
+            })
+        }
+        (Kind::Record { fields, .. }, JsonKind::Object(_)) => {
+            let mut arguments = Vec::new();
+            for (field, attribute) in fields.iter().zip(attributes(fields, false)) {
+                if let Some(json) = json.get(&field.name) {
+                    arguments.push(format!("{attribute}={}", expression(scope, &field.value, json, None)?));
+                } else if field.default.is_none() {
+                    return None;
+                }
+            }
+            Some(format!("{class}({})", arguments.join(", ")))
+        }
+        _ => None,
+    }
+}
+
+fn tagged(plain: String, tag: Option<&str>) -> String {
+    if let Some(tag) = tag { format!("{tag}({plain})") } else { plain }
+}
+
+fn converted(logical: &str, plain: &str, scale: u32, tag: Option<&str>) -> String {
+    let scale = if scale == 0 { String::new() } else { format!(", scale={scale}") };
+    let class = tag.map(|tag| format!(", cls={tag}")).unwrap_or_default();
+    format!("_logical.read(\"{logical}\", {plain}{scale}{class})")
+}
+
+/// The bytes of a default, each of which is one character.
+fn code_points(text: &str) -> Option<Vec<u8>> {
+    text.chars().map(|c| u8::try_from(c).ok()).collect()
+}
+
+/// The name, base type and scale of a logical type.
+fn parts(logical: Logical) -> (&'static str, Type, u32) {
+    match logical {
+        Logical::Date => ("date", Type::Int, 0),
+        Logical::TimeMillis => ("time-millis", Type::Int, 0),
+        Logical::TimeMicros => ("time-micros", Type::Long, 0),
+        Logical::TimestampMillis => ("timestamp-millis", Type::Long, 0),
+        Logical::TimestampMicros => ("timestamp-micros", Type::Long, 0),
+        Logical::TimestampNanos => ("timestamp-nanos", Type::Long, 0),
+        Logical::LocalTimestampMillis => ("local-timestamp-millis", Type::Long, 0),
+        Logical::LocalTimestampMicros => ("local-timestamp-micros", Type::Long, 0),
+        Logical::LocalTimestampNanos => ("local-timestamp-nanos", Type::Long, 0),
+        Logical::Uuid => ("uuid", Type::String, 0),
+        Logical::Decimal { scale, .. } => ("decimal", Type::Bytes, scale),
+    }
+}

@@ -1,0 +1,94 @@
+//! Generates the module `events`: a dataclass for each record, and the enums, fixeds and aliases that they use.
+
+use super::annotation::{Scope, union};
+use super::default;
+use super::names::{Names, attribute, built_in, constant, unique};
+use super::source::{self, Import, doc_or, docstring, string};
+use crate::languages::description::{Definition, Field, Kind, Type};
+
+const STANDARD: [Import<'_>; 7] = [
+    ("_builtins", "import builtins as _builtins"),
+    ("_dataclasses", "import dataclasses as _dataclasses"),
+    ("_datetime", "import datetime as _datetime"),
+    ("_decimal", "import decimal as _decimal"),
+    ("_enum", "import enum as _enum"),
+    ("_typing", "import typing as _typing"),
+    ("_uuid", "import uuid as _uuid"),
+];
+
+pub(super) fn module(names: &Names<'_>) -> String {
+    let mut definitions: Vec<_> = names.description.definitions.iter().enumerate().collect();
+    // Defaults need enums, and aliases need classes, when the module is imported.
+    definitions.sort_by_key(|(_, definition)| match definition.kind {
+        Kind::Enum { .. } | Kind::Fixed { .. } => 0,
+        Kind::Record { .. } => 1,
+        Kind::OneOf(_) | Kind::Alias(_) => 2,
+    });
+    let items: Vec<String> = definitions.into_iter().map(|(id, definition)| item(names, id, definition)).collect();
+    let mut own = vec![
+        ("_runtime", "from . import runtime as _runtime"),
+        ("_logical", "from .runtime.avro import logical as _logical"),
+    ];
+    if !names.description.proto_files.is_empty() {
+        own.insert(1, ("", "from ._protobuf import *  # noqa: F403"));
+    }
+    let doc = format!("The types of all schemas of `{}`.", names.description.name);
+    source::module(&doc, &[&[("", "from __future__ import annotations")], &STANDARD, &own], &items.join("\n\n"))
+}
+
+fn item(names: &Names<'_>, id: usize, definition: &Definition<'_>) -> String {
+    let (class, scope) = (&names.definitions[id], Scope { names, members: &[] });
+    let doc = doc_or(definition.doc.as_deref(), format!("The type `{}`.", definition.full_name()));
+    let (head, body) = match &definition.kind {
+        Kind::Record { fields, rest, .. } => {
+            let head = format!("@_dataclasses.dataclass(kw_only=True, slots=True)\nclass {class}");
+            (head, record(names, fields, rest.as_ref()))
+        }
+        Kind::Enum { symbols, .. } => {
+            let member = |(member, symbol): (String, &String)| ["    ", &member, " = ", &string(symbol), "\n"].concat();
+            (format!("class {class}(_enum.StrEnum)"), members(symbols).into_iter().zip(symbols).map(member).collect())
+        }
+        Kind::Fixed { logical, .. } => (format!("class {class}({})", scope.fixed(*logical)), String::new()),
+        Kind::OneOf(_) | Kind::Alias(_) => {
+            return format!("{class}: _typing.TypeAlias = {}\n{}", scope.alias(id), docstring(&doc, 0));
+        }
+    };
+    format!("{head}:\n{}{}{body}", docstring(&doc, 1), if body.is_empty() { "" } else { "\n" })
+}
+
+fn record(names: &Names<'_>, fields: &[Field<'_>], rest: Option<&Type>) -> String {
+    let members = attributes(fields, rest.is_some());
+    let scope = Scope { names, members: &members };
+    let mut body = String::new();
+    for (field, attribute) in fields.iter().zip(&members) {
+        let mut alternatives = scope.alternatives(&field.value);
+        let default = if field.is_required {
+            field.default.and_then(|json| default::of(scope, &field.value, json))
+        } else if scope.is_nullable(&field.value) {
+            alternatives.push("_runtime.Absent".to_owned());
+            Some("_runtime.ABSENT".to_owned())
+        } else {
+            alternatives.push("None".to_owned());
+            Some("None".to_owned())
+        };
+        let default = default.map(|default| format!(" = {default}")).unwrap_or_default();
+        body += &format!("    {attribute}: {}{default}\n", union(alternatives));
+        body += &docstring(field.doc.as_deref().unwrap_or_default(), 1);
+    }
+    if let Some((rest, attribute)) = rest.zip(members.last()) {
+        let (annotation, dict) = (scope.annotation(&Type::Map(Box::new(rest.clone()))), built_in("dict", &members));
+        body += &format!("    {attribute}: {annotation} = _dataclasses.field(default_factory={dict})\n");
+        body += &docstring("The properties that the schema does not declare.", 1);
+    }
+    body
+}
+
+/// The attribute of each field, and then that of the additional properties.
+pub(super) fn attributes(fields: &[Field<'_>], has_rest: bool) -> Vec<String> {
+    unique(fields.iter().map(|field| field.name.as_str()).chain(has_rest.then_some("rest")), attribute, &[])
+}
+
+/// The member of each symbol of an enum.
+pub(super) fn members(symbols: &[String]) -> Vec<String> {
+    unique(symbols.iter().map(String::as_str), constant, &[])
+}

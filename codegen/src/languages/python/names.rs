@@ -1,0 +1,131 @@
+//! The Python identifiers of a topology.
+//!
+//! All types are in one module, so that namespaces that refer to each other need no circular imports. Classes begin
+//! with a capital letter and attributes with a small one. Generated modules import other modules under names that begin
+//! with an underscore, which no name from a schema does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use topology::rust::ident::{allocate, snake_case, type_name};
+
+use super::protobuf;
+use crate::languages::description::{Binding, Description};
+
+const KEYWORDS: &str = "False None True and as assert async await break class continue def del elif else except \
+                        finally for from global if import in is lambda nonlocal not or pass raise return try while with \
+                        yield";
+/// The modules that a package of the same name would hide, or be hidden by.
+const MODULES: &str = include_str!("modules.txt");
+/// The names that a stub uses beside the module of its service.
+const IN_STUBS: &str = "bytes context events int list message messages output print produce producer self str topics";
+
+#[derive(Debug)]
+pub(super) struct Names<'d> {
+    pub(super) description: &'d Description<'d>,
+    pub(super) package: String,
+    /// The class or alias of each definition.
+    pub(super) definitions: Vec<String>,
+    /// The class of each Protobuf message and enum, by its full name.
+    pub(super) protobuf: BTreeMap<String, String>,
+    /// The constant of each schema.
+    pub(super) schemas: Vec<String>,
+    /// For each topic, the part of method names that follows `on_` or `send_`.
+    topics: Vec<String>,
+    /// The module of each service.
+    pub(super) services: Vec<String>,
+}
+
+impl<'d> Names<'d> {
+    pub(super) fn new(description: &'d Description<'d>) -> Self {
+        let declared = protobuf::declarations(description);
+        let of_definitions = description.definitions.iter().map(|it| (it.module.join("."), it.name.clone()));
+        let of_protobuf = declared.iter().map(|it| (it.package.to_owned(), it.path.clone()));
+        let mut definitions = classes(&of_definitions.chain(of_protobuf).collect::<Vec<_>>());
+        let messages = definitions.split_off(description.definitions.len());
+        let mut package = lower(description.name, "topology");
+        if is_keyword(&package) || has_word(MODULES, &package) {
+            package += "_topology";
+        }
+        let module = |name: &str| {
+            let name = attribute(name);
+            if has_word(IN_STUBS, &name) { format!("{name}_") } else { name }
+        };
+        Self {
+            description,
+            package,
+            definitions,
+            protobuf: declared.iter().map(protobuf::Declaration::full_name).zip(messages).collect(),
+            schemas: unique(description.schemas.iter().map(|it| it.name), constant, &[]),
+            topics: unique(description.topics.iter().map(|it| it.name), |name| lower(name, "topic"), &[]),
+            services: unique(description.services.iter().map(|it| it.name), module, &[]),
+        }
+    }
+
+    /// A topic, and its name in methods. In upper case, that name is its constant.
+    pub(super) fn topic(&self, index: usize) -> (&'d Binding<'d>, &str) {
+        (&self.description.topics[index], &self.topics[index])
+    }
+}
+
+/// The class of each pair of a namespace and a name. Types with the same name get their namespace as a prefix.
+fn classes(types: &[(String, String)]) -> Vec<String> {
+    let mut counts: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    for (namespace, name) in types {
+        counts.entry(class(name)).or_default().insert(namespace);
+    }
+    let qualified = |(namespace, name): &(String, String)| {
+        let is_shared = counts[&class(name)].len() > 1 && !namespace.is_empty();
+        if is_shared { format!("{namespace}.{name}") } else { name.clone() }
+    };
+    let qualified: Vec<String> = types.iter().map(qualified).collect();
+    unique(qualified.iter().map(String::as_str), class, &[])
+}
+
+/// A different identifier for each name, none of which is `reserved`.
+pub(super) fn unique<'a>(
+    names: impl Iterator<Item = &'a str>,
+    wanted: impl Fn(&str) -> String,
+    reserved: &[&str],
+) -> Vec<String> {
+    allocate(&names.collect::<Vec<_>>(), wanted, &reserved.iter().map(ToString::to_string).collect())
+}
+
+/// The name of a class. The parts of a dotted name are joined.
+pub(super) fn class(name: &str) -> String {
+    let part = |part: &str| type_name(&part.replace(|c: char| !c.is_ascii_alphanumeric(), "_"));
+    let joined: String = name.split('.').map(|it| part(it).trim_matches('_').to_owned()).collect();
+    let name = if joined.starts_with(|c: char| c.is_ascii_uppercase()) { joined } else { format!("Type{joined}") };
+    if is_keyword(&name) { name + "_" } else { name }
+}
+
+pub(super) fn attribute(name: &str) -> String {
+    let name = lower(name, "field");
+    if is_keyword(&name) { name + "_" } else { name }
+}
+
+pub(super) fn constant(name: &str) -> String {
+    lower(name, "value").to_uppercase()
+}
+
+/// The name in snake case, after `noun` if it would not begin with a letter.
+fn lower(name: &str, noun: &str) -> String {
+    if !name.contains(|c: char| c.is_ascii_alphanumeric()) {
+        return noun.to_owned();
+    }
+    let snake = snake_case(name);
+    let snake = snake.trim_start_matches("r#").trim_end_matches('_');
+    if snake.starts_with('_') { format!("{noun}{snake}") } else { snake.to_owned() }
+}
+
+pub(super) fn is_keyword(name: &str) -> bool {
+    has_word(KEYWORDS, name)
+}
+
+pub(super) fn has_word(words: &str, word: &str) -> bool {
+    words.split_whitespace().any(|known| known == word)
+}
+
+/// How to name a built-in type in a class that has these members, which hide it.
+pub(super) fn built_in(name: &str, members: &[String]) -> String {
+    if members.iter().any(|member| member == name) { format!("_builtins.{name}") } else { name.to_owned() }
+}

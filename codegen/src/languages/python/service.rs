@@ -1,0 +1,196 @@
+//! Generates the module of a service: its typed handler, output or producer, and the functions that run it.
+
+use std::time::Duration;
+
+use topology::ir::{Start, Then};
+
+use super::names::Names;
+use super::source::{self, doc_or, docstring, list, string};
+use super::{settings, topics};
+use crate::languages::description::{Codec, Consuming, Service};
+
+/// The functions of a producer's module. They are the same for every producer.
+const PRODUCER_FUNCTIONS: &str = include_str!("producer.py.txt");
+const CONSUMER_FUNCTIONS: &str = include_str!("consumer.py.txt");
+
+pub(super) fn module(names: &Names<'_>, service: &Service<'_>) -> String {
+    let mut items = vec![constant(names, service)];
+    items.extend(settings::class(service));
+    if let Some(consumer) = &service.consumer {
+        items.extend((!service.writes.is_empty()).then(|| output(names, service, consumer)));
+        items.push(handler(names, service, consumer));
+        let methods = consumer.reads.iter().map(|topic| format!("handler.on_{}", names.topic(*topic).1));
+        let mut arguments = vec!["handler".to_owned(), list("[", &methods.collect::<Vec<_>>(), "]", 2)];
+        arguments.extend((!service.writes.is_empty()).then(|| "Output".to_owned()));
+        items.push(CONSUMER_FUNCTIONS.replace("HANDLERS", &list("_processor.Handlers(", &arguments, ")", 1)));
+    } else {
+        items.extend([producer(names, service), PRODUCER_FUNCTIONS.to_owned()]);
+    }
+    let body = items.join("\n\n");
+    let standard = [
+        ("_abc", "import abc as _abc"),
+        ("_builtins", "import builtins as _builtins"),
+        ("_collections", "import collections.abc as _collections"),
+        ("_contextlib", "import contextlib as _contextlib"),
+        ("_dataclasses", "import dataclasses as _dataclasses"),
+        ("_datetime", "import datetime as _datetime"),
+        ("_typing", "import typing as _typing"),
+    ];
+    let has_events = all_topics(service).any(|topic| topics::has_schema(names.topic(topic).0));
+    let own = [
+        ("", if has_events { "from .. import events, runtime, topics" } else { "from .. import runtime, topics" }),
+        ("_consumer", "from ..runtime import consumer as _consumer"),
+        ("_output", "from ..runtime import output as _output"),
+        ("_processor", "from ..runtime import processor as _processor"),
+        ("_producer", "from ..runtime import producer as _producer"),
+        ("_service", "from ..runtime import service as _service"),
+        ("_testing", "from ..runtime import testing as _testing"),
+        ("_values", "from ..runtime import values as _values"),
+        ("_variables", "from ..runtime import variables as _variables"),
+    ];
+    source::module(&doc(service), &[&standard, &own], &body)
+}
+
+pub(super) fn doc(service: &Service<'_>) -> String {
+    let kind = if service.consumer.is_some() { "consumer" } else { "producer" };
+    doc_or(service.doc, format!("The {kind} `{}`.", service.name))
+}
+
+fn all_topics(service: &Service<'_>) -> impl Iterator<Item = usize> {
+    service.consumer.iter().flat_map(|consumer| &consumer.reads).chain(&service.writes).copied()
+}
+
+fn constant(names: &Names<'_>, service: &Service<'_>) -> String {
+    let topics = |key: &str, topics: &[usize]| {
+        let constants: Vec<String> = topics.iter().map(|topic| topic_constant(names, *topic)).collect();
+        (!topics.is_empty()).then(|| list(&format!("{key}=["), &constants, "]", 1))
+    };
+    let mut arguments = vec![format!("topology={}", string(names.description.name))];
+    arguments.push(format!("name={}", string(service.name)));
+    arguments.extend(service.consumer.as_ref().and_then(|consumer| topics("reads", &consumer.reads)));
+    arguments.extend(topics("writes", &service.writes));
+    arguments.extend(settings::declarations(service));
+    arguments.extend(service.consumer.iter().flat_map(policy));
+    let class = if service.consumer.is_some() { "ConsumerService" } else { "Service" };
+    list(&format!("_SERVICE = _service.{class}("), &arguments, ")", 0) + "\n"
+}
+
+fn policy(consumer: &Consuming<'_>) -> Vec<String> {
+    let seconds = |time: Duration| format!("{:?}", time.as_secs_f64());
+    let start = match consumer.start {
+        Start::Earliest => "earliest",
+        Start::Latest => "latest",
+    };
+    let then = match consumer.on_error.then {
+        Then::Stop => "stop",
+        Then::Skip => "skip",
+        Then::DeadLetter => "dead_letter",
+    };
+    let mut arguments = vec![
+        format!("group={}", string(consumer.group)),
+        format!("start=\"{start}\""),
+        format!("retries={}", consumer.on_error.retries),
+        format!("backoff=({}, {})", seconds(consumer.on_error.backoff_min), seconds(consumer.on_error.backoff_max)),
+        format!("then=\"{then}\""),
+    ];
+    let retry = consumer.retry_topics.iter().map(|(name, delay)| format!("({}, {})", string(name), seconds(*delay)));
+    let retry: Vec<String> = retry.collect();
+    arguments.extend((!retry.is_empty()).then(|| list("retry_topics=[", &retry, "]", 1)));
+    arguments.extend(consumer.dead_letters.iter().map(|name| format!("dead_letters={}", string(name))));
+    arguments.extend(consumer.batch.map(|records| format!("batch={records}")));
+    arguments.extend(consumer.deadline.map(|deadline| format!("deadline={}", seconds(deadline))));
+    arguments.extend(consumer.concurrency.map(|records| format!("concurrency={records}")));
+    arguments
+}
+
+fn topic_constant(names: &Names<'_>, topic: usize) -> String {
+    format!("topics.{}", names.topic(topic).1.to_uppercase())
+}
+
+fn handler(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) -> String {
+    let doc = format!(
+        "The logic of `{}`.\n\nAn exception makes the service retry the record, unless it is `runtime.Reject`.",
+        service.name
+    );
+    let mut class = format!("class Handler(_abc.ABC):\n{}", docstring(&doc, 1));
+    for topic in &consumer.reads {
+        let what = if consumer.batch.is_some() { "consecutive records of one partition" } else { "a record" };
+        let doc = docstring(&format!("Handles {what} of `{}`.", names.topic(*topic).0.name), 2);
+        class += &format!("\n    @_abc.abstractmethod\n{}{doc}", signature(names, service, *topic, ("runtime.", "")));
+    }
+    class
+}
+
+/// The first line of a handler's method. The prefixes are those of the run-time types and of the service's module.
+pub(super) fn signature(names: &Names<'_>, service: &Service<'_>, topic: usize, prefixes: (&str, &str)) -> String {
+    let ((topic, name), (runtime, module)) = (names.topic(topic), prefixes);
+    let (key, value) = topics::types(names, topic);
+    let (message, consumer) = (format!("{runtime}Message[{key}, {value}]"), service.consumer.as_ref());
+    let is_batch = consumer.is_some_and(|consumer| consumer.batch.is_some());
+    let input = if is_batch { format!("messages: list[{message}]") } else { format!("message: {message}") };
+    let mut parameters = vec!["self".to_owned(), input, format!("context: {runtime}Context")];
+    parameters.extend((!service.writes.is_empty()).then(|| format!("output: {module}Output")));
+    // The generated class has positional parameters, so that an implementation may name them differently.
+    parameters.extend(module.is_empty().then(|| "/".to_owned()));
+    let keyword = if consumer.is_some_and(|consumer| consumer.concurrency.is_some()) { "async def" } else { "def" };
+    format!("    {}\n", list(&format!("{keyword} on_{name}("), &parameters, ") -> None:", 1))
+}
+
+/// One kind of method that writes a record.
+struct Writing<'a> {
+    verb: &'a str,
+    result: &'a str,
+    /// The documentation, with `TOPIC` for the topic.
+    doc: &'a str,
+    has_follows: bool,
+}
+
+fn output(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) -> String {
+    let has_follows = consumer.batch.is_some();
+    let source = if has_follows { "`follows`" } else { "the input record" };
+    let doc = format!("Writes a record to TOPIC, with the timestamp and the headers of {source}.");
+    let writing = Writing { verb: "send", result: "None", doc: &doc, has_follows };
+    let methods: String = service.writes.iter().map(|topic| method(names, *topic, &writing)).collect();
+    let doc = docstring("The records that a handler writes. They are sent only if it returns.", 1);
+    format!("class Output(_output.BaseOutput):\n{doc}\n    __slots__ = ()\n{methods}")
+}
+
+fn producer(names: &Names<'_>, service: &Service<'_>) -> String {
+    let kinds = [
+        ("queue", "None", "Queues a record for TOPIC. If it is not written, a later call raises `SendError`."),
+        ("send", "runtime.Delivery", "Writes a record to TOPIC, and waits for its acknowledgement."),
+    ];
+    let mut class =
+        format!("class Producer(_producer.BaseProducer):\n{}", docstring("Writes the service's topics.", 1));
+    for topic in &service.writes {
+        for (verb, result, doc) in kinds {
+            class += &method(names, *topic, &Writing { verb, result, doc, has_follows: false });
+        }
+    }
+    class
+}
+
+fn method(names: &Names<'_>, index: usize, writing: &Writing<'_>) -> String {
+    let (topic, name) = names.topic(index);
+    let (key, value) = topics::types(names, topic);
+    let (mut parameters, mut arguments) = (vec!["self".to_owned()], vec![topic_constant(names, index)]);
+    for (side, codec, annotation) in [("key", &topic.key, key), ("value", &topic.value, value)] {
+        parameters.extend((*codec != Codec::Nothing).then(|| format!("{side}: {annotation}")));
+        arguments.push(if *codec == Codec::Nothing { "None" } else { side }.to_owned());
+    }
+    parameters.push("*".to_owned());
+    let options = [("headers", "runtime.Headers"), ("timestamp", "int"), ("partition", "int")];
+    let follows = writing.has_follows.then_some(("follows", "runtime.Message[_typing.Any, _typing.Any]"));
+    for (option, annotation) in options.into_iter().chain(follows) {
+        parameters.push(format!("{option}: {annotation} | None = None"));
+        arguments.push(option.to_owned());
+    }
+    let Writing { verb, result, doc, .. } = writing;
+    format!(
+        "\n    {}\n{}        {}self._{verb}({})\n",
+        list(&format!("def {verb}_{name}("), &parameters, &format!(") -> {result}:"), 1),
+        docstring(&doc.replace("TOPIC", &format!("`{}`", topic.name)), 2),
+        if *result == "None" { "" } else { "return " },
+        arguments.join(", "),
+    )
+}

@@ -1,0 +1,76 @@
+//! Generates the dataclass of a service's settings.
+
+use topology::ir::{Setting, SettingKind};
+
+use super::names::{attribute, built_in, unique};
+use super::source::{docstring, float, list, string};
+use crate::languages::description::Service;
+
+/// The argument that tells the run-time code which variables to read.
+pub(super) fn declarations(service: &Service<'_>) -> Option<String> {
+    let declaration = |setting: &Setting| {
+        let kind = match setting.kind {
+            SettingKind::String => "string",
+            SettingKind::Int => "int",
+            SettingKind::Float => "float",
+            SettingKind::Bool => "bool",
+            SettingKind::Duration => "duration",
+            SettingKind::Secret => "secret",
+        };
+        let default = setting.default.as_ref().map(|default| format!(", {}", string(default))).unwrap_or_default();
+        format!("_variables.Setting({}, \"{kind}\"{default})", string(setting.name.as_str()))
+    };
+    let declarations: Vec<String> = service.settings.iter().map(declaration).collect();
+    (!declarations.is_empty()).then(|| list("settings=[", &declarations, "]", 1))
+}
+
+pub(super) fn class(service: &Service<'_>) -> Option<String> {
+    if service.settings.is_empty() {
+        return None;
+    }
+    let members = unique(service.settings.iter().map(|setting| setting.name.as_str()), attribute, &["from_env"]);
+    let doc = docstring(&format!("The settings of `{}`.", service.name), 1);
+    let mut class = format!("@_dataclasses.dataclass(frozen=True, kw_only=True)\nclass Settings:\n{doc}\n");
+    for (setting, member) in service.settings.iter().zip(&members) {
+        let default = default(setting, &members).map(|default| format!(" = {default}")).unwrap_or_default();
+        class += &format!("    {member}: {}{default}\n", annotation(setting.kind, &members));
+        class += &docstring(setting.doc.as_deref().unwrap_or_default(), 1);
+    }
+    let arguments: Vec<String> = members.iter().enumerate().map(|(at, name)| format!("{name}=values[{at}]")).collect();
+    Some(format!(
+        "{class}\n    @{}\n    def from_env(cls) -> _typing.Self:\n{}        values = _SERVICE.read_settings()\n        {}\n",
+        built_in("classmethod", &members),
+        docstring(
+            "Reads `TOPOLOGY_SETTING_*`. Exits with all problems if a setting is missing or cannot be parsed.",
+            2
+        ),
+        list("return cls(", &arguments, ")", 2),
+    ))
+}
+
+fn annotation(kind: SettingKind, members: &[String]) -> String {
+    match kind {
+        SettingKind::String => built_in("str", members),
+        SettingKind::Int => built_in("int", members),
+        SettingKind::Float => built_in("float", members),
+        SettingKind::Bool => built_in("bool", members),
+        SettingKind::Duration => "_datetime.timedelta".to_owned(),
+        // A setting may be named `runtime`.
+        SettingKind::Secret => "_values.Secret".to_owned(),
+    }
+}
+
+fn default(setting: &Setting, members: &[String]) -> Option<String> {
+    let text = setting.default.as_deref()?;
+    match setting.kind {
+        SettingKind::String => Some(string(text)),
+        SettingKind::Int => text.parse::<i64>().ok().map(|number| number.to_string()),
+        SettingKind::Float => text.parse().ok().map(|number| float(number, &built_in("float", members))),
+        SettingKind::Bool => Some(if text == "true" { "True" } else { "False" }.to_owned()),
+        SettingKind::Duration => {
+            let millis = codec::duration::parse(text).ok()?.as_millis();
+            Some(format!("_datetime.timedelta(milliseconds={millis})"))
+        }
+        SettingKind::Secret => None,
+    }
+}

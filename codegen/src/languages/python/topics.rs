@@ -1,0 +1,196 @@
+//! Generates the module `topics`, and the private module `_schemas` with the schemas that its bindings use.
+
+use std::collections::BTreeMap;
+
+use schema::Format;
+
+use super::annotation::union;
+use super::names::Names;
+use super::source::{self, doc_or, docstring, list, long_string, string};
+use crate::languages::description::{Binding, Codec, Contract, DefinitionId, Kind, Root, Schema, Type};
+
+pub(super) fn module(names: &Names<'_>) -> String {
+    let mut body = String::new();
+    for index in 0..names.description.topics.len() {
+        let (topic, name) = names.topic(index);
+        let mut arguments = vec![string(topic.name)];
+        arguments.push(format!("key={}", format(names, &topic.key)));
+        arguments.push(format!("value={}", format(names, &topic.value)));
+        arguments.extend(topic.tombstones.then(|| "tombstones=True".to_owned()));
+        arguments.extend(topic.max_message_bytes.map(|bytes| format!("max_message_bytes={bytes}")));
+        let (key, value) = types(names, topic);
+        let open = format!("{}: _runtime.Topic[{key}, {value}] = _runtime.Topic(", name.to_uppercase());
+        let doc = docstring(&doc_or(topic.doc, format!("The topic `{}`.", topic.name)), 0);
+        body += &format!("{}\n{doc}\n", list(&open, &arguments, ")", 0));
+    }
+    let imports = [("_schemas", "from . import _schemas, events"), ("_runtime", "from . import runtime as _runtime")];
+    let doc = format!("The topics of `{}`. `bind` makes one usable with any Kafka client.", names.description.name);
+    source::module(&doc, &[&imports], &body)
+}
+
+pub(super) fn has_schema(topic: &Binding<'_>) -> bool {
+    [&topic.key, &topic.value].into_iter().any(|codec| matches!(codec, Codec::Registered { .. }))
+}
+
+/// The Python types of the keys and the values of a topic, for a module that imports `events`.
+pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) {
+    let alternatives = |codec: &Codec| match codec {
+        Codec::Nothing => vec!["None".to_owned()],
+        Codec::Bytes => vec!["bytes".to_owned()],
+        Codec::String => vec!["str".to_owned()],
+        Codec::Int | Codec::Long => vec!["int".to_owned()],
+        Codec::Registered { alternatives, .. } => {
+            alternatives.iter().map(|it| root_type(names, &names.description.schemas[it.schema])).collect()
+        }
+    };
+    let mut values = alternatives(&topic.value);
+    values.extend(topic.tombstones.then(|| "None".to_owned()));
+    (union(alternatives(&topic.key)), union(values))
+}
+
+fn root_type(names: &Names<'_>, schema: &Schema<'_>) -> String {
+    match schema.root {
+        Root::Definition(id) => format!("events.{}", names.definitions[id]),
+        Root::Message { full_name, .. } => format!("events.{}", names.protobuf[full_name]),
+    }
+}
+
+fn format(names: &Names<'_>, codec: &Codec) -> String {
+    match codec {
+        Codec::Nothing => string("nothing"),
+        Codec::Bytes => string("bytes"),
+        Codec::String => string("string"),
+        Codec::Int => string("int"),
+        Codec::Long => string("long"),
+        Codec::Registered { alternatives, .. } => {
+            let pairs = alternatives
+                .iter()
+                .map(|it| format!("({}, _schemas.{})", string(&it.subject), names.schemas[it.schema]));
+            list("[", &pairs.collect::<Vec<_>>(), "]", 1)
+        }
+    }
+}
+
+pub(super) fn schemas(names: &Names<'_>) -> String {
+    let mut body = shapes(names);
+    for (schema, constant) in names.description.schemas.iter().zip(&names.schemas) {
+        let mut arguments = vec![contract(&schema.contract)];
+        let class = match schema.root {
+            Root::Message { .. } => {
+                arguments.push(root_type(names, schema));
+                arguments.push(format!("indexes={:?}", schema.contract.indexes));
+                "_protobuf.ProtobufSchema"
+            }
+            Root::Definition(id) if schema.contract.format == Format::Json => {
+                arguments.push(format!("_SHAPES[{}]", string(&names.definitions[id])));
+                let is_class =
+                    matches!(names.description.definitions[id].kind, Kind::Record { .. } | Kind::Enum { .. });
+                arguments.extend(is_class.then(|| root_type(names, schema)));
+                "_json.JsonSchema"
+            }
+            Root::Definition(id) => {
+                let mut classes = BTreeMap::new();
+                reachable(names, &Type::Named(id), &mut classes);
+                let entry =
+                    |(name, id): (&String, &usize)| format!("{}: events.{}", string(name), names.definitions[*id]);
+                arguments.push(list("{", &classes.iter().map(entry).collect::<Vec<_>>(), "}", 1));
+                arguments.push(string(&schema.contract.definition));
+                "_avro.AvroSchema"
+            }
+        };
+        body += &format!("{}\n\n", list(&format!("{constant} = {class}("), &arguments, ")", 0));
+    }
+    let imports = [
+        ("events", "from . import events"),
+        ("_avro", "from .runtime import avro as _avro"),
+        ("_json", "from .runtime import json_schema as _json"),
+        ("_protobuf", "from .runtime import protobuf as _protobuf"),
+        ("_schema", "from .runtime import schema as _schema"),
+    ];
+    source::module("The schemas as they are registered, with their encodings.", &[&imports], &body)
+}
+
+fn contract(contract: &Contract<'_>) -> String {
+    let refers_to = |names: &[&str]| {
+        let names: Vec<String> = names.iter().map(|name| string(name)).collect();
+        (!names.is_empty()).then(|| format!("refers_to=[{}]", names.join(", ")))
+    };
+    let mut arguments = vec![format!("name={}", string(&contract.name))];
+    arguments.push(format!("text={}", long_string(&contract.text, 2)));
+    arguments.extend(refers_to(&contract.refers_to));
+    let references = contract.references.iter().map(|reference| {
+        let mut arguments = vec![format!("name={}", string(reference.name))];
+        arguments.push(format!("text={}", long_string(&reference.text, 4)));
+        arguments.extend(refers_to(&reference.refers_to));
+        list("_schema.Reference(", &arguments, ")", 3)
+    });
+    let references: Vec<String> = references.collect();
+    arguments.extend((!references.is_empty()).then(|| list("references=[", &references, "]", 2)));
+    list("_schema.Contract(", &arguments, ")", 1)
+}
+
+/// Collects the named Avro types in a type, by their full names.
+fn reachable(names: &Names<'_>, value: &Type, found: &mut BTreeMap<String, DefinitionId>) {
+    let mut work = vec![value];
+    while let Some(value) = work.pop() {
+        match value {
+            Type::List(item) | Type::Map(item) => work.push(item),
+            Type::Union(branches) => work.extend(branches),
+            Type::Named(id) => {
+                let definition = &names.description.definitions[*id];
+                if found.insert(definition.full_name(), *id).is_none()
+                    && let Kind::Record { fields, .. } = &definition.kind
+                {
+                    work.extend(fields.iter().map(|field| &field.value));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The description of each JSON Schema type, by which the run-time code reads and writes it.
+fn shapes(names: &Names<'_>) -> String {
+    let definitions = names.description.definitions.iter().zip(&names.definitions);
+    let lines = definitions.filter(|(definition, _)| definition.format == Format::Json).map(|(definition, class)| {
+        let target = format!("_SHAPES[{}] = ", string(class));
+        match &definition.kind {
+            Kind::Record { fields, rest, is_closed } => {
+                let properties = fields.iter().map(|it| format!("{}: {}", string(&it.name), shape(names, &it.value)));
+                let mut arguments = vec![format!("events.{class}"), list("{", &properties.collect::<Vec<_>>(), "}", 1)];
+                arguments.extend(rest.iter().map(|rest| shape(names, rest)));
+                arguments.extend(is_closed.then(|| "is_closed=True".to_owned()));
+                list(&format!("{target}_json.Object("), &arguments, ")", 0)
+            }
+            Kind::OneOf(branches) => {
+                let branches: Vec<String> = branches.iter().map(|(_, branch)| shape(names, branch)).collect();
+                list(&format!("{target}_json.OneOf("), &branches, ")", 0)
+            }
+            Kind::Alias(inner) => target + &shape(names, inner),
+            Kind::Enum { .. } | Kind::Fixed { .. } => format!("{target}_json.enum_of(events.{class})"),
+        }
+    });
+    let lines: Vec<String> = lines.collect();
+    if lines.is_empty() {
+        String::new()
+    } else {
+        format!("_SHAPES: dict[str, _json.Shape] = {{}}\n{}\n\n", lines.join("\n"))
+    }
+}
+
+fn shape(names: &Names<'_>, value: &Type) -> String {
+    let name = match value {
+        Type::List(item) => format!("List({})", shape(names, item)),
+        Type::Map(item) => format!("Map({})", shape(names, item)),
+        Type::Union(_) => format!("Nullable({})", shape(names, value.optional().unwrap_or(&Type::Any))),
+        Type::Named(id) => format!("Named(_SHAPES, {})", string(&names.definitions[*id])),
+        Type::Null => "NULL".to_owned(),
+        Type::Boolean => "BOOLEAN".to_owned(),
+        Type::Int | Type::Long => "SIGNED".to_owned(),
+        Type::UnsignedLong => "UNSIGNED".to_owned(),
+        Type::Float | Type::Double => "NUMBER".to_owned(),
+        Type::String => "STRING".to_owned(),
+        Type::Any | Type::Bytes | Type::Logical(_) => "ANY".to_owned(),
+    };
+    format!("_json.{name}")
+}
