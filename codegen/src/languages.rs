@@ -28,12 +28,14 @@ use description::Description;
 
 /// The packages and the stubs of the languages that the topology's services use.
 pub fn files(topology: &Topology) -> Vec<File> {
-    let of = |language| {
-        let description = Description::new(topology, language);
-        match language {
-            Language::Python => python::files(&description),
-            Language::Java => java::files(&description),
-        }
-    };
-    topology.languages().into_iter().flat_map(of).collect()
+    topology.languages().into_iter().flat_map(|language| files_in(topology, language)).collect()
+}
+
+/// The package of one language, even if no service uses it, and the stubs of its services.
+pub fn files_in(topology: &Topology, language: Language) -> Vec<File> {
+    let description = Description::new(topology, language);
+    match language {
+        Language::Python => python::files(&description),
+        Language::Java => java::files(&description),
+    }
 }

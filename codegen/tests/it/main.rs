@@ -12,6 +12,7 @@ mod accepted;
 mod events;
 mod features;
 mod formats;
+mod python;
 mod random;
 mod rejected;
 

@@ -1,0 +1,94 @@
+"""Imports every generated package, and compares its Avro with that of an unmodified `fastavro`."""
+
+import dataclasses
+import importlib
+import io
+import json
+import pkgutil
+import random
+import uuid
+from pathlib import Path
+from typing import Any
+
+import fastavro
+import pytest
+
+SOURCES = Path("generated/python/src")
+PACKAGES = sorted(path.name for path in SOURCES.iterdir())
+FRAME = bytes(5)
+
+
+def plain(schema: Any) -> Any:
+    """The schema without what `fastavro` would interpret."""
+    if isinstance(schema, list):
+        return [plain(branch) for branch in schema]
+    if isinstance(schema, dict):
+        return {key: plain(it) for key, it in schema.items() if key not in ("logicalType", "default")}
+    return schema
+
+
+def varint(number: int) -> bytes:
+    stream = io.BytesIO()
+    fastavro.schemaless_writer(stream, "long", number)
+    return stream.getvalue()
+
+
+def sample(node: Any, depth: int) -> bytes:
+    """The canonical encoding of a random value."""
+    size = random.randint(0, 2) if depth < 4 else 0
+    match node.logical or node.kind:
+        case "record":
+            return b"".join(sample(field.node, depth + 1) for field in node.fields)
+        case "union":
+            shallow = [at for at, it in enumerate(node.children) if it.kind != "record" or depth < 6]
+            index = random.choice(shallow or range(len(node.children)))
+            return varint(index) + sample(node.children[index], depth)
+        case "array" | "map":
+            keys = [b"\x02" + bytes([65 + at]) if node.kind == "map" else b"" for at in range(size)]
+            items = b"".join(key + sample(node.children[0], depth + 1) for key in keys)
+            return (varint(size) + items if size else b"") + b"\0"
+        case "enum":
+            return varint(random.randrange(len(node.symbols)))
+        case "decimal":
+            number = random.choice([-1, 1]) * (10**node.precision - 1)
+            body = number.to_bytes(node.size or number.bit_length() // 8 + 1, signed=True)
+            return body if node.size else varint(len(body)) + body
+        case "uuid" if node.kind == "string":
+            return varint(36) + str(uuid.UUID(int=random.getrandbits(128))).encode()
+        case "int" | "long" | "timestamp-nanos" | "local-timestamp-nanos":
+            limit = 2 ** (31 if node.kind == "int" else 63)
+            return varint(random.choice([-limit, 0, limit - 1]))
+        case "date" | "time-millis" | "time-micros":
+            return varint(random.randrange(2_000_000))
+        case _ if node.kind == "long":
+            return varint(random.randint(-(2**45), 2**47))
+        case _ if node.kind == "fixed":
+            return random.randbytes(node.size)
+    constants = {"null": b"", "boolean": bytes([size % 2]), "float": b"\x01\0\xc0?", "double": b"\x01" * 8}
+    return constants.get(node.kind, b"\x04\xc3\xa9")
+
+
+@pytest.mark.parametrize("package", PACKAGES)
+def test_a_package_imports_and_writes_what_it_has_read(package: str) -> None:
+    random.seed(package)
+    for module in pkgutil.iter_modules([str(SOURCES / package / "services")]):
+        importlib.import_module(f"{package}.services.{module.name}")
+    importlib.import_module(f"{package}.topics")
+    for cls in vars(importlib.import_module(f"{package}.events")).values():
+        for field in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
+            if field.default_factory is not dataclasses.MISSING:
+                field.default_factory()
+    model = importlib.import_module(f"{package}.runtime.avro.model")
+    for name, schema in vars(importlib.import_module(f"{package}._schemas")).items():
+        if not name.isupper() or name.startswith("_"):
+            continue
+        writer = schema.as_writer()
+        encode, decode = schema.encoder(FRAME), schema.decoder(writer, [schema])
+        if schema.kind == "PROTOBUF" and schema.python_type().IsInitialized():
+            assert decode(encode(schema.python_type())) == schema.python_type()
+        for _ in range(10 if schema.kind == "AVRO" else 0):
+            body = sample(model.parse(writer.text), 0)
+            stream = io.BytesIO(body)
+            fastavro.schemaless_reader(stream, plain(json.loads(writer.text)))
+            assert stream.tell() == len(body), name
+            assert encode(decode(FRAME + body)) == FRAME + body, name
