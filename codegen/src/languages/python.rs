@@ -31,11 +31,12 @@ use names::Names;
 const DEPENDENCIES: [&str; 2] = ["confluent-kafka==2.16.2", "fastavro==1.15.0"];
 const PROTOBUF_DEPENDENCY: &str = "protobuf==7.36.2";
 
-const RUNTIME: [(&str, &str); 36] = runtime_sources!(
+const RUNTIME: [(&str, &str); 37] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
         "avro/__init__.py",
+        "avro/binary.py",
         "avro/classes.py",
         "avro/logical.py",
         "avro/model.py",

@@ -12,7 +12,7 @@ use topology_codegen::languages::{files_in, layout};
 
 use crate::workspace::{expect_success, load, repository};
 
-const CORPORA: [&str; 4] = ["codegen", "crates/benches", "examples", "tests"];
+const CORPORA: [&str; 4] = ["codegen/tests", "crates/benches", "examples", "tests"];
 /// The package that keeps its copy of the run-time code. The others import the original, so that `mypy` checks it once.
 const COMPLETE: &str = "codegen_tests_projects_python";
 

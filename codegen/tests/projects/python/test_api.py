@@ -91,7 +91,11 @@ def test_the_deadline_interrupts_a_handler() -> None:
 
 def test_json_distinguishes_absent_from_null_and_a_tombstone_from_both() -> None:
     harness = events_.harness(Events())
-    trees = [events.Tree(count=2**63 - 1, class_=["a", [[]]], rest={"x": True}), events.Tree(count=0, nullable=None), None]
+    trees = [
+        events.Tree(count=2**63 - 1, class_=["a", [[]]], rest={"x": True}),
+        events.Tree(count=0, nullable=None),
+        None,
+    ]
     for tree in trees:
         harness.send(topics.LIST, -1, tree)
     assert [message.value for message in harness.written(topics.LIST)] == trees
@@ -101,7 +105,9 @@ def test_json_distinguishes_absent_from_null_and_a_tombstone_from_both() -> None
 
 
 def test_a_topic_with_several_schemas_keeps_the_type_of_each_record() -> None:
-    members = events.Members(int=-(2**63), inner=events.Members.Inner(property="p"), levels={"a": events.Members.Level.HIGH})
+    members = events.Members(
+        int=-(2**63), inner=events.Members.Inner(property="p"), levels={"a": events.Members.Level.HIGH}
+    )
     members.Stamp.at.FromSeconds(1)
     harness = events_.harness(Events())
     assert harness.send(topics.CLASS, None, members) is Outcome.DONE

@@ -77,42 +77,54 @@ class Cluster:
                 self._process.pause(pause)
         self._status.met("schemas")
 
-    def await_topics(self, topics: Sequence[str]) -> dict[str, Any]:
-        """Waits until all topics exist, and returns their descriptions."""
+    def await_topics(self, topics: Sequence[str]) -> dict[str, list[int]]:
+        """Waits until all topics exist, and returns their partitions."""
         self._status.waits("topics", "fetching topic metadata from the cluster", is_expected=True)
-        pauses = backoff()
-        while True:
-            found = self.describe(topics)
-            problem = next((it for it in found.values() if isinstance(it, str)), None)
-            if problem is None:
-                self._status.met("topics")
-                return found
-            self._status.waits("topics", problem)
-            self._process.pause(next(pauses))
+        partitions: dict[str, list[int]] = {}
+        for topic in topics:
+            pauses = backoff()
+            while isinstance(found := self._partitions(topic), str):
+                self._status.waits("topics", found)
+                self._process.pause(next(pauses))
+            partitions[topic] = found
+        self._status.met("topics")
+        return partitions
 
-    def describe(self, topics: Sequence[str]) -> dict[str, Any]:
-        """The `TopicDescription` of each topic, or else why it cannot be used, as a string."""
+    def topic_ids(self, topics: Sequence[str]) -> dict[str, str]:
+        """The ids that the cluster reports now. A topic that is deleted makes the service unready."""
+        admin, ids = self._admin_client(), {}
+        futures = admin.describe_topics(TopicCollection([*topics]), request_timeout=REQUEST_TIMEOUT)
+        for topic, future in futures.items():
+            error = future.exception()
+            if error is None:
+                ids[topic] = str(future.result().topic_id)
+                self._status.met(f"topic {topic}")
+            elif isinstance(error, KafkaException) and error.args[0].code() == KafkaError.UNKNOWN_TOPIC_OR_PART:
+                self._status.waits(f"topic {topic}", _missing(topic))
+        admin.poll(0)
+        return ids
+
+    def _partitions(self, topic: str) -> list[int] | str:
+        """The partitions of a topic, or why it cannot be used."""
+        admin = self._admin_client()
+        try:
+            found = admin.list_topics(topic, timeout=REQUEST_TIMEOUT).topics.get(topic)
+        except KafkaException as error:
+            # A failed login makes the request time out; its reason arrives as an error of the client.
+            admin.poll(0)
+            return f"no broker responded: {self._login_failure or reason_of(error)}"
+        admin.poll(0)
+        if found is not None and found.error is not None and found.error.code() != KafkaError.UNKNOWN_TOPIC_OR_PART:
+            return f"topic `{topic}` cannot be used: {found.error.str()}"
+        return [*found.partitions] if found is not None and found.partitions else _missing(topic)
+
+    def _admin_client(self) -> AdminClient:
         if self._admin is None:
             self._admin = self.client(AdminClient, self._process.config.client())
-        futures = self._admin.describe_topics(TopicCollection([*{*topics}]), request_timeout=REQUEST_TIMEOUT)
-        found: dict[str, Any] = {}
-        for topic, future in sorted(futures.items()):
-            error = future.exception()
-            self._admin.poll(0)
-            code = error.args[0].code() if isinstance(error, KafkaException) else None
-            if error is None:
-                found[topic] = future.result()
-            elif code == KafkaError.UNKNOWN_TOPIC_OR_PART:
-                found[topic] = f"topic `{topic}` does not exist on the cluster; `topology apply` creates it"
-            elif code is not None and code < 0:
-                # A failed login makes the request time out; its reason arrives as an error of the client.
-                found[topic] = f"no broker responded: {self._login_failure or reason_of(error)}"
-            else:
-                found[topic] = f"topic `{topic}` cannot be used: {reason_of(error)}"
-        return found
+        return self._admin
 
     def close_admin(self) -> None:
-        """Releases the client of `describe`, whose events would otherwise pile up."""
+        """Releases the client for metadata, whose events would otherwise pile up."""
         self._admin = None
 
     def note_error(self, error: KafkaError) -> None:
@@ -156,3 +168,7 @@ class Cluster:
 def reason_of(error: BaseException) -> str:
     cause = error.args[0] if error.args else None
     return cause.str() if isinstance(cause, KafkaError) else str(error)
+
+
+def _missing(topic: str) -> str:
+    return f"topic `{topic}` does not exist on the cluster; `topology apply` creates it"

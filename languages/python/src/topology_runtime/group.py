@@ -41,13 +41,13 @@ class Member:
         properties = {"auto.commit.interval.ms": 1000} | process.config.consumer(service.group) | own
         self._consumer = cluster.client(confluent_kafka.Consumer, properties, self._on_statistics)
 
-    def join(self, described: dict[str, Any]) -> None:
-        """Starts the threads. `described` has the description of each topic."""
+    def join(self, partitions: dict[str, list[int]]) -> None:
+        """Starts the threads. `partitions` are those of each topic."""
         if self._service.start == "latest":
-            self._await(lambda: self._commit_ends(described), "commit the group's initial offsets")
+            self._await(lambda: self._commit_ends(partitions), "commit the group's initial offsets")
         self._process.status.waits("group", "joining the consumer group", is_expected=True)
         self._consumer.subscribe(self._topics, self._on_assign, self._on_revoke, self._on_lost)
-        self._process.spawn("topics", lambda: self._watch_topics(described))
+        self._process.spawn("topics", self._watch_topics)
         self._process.spawn("consumer", self._run)
 
     def _run(self) -> None:
@@ -255,13 +255,13 @@ class Member:
         _raise_errors(found)
         return found
 
-    def _commit_ends(self, described: dict[str, Any]) -> None:
+    def _commit_ends(self, partitions: dict[str, list[int]]) -> None:
         """Commits the end of each topic that the group has never read.
 
         With `auto.offset.reset=latest`, a member would skip records if it restarted before its first commit.
         """
         topics = self._worker.processor.routes
-        committed = self._committed([TopicPartition(it, part.id) for it in topics for part in described[it].partitions])
+        committed = self._committed([TopicPartition(topic, it) for topic in topics for it in partitions[topic]])
         known = {partition.topic for partition in committed if partition.offset >= 0}
         new = [partition for partition in committed if partition.topic not in known]
         if not new:
@@ -283,19 +283,15 @@ class Member:
             ", ".join(sorted({partition.topic for partition in new})),
         )
 
-    def _watch_topics(self, described: dict[str, Any]) -> None:
-        """Detects topics that are deleted or recreated. A broker with stale metadata may report an old id again."""
-        ids = {topic: {str(described[topic].topic_id)} for topic in self._topics}
-        while not self._process.stopping.wait(1):
-            for topic, found in self._cluster.describe(self._topics).items():
-                if isinstance(found, str):
-                    if "does not exist" in found:
-                        self._process.status.waits(f"topic {topic}", found)
-                    continue
-                self._process.status.met(f"topic {topic}")
-                if str(found.topic_id) not in ids[topic]:
-                    ids[topic].add(str(found.topic_id))
+    def _watch_topics(self) -> None:
+        """Detects topics that are recreated. A broker with stale metadata may report an old id again."""
+        known: dict[str, set[str]] = {topic: set() for topic in self._topics}
+        while not self._process.stopping.is_set():
+            for topic, topic_id in self._cluster.topic_ids(self._topics).items():
+                if known[topic] and topic_id not in known[topic]:
                     self._recreated.append(topic)
+                known[topic].add(topic_id)
+            self._process.stopping.wait(1)
 
     def _rewind(self, topic: str) -> None:
         """The client would continue at its old offsets, and so skip the first records of the new topic."""

@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeAlias, TypeVar, cast
+from typing import Generic, TypeAlias, TypeVar, cast
 
 import confluent_kafka
 
@@ -17,7 +17,7 @@ Headers: TypeAlias = Mapping[str, str | bytes | None] | Iterable[tuple[str, str 
 
 HeaderList: TypeAlias = list[tuple[str, bytes | None]]
 
-Record: TypeAlias = "confluent_kafka.Message[Any, Any]"
+Record: TypeAlias = confluent_kafka.Message
 """A record before it is decoded."""
 
 

@@ -196,7 +196,7 @@ class Codec:
         except MemoryError:
             raise
         except Exception as error:
-            raise self._poison("it is truncated" if isinstance(error, EOFError) else str(error)) from None
+            raise self._poison(str(error)) from None
 
     def _null(self) -> None:
         if not self._is_nullable:

@@ -1,27 +1,27 @@
-"""Avro, on `fastavro`.
+"""Avro. `fastavro` writes the bytes, but gets no choices: its logical types round, and it guesses a union's branch.
 
-`fastavro` only moves bytes. Its own logical types, its choice of a union's branch and its schema resolution round,
-guess or differ from those of Rust services, so it gets a schema that has none of them:
+It does not read them. Its reader returns a value for some malformed bytes, such as a negative index of a union, refuses
+records that are nested half as deep as Rust services allow, and resolves schemas by other rules.
 
 * `model`: parses a schema.
-* `wire`: derives the plain schema with the same encoding that `fastavro` gets.
 * `logical`: converts times, decimals and UUIDs exactly.
 * `classes`: relates the types of a schema to the generated classes.
-* `read`: turns the plain values of a writer's schema into the generated types, by the rules of schema resolution.
-* `write`: checks the generated types, and turns them into plain values.
+* `wire`, `write`: check the generated types, and turn them into the plain values that `fastavro` writes.
+* `binary`, `read`: read the generated types, by the rules of schema resolution.
 """
 
+import struct
 from collections.abc import Callable, Mapping, Sequence
 from io import BytesIO
 from typing import Any
 
-from fastavro import schemaless_reader, schemaless_writer
+from fastavro import schemaless_writer
 
 from ..errors import DecodeError
 from ..schema import FRAME_LENGTH, Contract, Schema, WriterSchema
 from .model import Field, Node, parse
 from .read import Resolver
-from .wire import BoundedStream, Wire
+from .wire import Wire
 from .write import Flattener
 
 
@@ -50,19 +50,20 @@ class AvroSchema(Schema):
         return encode
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
-        root = parse(writer.text, writer.references)
-        wire = Wire(_as_record(root))
-        schema, convert = wire.schema, Resolver(self._types).root(root, parse(self._definition))
-        build = convert if root.kind == "record" else lambda plain: convert(plain["0"])
-        open_stream = BoundedStream if wire.has_empty_items else BytesIO
+        resolver = Resolver(self._types)
+        read = resolver.root(parse(writer.text, writer.references), parse(self._definition))
+        empty_items = resolver.empty_items
 
         def decode(payload: bytes) -> Any:
-            stream = open_stream(payload)
-            stream.seek(FRAME_LENGTH)
-            plain = schemaless_reader(stream, schema)
-            if stream.read(1):
-                raise DecodeError("it has trailing bytes")
-            return build(plain)
+            if empty_items is not None:
+                empty_items.count = 0
+            try:
+                value, end = read(payload, FRAME_LENGTH)
+            except (IndexError, struct.error):
+                raise DecodeError("it is truncated") from None
+            if end != len(payload):
+                raise DecodeError("it is truncated" if end > len(payload) else "it has trailing bytes")
+            return value
 
         return decode
 

@@ -21,10 +21,10 @@ def tag(union: Node, branch: Node, types: Mapping[str, type]) -> type | None:
     return cls if any((other.logical or other.kind) == wider for other in union.children) else None
 
 
-def function(lines: list[str], names: dict[str, Any]) -> Callable[[Any], Any]:
-    """Compiles the body of a function of `value`, as `dataclasses` does: a loop over the fields takes twice as long.
+def function(parameters: str, lines: list[str], names: dict[str, Any]) -> Callable[..., Any]:
+    """Compiles a function, as `dataclasses` does: a loop over the fields takes twice as long.
 
     The lines contain only numbers and the attributes of generated classes, and nothing from a writer's schema.
     """
-    exec("\n    ".join(["def convert(value):", *lines]), names)
-    return names["convert"]  # type: ignore[no-any-return]
+    exec("\n    ".join([f"def compiled({parameters}):", *lines]), names)
+    return names["compiled"]  # type: ignore[no-any-return]

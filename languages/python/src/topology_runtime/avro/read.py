@@ -1,27 +1,38 @@
-"""Turns the plain values of a writer's schema into the generated types.
+"""Reads the records of a writer's schema as the generated types.
 
 The rules are those of Rust services. Two are stricter than Avro's: different logical types do not match, and neither
 does a named type that fits several branches of a union only without its namespace.
 """
 
 import dataclasses
-import struct
 from collections.abc import Mapping
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..errors import DecodeError
-from ..schema import Convert, int32, located
-from . import logical
+from ..schema import Convert, located
+from . import binary, logical
+from .binary import FLOAT, Read
 from .classes import function, tag
 from .model import Node
-from .wire import Table, is_empty
-
-_FLOAT = struct.Struct("<f")
 
 
-def _same(value: Any) -> Any:
-    return value
+class Step(NamedTuple):
+    """Reads a value with the writer's type, and converts it to the reader's."""
+
+    read: Read
+    convert: Convert | None = None
+
+    def joined(self) -> Read:
+        read, convert = self
+        if convert is None:
+            return read
+
+        def both(data: bytes, at: int) -> tuple[Any, int]:
+            value, at = read(data, at)
+            return convert(value), at
+
+        return both
 
 
 def _to_float32(number: int) -> float:
@@ -29,22 +40,30 @@ def _to_float32(number: int) -> float:
     dropped = max(abs(number).bit_length() - 53, 0)
     if number & ((1 << dropped) - 1):
         number = (number >> dropped | 1) << dropped
-    return float(_FLOAT.unpack(_FLOAT.pack(number))[0])
+    return float(FLOAT.unpack(FLOAT.pack(number))[0])
 
 
-_PROMOTIONS: dict[tuple[str, str], Convert] = {
-    **{(kind, kind): _same for kind in ("null", "long", "float", "double", "bytes", "string")},
-    ("boolean", "boolean"): Table("a Boolean", {0: False, -1: True}).__getitem__,
-    ("int", "int"): int32,
-    ("int", "long"): _same,
+_PROMOTIONS: dict[tuple[str, str], Convert | None] = {
+    **{(kind, kind): None for kind in ("null", "boolean", "int", "long", "float", "double", "bytes", "string")},
+    ("int", "long"): None,
     ("int", "float"): _to_float32,
     ("int", "double"): float,
     ("long", "float"): _to_float32,
     ("long", "double"): float,
-    ("float", "double"): _same,
+    ("float", "double"): None,
     ("bytes", "string"): bytes.decode,
     ("string", "bytes"): str.encode,
 }
+_INLINE: dict[Read, str] = {
+    binary.read_string: (
+        "size = data[at]\n"
+        "if size & 0x81: value, at = {read}(data, at)\n"
+        "else: size = at + 1 + (size >> 1); value = data[at + 1 : size].decode(); at = size"
+    ),
+    binary.read_double: "value, = unpack_double(data, at); at += 8",
+    binary.read_long: ("value = data[at]\nif value & 0x81: value, at = {read}(data, at)\nelse: value >>= 1; at += 1"),
+}
+"""The most common cases, without a call."""
 
 
 class Resolver:
@@ -52,83 +71,83 @@ class Resolver:
 
     def __init__(self, types: Mapping[str, type]) -> None:
         self._types = types
-        self._records: dict[tuple[Node, Node], Convert] = {}
+        self._records: dict[tuple[Node, Node | None], Read] = {}
+        self.empty_items: binary.EmptyItems | None = None
 
-    def root(self, writer: Node, reader: Node) -> Convert:
+    def root(self, writer: Node, reader: Node) -> Read:
         """The names of top-level records are not compared, because the subject relates them."""
         if writer.kind == reader.kind == "record":
             return self._record(writer, reader)
-        return self._compile(writer, reader, self._types[reader.name] if reader.kind == "fixed" else None)
+        return self._compile(writer, reader, self._types[reader.name] if reader.kind == "fixed" else None).joined()
 
-    def _compile(self, writer: Node, reader: Node, cls: type | None = None) -> Convert:
+    def _compile(self, writer: Node, reader: Node, cls: type | None = None) -> Step:
         if writer.kind == "union":
-            return self._from_union(writer, reader)
+            return Step(self._from_union(writer, reader))
         if reader.kind == "union":
             return self._to_union(writer, reader)
         if writer.kind == reader.kind and _names_match(writer, reader):
             match writer.kind:
                 case "record":
-                    return self._record(writer, reader)
+                    return Step(self._record(writer, reader))
                 case "enum":
-                    return self._enum(writer, reader)
+                    return Step(binary.read_long, self._enum(writer, reader))
                 case "array" | "map":
-                    return self._collection(writer, reader)
+                    return self._collection(writer, self._compile(writer.children[0], reader.children[0]).joined())
                 case "fixed" if writer.size == reader.size:
-                    return _scalar(writer, reader, _same, cls)
+                    return Step(binary.fixed(writer.size), _conversion(writer, reader, None, cls))
         if (writer.kind, reader.kind) not in _PROMOTIONS:
             raise ValueError(f"{writer} cannot be read as {reader}")
-        return _scalar(writer, reader, _PROMOTIONS[writer.kind, reader.kind], cls)
+        return Step(
+            binary.SCALARS[writer.kind], _conversion(writer, reader, _PROMOTIONS[writer.kind, reader.kind], cls)
+        )
 
-    def _attempt(self, writer: Node, reader: Node, cls: type | None = None) -> Convert | ValueError:
+    def _skip(self, writer: Node) -> Read:
+        """Reads a field that the reader does not have."""
+        match writer.kind:
+            case "record":
+                return self._record(writer, None)
+            case "union":
+                return binary.union([self._skip(branch) for branch in writer.children])
+            case "array" | "map":
+                return self._collection(writer, self._skip(writer.children[0])).read
+            case "fixed":
+                return binary.fixed(writer.size)
+        return binary.SCALARS[writer.kind]
+
+    def _attempt(self, writer: Node, reader: Node, cls: type | None = None) -> Step | ValueError:
         """Compiles one of several alternatives, and forgets the records of one that fails."""
-        records = dict(self._records)
+        known = len(self._records)
         try:
             return self._compile(writer, reader, cls)
         except ValueError as error:
-            self._records = records
+            while len(self._records) > known:
+                self._records.popitem()
             return error
 
-    def _from_union(self, writer: Node, reader: Node) -> Convert:
+    def _from_union(self, writer: Node, reader: Node) -> Read:
         attempts = [self._attempt(branch, reader) for branch in writer.children]
         if all(isinstance(attempt, ValueError) for attempt in attempts):
             raise ValueError(str(attempts[0]) if attempts else "the union is empty")
         # An incompatible branch fails only the records that use it.
-        converts = [partial(_refuse, str(it)) if isinstance(it, ValueError) else it for it in attempts]
-        by_key = {"null" if it.kind == "null" else str(at): converts[at] for at, it in enumerate(writer.children)}
-        null = by_key.pop("null", _same)
-        if writer.is_tagged:
+        return binary.union([it.joined() if isinstance(it, Step) else partial(_refuse, str(it)) for it in attempts])
 
-            def tagged(plain: dict[str, Any] | None) -> Any:
-                if plain is None:
-                    return null(None)
-                index, value = plain.popitem()
-                return by_key[index](value)
-
-            return tagged
-        other = next(iter(by_key.values()), _same)
-        if null is _same and other is _same:
-            return _same
-        return lambda plain: null(None) if plain is None else other(plain)
-
-    def _to_union(self, writer: Node, reader: Node) -> Convert:
+    def _to_union(self, writer: Node, reader: Node) -> Step:
         branches = sorted(reader.children, key=lambda branch: _affinity(writer, branch))
         attempts = ((branch, self._attempt(writer, branch, tag(reader, branch, self._types))) for branch in branches)
-        matches = ((branch, convert) for branch, convert in attempts if not isinstance(convert, ValueError))
-        for branch, convert in matches:
+        matches = ((branch, step) for branch, step in attempts if isinstance(step, Step))
+        for branch, step in matches:
             if _affinity(writer, branch) == _OTHER_NAME and next(matches, None):
                 raise ValueError(f"several branches of the reader's union match {writer}: add an alias to one")
-            return convert
+            return step
         raise ValueError(f"no branch of the reader's union matches {writer}")
 
-    def _collection(self, writer: Node, reader: Node) -> Convert:
-        item = self._compile(writer.children[0], reader.children[0])
-        if writer.kind == "array" and is_empty(writer.children[0]):
-            return lambda plain: [item(wrapped["0"]) for wrapped in plain]
-        if item is _same:
-            return _same
-        if writer.kind == "array":
-            return lambda plain: list(map(item, plain))
-        return lambda plain: {key: item(value) for key, value in plain.items()}
+    def _collection(self, writer: Node, item: Read) -> Step:
+        if writer.kind == "map":
+            return Step(binary.array(binary.entry(item), None), dict)
+        if not _is_empty(writer.children[0], set()):
+            return Step(binary.array(item, None))
+        self.empty_items = self.empty_items or binary.EmptyItems()
+        return Step(binary.array(item, self.empty_items))
 
     def _enum(self, writer: Node, reader: Node) -> Convert:
         cls = self._types[reader.name]
@@ -139,64 +158,65 @@ class Resolver:
                 reasons[index] = f"the reader's enum has no symbol `{symbol}` and no default"
             else:
                 members[index] = cls(known)
-        return Table(f"the index of a symbol of `{writer.name}`", members, reasons).__getitem__
+        return binary.Table(f"the index of a symbol of `{writer.name}`", members, reasons).__getitem__
 
-    def _record(self, writer: Node, reader: Node) -> Convert:
+    def _record(self, writer: Node, reader: Node | None) -> Read:
         if (writer, reader) in self._records:
             return self._records[writer, reader]
-        cls: Any = self._types[reader.name]
-        names: dict[str, Any] = {"new": object.__new__, "cls": cls, "located": located}
-        self._records[writer, reader] = lambda plain: names["convert"](plain)
-        positions = _positions(writer, reader)
+        cls: Any = object if reader is None else self._types[reader.name]
+        names = {"new": object.__new__, "cls": cls, "located": located, "unpack_double": binary.DOUBLE.unpack_from}
+        self._records[writer, reader] = lambda data, at: names["compiled"](data, at)
+        unset = dict(zip(reader.fields, dataclasses.fields(cls), strict=True)) if reader else {}
+        by_name = {alias: field for field in reversed(unset) for alias in field.aliases}
+        by_name |= {field.name: field for field in unset}
         lines = ["record = new(cls)"]
-        for at, (field, attribute) in enumerate(zip(reader.fields, dataclasses.fields(cls), strict=True)):
-            target = f"record.{attribute.name}"
-            if at in positions:
-                try:
-                    names[f"f{at}"] = self._compile(writer.fields[positions[at]].node, field.node)
-                except ValueError as error:
-                    raise located(error, field.name) from None
-                plain = f"value['{positions[at]}']"
-                if names[f"f{at}"] is _same:
-                    lines.append(f"{target} = {plain}")
-                else:
-                    lines.append(f"try: {target} = f{at}({plain})")
-                    lines.append(f"except ValueError as error: raise located(error, {attribute.name!r}) from None")
-            elif attribute.default is not dataclasses.MISSING:
-                names[f"f{at}"] = attribute.default
-                lines.append(f"{target} = f{at}")
-            elif attribute.default_factory is not dataclasses.MISSING:
-                names[f"f{at}"] = attribute.default_factory
-                lines.append(f"{target} = f{at}()")
-            else:
+        for number, written in enumerate(writer.fields):
+            field = by_name.get(written.name)
+            if field is None or field not in unset:
+                names[f"read{number}"] = self._skip(written.node)
+                lines.append(f"at = read{number}(data, at)[1]")
+                continue
+            try:
+                step = names[f"read{number}"], names[f"convert{number}"] = self._compile(written.node, field.node)
+            except ValueError as error:
+                raise located(error, field.name) from None
+            attribute = unset.pop(field).name
+            body = _INLINE.get(step.read, "value, at = {read}(data, at)").format(read=f"read{number}").splitlines()
+            body.append(f"record.{attribute} = {f'convert{number}(value)' if step.convert else 'value'}")
+            lines += ["try:", *(f"    {line}" for line in body)]
+            lines.append(f"except ValueError as error: raise located(error, {attribute!r}) from None")
+        for number, (field, member) in enumerate(unset.items()):
+            has_factory = member.default_factory is not dataclasses.MISSING
+            names[f"default{number}"] = member.default_factory if has_factory else member.default
+            if names[f"default{number}"] is dataclasses.MISSING:
                 raise ValueError(f"the writer has no field `{field.name}`, and the reader has no default")
-        self._records[writer, reader] = function([*lines, "return record"], names)
+            lines.append(f"record.{member.name} = default{number}{'()' * has_factory}")
+        self._records[writer, reader] = function("data, at", [*lines, "return record, at"], names)
         return self._records[writer, reader]
 
 
-def _positions(writer: Node, reader: Node) -> dict[int, int]:
-    """The position of the writer's field for each reader's field that has one: by name, or else by alias."""
-    by_name = {alias: at for at, field in reversed(list(enumerate(reader.fields))) for alias in field.aliases}
-    by_name |= {field.name: at for at, field in enumerate(reader.fields)}
-    positions: dict[int, int] = {}
-    for position, field in enumerate(writer.fields):
-        if field.name in by_name:
-            positions.setdefault(by_name[field.name], position)
-    return positions
-
-
-def _scalar(writer: Node, reader: Node, promote: Convert, cls: type | None) -> Convert:
+def _conversion(writer: Node, reader: Node, promote: Convert | None, cls: type | None) -> Convert | None:
     if writer.logical and reader.logical and (writer.logical, writer.scale) != (reader.logical, reader.scale):
         written, read = (f"{it.logical} of scale {it.scale}" if it.precision else it.logical for it in (writer, reader))
         raise ValueError(f"the writer has {written}, the reader has {read}")
     convert = logical.reader(reader, cls) if reader.logical else cls
-    if convert is None:
-        return promote
-    return convert if promote is _same else lambda plain: convert(promote(plain))
+    if convert is None or promote is None:
+        return convert or promote
+    return lambda value: convert(promote(value))
 
 
-def _refuse(reason: str, plain: Any) -> Any:
+def _refuse(reason: str, data: bytes, at: int) -> tuple[Any, int]:
     raise DecodeError(reason)
+
+
+def _is_empty(node: Node, visited: set[Node]) -> bool:
+    """Whether the values of a type have no bytes."""
+    if node.kind != "record":
+        return node.kind == "null" or (node.kind == "fixed" and node.size == 0)
+    if node in visited:
+        return True
+    visited.add(node)
+    return all(_is_empty(field.node, visited) for field in node.fields)
 
 
 def _names_match(writer: Node, reader: Node) -> bool:

@@ -10,7 +10,7 @@ from ..schema import Convert, double, instance_of, int32, int64, located, mistyp
 from . import logical
 from .classes import function, tag
 from .model import Node
-from .wire import Wire, is_empty
+from .wire import Wire
 
 _FLOAT_OVERFLOW = 2.0**128 - 2.0**103
 """From this magnitude on, a number is rounded to the infinity of 32 bits."""
@@ -26,7 +26,7 @@ _TYPES: dict[str, tuple[type, ...]] = {
     "array": (list, tuple),
     "map": (dict, Mapping),
 }
-_INLINE = {"string": "str", "double": "float", "bytes": "bytes"}
+_INLINE = {"string": "str", "double": "float", "bytes": "bytes", "boolean": "bool"}
 """The types whose exact instances need no other check."""
 
 
@@ -52,7 +52,6 @@ class Flattener:
             case "fixed":
                 return _fixed(node.size)
         scalars: dict[str, Convert] = {
-            "boolean": _boolean,
             "int": int32,
             "long": int64,
             "float": _float32,
@@ -63,7 +62,7 @@ class Flattener:
     def _record(self, node: Node) -> Convert:
         cls: Any = self._types[node.name]
         names: dict[str, Any] = {"cls": cls, "located": located, "mistyped": mistyped}
-        self._records[node] = lambda value: names["convert"](value)
+        self._records[node] = lambda value: names["compiled"](value)
         lines = ["if not isinstance(value, cls): raise mistyped(cls.__name__, value)"]
         for at, (field, attribute) in enumerate(zip(node.fields, dataclasses.fields(cls), strict=True)):
             names[f"f{at}"] = self.compile(field.node)
@@ -72,7 +71,7 @@ class Flattener:
             lines.append(f"try: v{at} = value.{attribute.name}; v{at} = {shortcut}f{at}(v{at})")
             lines.append(f"except Exception as error: raise located(error, {attribute.name!r}) from None")
         entries = ", ".join(f"'{at}': v{at}" for at in range(len(node.fields)))
-        self._records[node] = function([*lines, f"return {{{entries}}}"], names)
+        self._records[node] = function("value", [*lines, f"return {{{entries}}}"], names)
         return self._records[node]
 
     def _collection(self, node: Node) -> Convert:
@@ -80,8 +79,6 @@ class Flattener:
         if node.kind == "map":
             # Sorted as in Rust, so that equal keys of records have equal bytes and partitions.
             return lambda value: {key(name): item(value[name]) for name in sorted(check(value))}
-        if is_empty(node.children[0]):
-            return lambda value: [{"0": item(it), "1": b""} for it in check(value)]
         return lambda value: list(map(item, check(value)))
 
     def _union(self, node: Node) -> Convert:
@@ -104,9 +101,9 @@ class Flattener:
         return tagged
 
     def _branch(self, union: Node, index: int) -> Convert:
-        name, key, convert = self._wire.branch_name(union, index), str(index), self.compile(union.children[index])
-        if union.is_tagged and name != "null":
-            return lambda value: (name, {key: convert(value)})
+        name, convert = self._wire.branch_name(union, index), self.compile(union.children[index])
+        if union.is_tagged:
+            return lambda value: (name, {"0": convert(value)})
         return lambda value: (name, convert(value))
 
     def _classes(self, union: Node, branch: Node) -> tuple[type, ...]:
@@ -114,12 +111,6 @@ class Flattener:
         if cls is not None:
             return (cls,)
         return (logical.TYPES[branch.logical],) if branch.logical else _TYPES[branch.kind]
-
-
-def _boolean(value: Any) -> int:
-    if type(value) is not bool:
-        raise mistyped("bool", value)
-    return -value
 
 
 def _float32(value: Any) -> float:
@@ -144,9 +135,9 @@ def _enum(node: Node) -> Convert:
 def _fixed(size: int) -> Convert:
     check = instance_of(bytes, bytearray)
 
-    def convert(value: Any) -> bytes:
+    def convert(value: Any) -> object:
         if len(check(value)) != size:
             raise ValueError(f"expected {size} bytes, found {len(value)}")
-        return bytes(value)
+        return bytes(value) if size else {}
 
     return convert

@@ -1,0 +1,112 @@
+"""Tests the built-in encodings, the framing, JSON Schema and Protobuf."""
+
+import dataclasses
+from typing import Any
+
+import pytest
+from google.protobuf import timestamp_pb2
+
+from topology_runtime import ABSENT, Config, DecodeError, EncodeError, Topic
+from topology_runtime import json_schema as shapes
+from topology_runtime.protobuf import ProtobufSchema
+from topology_runtime.schema import Contract, WriterSchema
+from topology_runtime.topic import Format
+
+CONFIG = Config({"TOPOLOGY_BOOTSTRAP_SERVERS": "unused", "TOPOLOGY_KAFKA_PREFIX": "dev."})
+FRAME = bytes(5)
+
+
+@pytest.mark.parametrize(
+    ("format_", "value", "payload"),
+    [
+        ("string", "é", b"\xc3\xa9"),
+        ("string", "", b""),
+        ("bytes", b"\xff", b"\xff"),
+        ("int", -2, b"\xff\xff\xff\xfe"),
+        ("long", 1, bytes(7) + b"\x01"),
+        ("nothing", None, None),
+    ],
+)
+def test_built_in_encodings_match_those_of_kafka(format_: Format, value: Any, payload: bytes | None) -> None:
+    binding = Topic[Any, Any]("t", format_, format_).bind(CONFIG)
+    assert (binding.name, binding.encode_key(value), binding.decode_value(payload)) == ("dev.t", payload, value)
+
+
+def test_only_the_value_of_a_compacted_topic_may_be_null() -> None:
+    binding = Topic[Any, Any]("t", "string", "int", tombstones=True).bind(CONFIG)
+    assert (binding.encode_value(None), binding.decode_value(None)) == (None, None)
+    with pytest.raises(DecodeError, match="its key cannot be decoded: it is null"):
+        binding.decode_key(None)
+    with pytest.raises(DecodeError, match="expected 4 bytes, found 0"):
+        binding.decode_value(b"")
+    for key, value in ((None, 1), ("k", 2**31)):
+        with pytest.raises(EncodeError):
+            binding.encode_key(key) and binding.encode_value(value)
+
+
+@dataclasses.dataclass
+class Cat:
+    lives: int
+    name: Any = ABSENT
+
+
+@dataclasses.dataclass
+class Dog:
+    lives: int
+    tricks: list[str] | None = None
+
+
+PET = shapes.OneOf(
+    shapes.Object(Cat, {"lives": shapes.UNSIGNED, "name": shapes.Nullable(shapes.STRING)}, is_closed=True),
+    shapes.Object(Dog, {"lives": shapes.UNSIGNED, "tricks": shapes.List(shapes.STRING)}),
+)
+
+
+def read_json(shape: shapes.Shape, text: str) -> Any:
+    schema = shapes.JsonSchema(Contract("", "{}"), shape)
+    return schema.decoder(schema.as_writer(), [])(FRAME + text.encode())
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ('{"lives":18446744073709551615}', Cat(2**64 - 1)),
+        ('{"lives":1,"name":null}', Cat(1, None)),
+        ('{"lives":1,"tricks":["é"]}', Dog(1, ["é"])),
+    ],
+)
+def test_json_keeps_its_branch_and_its_bytes(text: str, value: Any) -> None:
+    assert read_json(PET, text) == value
+    assert shapes.JsonSchema(Contract("", "{}"), PET).encoder(b"")(value) == text.encode()
+
+
+def test_a_json_integer_has_any_notation_but_must_be_exact() -> None:
+    assert read_json(shapes.List(shapes.SIGNED), "[3.0, 9007199254740993.0, 1e17]") == [3, 2**53 + 1, 10**17]
+    for shape, text in ((shapes.SIGNED, "1.5"), (shapes.SIGNED, "true"), (shapes.NUMBER, "1e999"), (shapes.ANY, "NaN")):
+        with pytest.raises((TypeError, ValueError)):
+            read_json(shape, text)
+
+
+def test_nested_json_unions_take_linear_time() -> None:
+    named: dict[str, shapes.Shape] = {}
+    named["list"] = shapes.OneOf(shapes.List(shapes.Named(named, "list")), shapes.List(shapes.Named(named, "list")))
+    with pytest.raises(ValueError, match="no branch"):
+        read_json(named["list"], "[" * 60 + "1" + "]" * 60)
+
+
+def test_protobuf_messages_are_matched_by_name() -> None:
+    schema = ProtobufSchema(Contract("google.protobuf.Timestamp", ""), timestamp_pb2.Timestamp, [0, 64])
+    assert schema.encoder(b"")(timestamp_pb2.Timestamp(seconds=1)) == b"\x04\0\x80\x01\x08\x01"
+    text = """package google.protobuf; // message Not {
+        option (note) = "message Nor { }";
+        message Other { oneof way { group Old = 1 {} } message Timestamp {} }
+        message Timestamp {}"""
+    decode = schema.decoder(WriterSchema("PROTOBUF", text), [schema])
+    assert decode(FRAME + b"\x02\x02\x08\x01").seconds == 1
+    for indexes, reason in (
+        (b"\0", "`google.protobuf.Other`"),
+        (b"\x04\0\x02", "Other.Timestamp"),
+        (b"\x01", "negative"),
+    ):
+        with pytest.raises(DecodeError, match=reason):
+            decode(FRAME + indexes)
