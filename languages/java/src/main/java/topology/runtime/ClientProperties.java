@@ -1,0 +1,151 @@
+// The properties of Kafka's clients. `TOPOLOGY_KAFKA_*` variables override them, unless a guarantee depends on them.
+
+package topology.runtime;
+
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.AdminClientConfig;
+import org.apache.kafka.clients.consumer.ConsumerConfig;
+import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
+import org.apache.kafka.clients.producer.ProducerConfig;
+import org.jspecify.annotations.Nullable;
+
+final class ClientProperties {
+    private static final String PREFIX = "TOPOLOGY_KAFKA_";
+    private static final String SERVERS = "TOPOLOGY_BOOTSTRAP_SERVERS";
+    private static final String ASSIGNOR = "partition.assignment.strategy";
+    private static final List<String> CLASSIC_ONLY = List.of("session.timeout.ms", "heartbeat.interval.ms", ASSIGNOR);
+    private static final int BATCH_BYTES = 128 << 10;
+
+    /** A property that accepts only the values of a pattern. */
+    private record Fixed(String names, String values, String reason) {}
+
+    private static final List<Fixed> FIXED = List.of(
+            new Fixed("bootstrap.servers", "", "set " + SERVERS),
+            new Fixed("group.id", "", "the manifest sets the consumer group"),
+            new Fixed("auto.offset.reset", "", "the manifest sets where a new group starts (`start`)"),
+            new Fixed("enable.auto.commit", "false", "offsets are committed only after their records are processed"),
+            new Fixed("enable.idempotence", "true", "without it a retry could write a record twice or out of order"),
+            new Fixed("acks", "all|-1", "records could be lost when a broker fails"),
+            new Fixed("partitioner.class|partitioner.ignore.keys", "false", "keys would land in other partitions"),
+            new Fixed("transactional.id", "", "Java services do not use transactions"),
+            new Fixed("isolation.level", "read_committed", "records of aborted transactions would be processed"),
+            new Fixed("allow.auto.create.topics", "false", "topics are created by `topology apply`"),
+            new Fixed(ASSIGNOR, "", "all members of a group must use the same strategy"),
+            new Fixed("(key|value).(de)?serializer", "", "the manifest sets the formats of a topic"));
+
+    private final Map<String, Object> common = new HashMap<>();
+    private final Map<String, String> overrides = new HashMap<>();
+    private final @Nullable Duration rejoinWithin;
+
+    ClientProperties(Variables variables) {
+        String servers = variables.take(SERVERS, "");
+        if (servers.isEmpty()) {
+            variables.problem(SERVERS, "not set; expected the bootstrap brokers as host:port,...");
+        } else if (!Stream.of(servers.split(","))
+                .allMatch(server -> server.strip().matches("\\S+:\\d{1,5}"))) {
+            variables.problem(SERVERS, "expected host:port,..., found `" + servers + "`");
+        }
+        variables.unread(PREFIX).forEach(variable -> override(variables, variable));
+        common.put("bootstrap.servers", servers);
+        // New partitions are discovered after this time; the default is 5 minutes.
+        common.put("metadata.max.age.ms", "5000");
+        common.putAll(Security.properties(variables, overrides));
+        String rejoin = variables.take("TOPOLOGY_REJOIN_WITHIN");
+        rejoinWithin = rejoin == null ? null : Variables.duration(rejoin);
+        long millis = rejoinWithin == null ? 0 : rejoinWithin.toMillis();
+        if (rejoin != null && (millis < 6000 || millis > 1_800_000)) {
+            variables.problem("TOPOLOGY_REJOIN_WITHIN", "expected a duration from 6s to 30m, found `" + rejoin + "`");
+        }
+        if (usesConsumerProtocol() && (rejoin != null || CLASSIC_ONLY.stream().anyMatch(overrides::containsKey))) {
+            variables.problem(
+                    PREFIX + "GROUP_PROTOCOL",
+                    "with `consumer`, the group's configuration on the cluster sets "
+                            + "the timeouts; unset TOPOLOGY_REJOIN_WITHIN, the session timeout and the heartbeat");
+        }
+    }
+
+    private void override(Variables variables, String variable) {
+        String name =
+                variable.substring(PREFIX.length()).toLowerCase(Locale.ROOT).replace('_', '.');
+        String value = variables.take(variable, "");
+        overrides.put(name, value);
+        if (Stream.of(ConsumerConfig.configNames(), ProducerConfig.configNames())
+                .noneMatch(all -> all.contains(name))) {
+            variables.problem(
+                    variable, "`" + name + "` is not a property of Kafka's Java clients; unset it for this service");
+        }
+        FIXED.stream()
+                .filter(fixed -> name.matches(fixed.names()) && !value.matches(fixed.values()))
+                .forEach(fixed -> variables.problem(variable, "`" + name + "` cannot be changed: " + fixed.reason()));
+    }
+
+    private boolean usesConsumerProtocol() {
+        return "consumer".equalsIgnoreCase(overrides.get("group.protocol"));
+    }
+
+    Map<String, Object> admin(Map<String, Object> own) {
+        return with(own, AdminClientConfig.configNames());
+    }
+
+    /** The properties of a producer whose topics have these {@code max.message.bytes}. */
+    Map<String, Object> producer(Collection<Integer> limits, Map<String, Object> own) {
+        int largest = limits.stream().max(Integer::compare).orElse(Topic.DEFAULT_MAX_MESSAGE_BYTES);
+        Map<String, Object> properties = new HashMap<>();
+        properties.put("enable.idempotence", "true");
+        properties.put("acks", "all");
+        properties.put("linger.ms", "5");
+        properties.put("compression.type", "lz4");
+        // A broker rejects a whole batch that exceeds its topic's limit.
+        properties.put(
+                "batch.size", limits.stream().reduce(BATCH_BYTES, Math::min).toString());
+        properties.put("max.request.size", Integer.toString(largest));
+        properties.put("buffer.memory", Long.toString(Math.max(32L << 20, 2L * largest)));
+        properties.putAll(own);
+        return with(properties, ProducerConfig.configNames());
+    }
+
+    Map<String, Object> consumer(String group, String instance, Map<String, Object> own) {
+        Map<String, Object> properties = new HashMap<>();
+        properties.put("group.id", group);
+        properties.put("isolation.level", "read_committed");
+        properties.put("enable.auto.commit", "false");
+        properties.put("auto.offset.reset", "earliest");
+        properties.put("allow.auto.create.topics", "false");
+        if (!usesConsumerProtocol()) {
+            properties.put(ASSIGNOR, CooperativeStickyAssignor.class.getName());
+            properties.put("session.timeout.ms", "10000");
+        }
+        if (rejoinWithin != null) {
+            properties.put("group.instance.id", hostName() + "-" + instance);
+            properties.put("session.timeout.ms", Long.toString(rejoinWithin.toMillis()));
+            properties.put("max.poll.interval.ms", Long.toString(Math.max(rejoinWithin.toMillis(), 300_000)));
+        }
+        properties.putAll(own);
+        return with(properties, ConsumerConfig.configNames());
+    }
+
+    private Map<String, Object> with(Map<String, Object> own, Set<String> names) {
+        Map<String, Object> properties = new HashMap<>(common);
+        properties.putAll(own);
+        overrides.keySet().stream().filter(names::contains).forEach(name -> properties.put(name, overrides.get(name)));
+        return properties;
+    }
+
+    private static String hostName() {
+        try {
+            return InetAddress.getLocalHost().getHostName();
+        } catch (UnknownHostException e) {
+            // The message begins with the name that did not resolve.
+            return e.getMessage().split(":")[0];
+        }
+    }
+}

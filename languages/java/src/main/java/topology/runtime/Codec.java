@@ -1,0 +1,27 @@
+// Converts the keys or the values of one topic, except nulls.
+
+package topology.runtime;
+
+import java.util.function.Function;
+
+interface Codec<T> {
+    byte[] encode(T value);
+
+    /** Decodes a value, and waits for the registry if its schema id is new. {@code arrived} is a nano time. */
+    T decode(byte[] bytes, Waiter waiter, long arrived);
+
+    /** Looks up the ids of the schemas. Those that are only read need not be registered. */
+    default void lookUp(Waiter waiter, boolean isWritten) {}
+
+    record Plain<T>(Function<T, byte[]> encoder, Function<byte[], T> decoder) implements Codec<T> {
+        @Override
+        public byte[] encode(T value) {
+            return encoder.apply(value);
+        }
+
+        @Override
+        public T decode(byte[] bytes, Waiter waiter, long arrived) {
+            return decoder.apply(bytes);
+        }
+    }
+}

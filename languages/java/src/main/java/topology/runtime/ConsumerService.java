@@ -1,0 +1,170 @@
+// The declaration of a consumer, and the three ways to run it.
+
+package topology.runtime;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.Producer;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.jspecify.annotations.Nullable;
+
+/** A consumer of the manifest with its handlers. Generated code declares it. */
+public final class ConsumerService {
+    /** Handles one record. */
+    public interface Handler<K, V> {
+        /** Handles the message; an exception fails the attempt. */
+        void handle(Message<K, V> message, OutputBuffer output) throws Exception;
+    }
+
+    /** Handles consecutive records of one partition. */
+    public interface BatchHandler<K, V> {
+        /** Handles the messages; after an exception, they are passed again one at a time. */
+        void handle(List<Message<K, V>> messages, OutputBuffer output) throws Exception;
+    }
+
+    /** A topic with one of the two kinds of handler. */
+    record Subscription<K, V>(
+            Topic<K, V> topic,
+            @Nullable Handler<K, V> one,
+            @Nullable BatchHandler<K, V> many) {}
+
+    final String topology;
+    final String name;
+    final String group;
+    final OnError onError;
+    final List<Subscription<?, ?>> subscriptions = new ArrayList<>();
+    final List<Topic<?, ?>> outputs = new ArrayList<>();
+    final Map<String, Duration> retryTopics = new LinkedHashMap<>();
+
+    @Nullable
+    String deadLetters;
+
+    @Nullable
+    Duration deadline;
+
+    boolean startsAtLatest;
+    int batch = 1;
+    /** 0 for one record of each partition. */
+    int concurrency;
+
+    /** Declares a consumer without topics. The names have no environment prefix. */
+    public ConsumerService(String topology, String name, String group, OnError onError) {
+        this.topology = topology;
+        this.name = name;
+        this.group = group;
+        this.onError = onError;
+    }
+
+    /** Reads a topic one record at a time. */
+    public <K, V> ConsumerService handle(Topic<K, V> topic, Handler<K, V> handler) {
+        subscriptions.add(new Subscription<>(topic, handler, null));
+        return this;
+    }
+
+    /** Reads a topic in batches of at most this size. */
+    public <K, V> ConsumerService handleBatches(Topic<K, V> topic, int size, BatchHandler<K, V> handler) {
+        subscriptions.add(new Subscription<>(topic, null, handler));
+        batch = size;
+        return this;
+    }
+
+    /** Declares a topic that the handlers write. */
+    public ConsumerService produces(Topic<?, ?> topic) {
+        outputs.add(topic);
+        return this;
+    }
+
+    /** Adds a retry topic, in the order of the delays. One without a delay has only replayed dead letters. */
+    public ConsumerService retryTopic(String topic, Duration delay) {
+        retryTopics.put(topic, delay);
+        return this;
+    }
+
+    /** Sets the dead-letter topic. */
+    public ConsumerService deadLetters(String topic) {
+        deadLetters = topic;
+        return this;
+    }
+
+    /** Sets the time after which a handler is interrupted, and its attempt fails. */
+    public ConsumerService deadline(Duration time) {
+        deadline = time;
+        return this;
+    }
+
+    /** Sets how many records are handled at once. Those of one key stay in order. */
+    public ConsumerService concurrency(int records) {
+        concurrency = records;
+        return this;
+    }
+
+    /** Makes a new group start at the end of its topics. */
+    public ConsumerService startAtLatest() {
+        startsAtLatest = true;
+        return this;
+    }
+
+    /** Runs the service as this process, and exits when it stops. */
+    public void run() {
+        ServiceProcess.run(topology, name, this::serve);
+    }
+
+    /** Starts the service inside an application. It has an HTTP port only if {@code TOPOLOGY_HTTP_LISTEN} is set. */
+    public RunningService start(Connection connection) {
+        return new RunningService(topology, name, connection, connection.httpListen, this::serve);
+    }
+
+    /** Runs the service without a cluster. */
+    public Harness harness() {
+        return new Harness(this);
+    }
+
+    private void serve(Connection connection, Context context) {
+        Pipeline pipeline = new Pipeline(this, context, connection.namespace, connection.registry);
+        pipeline.lookUp();
+        Set<String> topics = new HashSet<>(pipeline.inputs.keySet());
+        topics.addAll(pipeline.outputs.names());
+        try (ClusterWatch watch = new ClusterWatch(connection, context, topics)) {
+            watch.start();
+            // The output waits out an outage of any length.
+            Map<String, Object> writing = connection.clients.producer(
+                    pipeline.outputs.limits(),
+                    Map.of(
+                            "client.id",
+                            context.clientId(),
+                            "delivery.timeout.ms",
+                            Integer.MAX_VALUE,
+                            "max.block.ms",
+                            Integer.MAX_VALUE));
+            // The member sets every position itself, so that it notices records that were deleted before they were
+            // read.
+            Map<String, Object> reading = connection.clients.consumer(
+                    connection.namespace.prefix() + group,
+                    connection.instance,
+                    Map.of("client.id", context.clientId(), "auto.offset.reset", "none", "max.poll.records", 2000));
+            Producer<byte[], byte[]> producer = pipeline.outputs.names().isEmpty()
+                    ? null
+                    : ClusterWatch.connect(
+                            context,
+                            () -> new KafkaProducer<>(writing, new ByteArraySerializer(), new ByteArraySerializer()));
+            try {
+                KafkaConsumer<byte[], byte[]> consumer = ClusterWatch.connect(
+                        context,
+                        () -> new KafkaConsumer<>(reading, new ByteArrayDeserializer(), new ByteArrayDeserializer()));
+                new GroupMember(pipeline, consumer, producer, watch.view, connection).run();
+            } finally {
+                if (producer != null) {
+                    producer.close(Duration.ZERO);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+// The formats of keys and values. Those without a schema have the bytes of Kafka's built-in serializers.
+
+package topology.runtime;
+
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import topology.runtime.codec.DecodeException;
+import topology.runtime.codec.SchemaType;
+import topology.runtime.codec.Utf8;
+
+/** How the keys or the values of a topic are encoded. */
+public final class Format<T> {
+    /** Always null. */
+    public static final Format<Void> NOTHING =
+            new Format<Void>(side -> new Codec.Plain<>(unused -> null, unused -> null)).orNull();
+    /** Raw bytes. They are copied, because records are written after the handler has returned. */
+    public static final Format<byte[]> BYTES = plain(byte[]::clone, byte[]::clone);
+    /** UTF-8. */
+    public static final Format<String> STRING = plain(Utf8::encode, bytes -> Utf8.decode(bytes, 0, bytes.length));
+    /** 32 bits, big endian. */
+    public static final Format<Integer> INT = plain(
+            value -> ByteBuffer.allocate(Integer.BYTES).putInt(value).array(),
+            bytes -> sized(bytes, Integer.BYTES).getInt());
+    /** 64 bits, big endian. */
+    public static final Format<Long> LONG = plain(
+            value -> ByteBuffer.allocate(Long.BYTES).putLong(value).array(),
+            bytes -> sized(bytes, Long.BYTES).getLong());
+
+    /**
+     * One of the schemas of a topic's keys or values.
+     *
+     * @param wrap converts a value of the schema to the topic's type
+     * @param unwrap the inverse, which returns null for a value of another schema
+     */
+    public record Alternative<T, B>(
+            String subject, SchemaType<B> type, Function<B, T> wrap, Function<T, @Nullable B> unwrap) {}
+
+    /** The keys or the values of a topic on a cluster. The prefix is that of its subjects. */
+    record Side(boolean isKey, String prefix, Registry registry) {}
+
+    private final Function<Side, Codec<T>> codec;
+    final boolean isNullable;
+
+    private Format(Function<Side, Codec<T>> codec) {
+        this(codec, false);
+    }
+
+    private Format(Function<Side, Codec<T>> codec, boolean isNullable) {
+        this.codec = codec;
+        this.isNullable = isNullable;
+    }
+
+    /** The wire format of the schema registry, with one schema. */
+    public static <T> Format<T> of(String subject, SchemaType<T> type) {
+        return oneOf(List.of(new Alternative<T, T>(subject, type, value -> value, value -> value)));
+    }
+
+    /** The wire format of the schema registry, with several schemas. */
+    public static <T> Format<T> oneOf(List<Alternative<T, ?>> alternatives) {
+        return new Format<>(side -> new FramedCodec<>(alternatives, side));
+    }
+
+    /** This format, or null: the tombstone of a compacted topic. */
+    public Format<T> orNull() {
+        return new Format<>(codec, true);
+    }
+
+    Codec<T> bind(Side side) {
+        return codec.apply(side);
+    }
+
+    private static <T> Format<T> plain(Function<T, byte[]> encoder, Function<byte[], T> decoder) {
+        return new Format<>(side -> new Codec.Plain<>(encoder, decoder));
+    }
+
+    private static ByteBuffer sized(byte[] bytes, int size) {
+        if (bytes.length != size) {
+            throw new DecodeException("expected " + size + " bytes, found " + bytes.length);
+        }
+        return ByteBuffer.wrap(bytes);
+    }
+}

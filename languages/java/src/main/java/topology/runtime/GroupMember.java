@@ -1,0 +1,352 @@
+// The thread that polls the consumer, answers rebalances and commits. It never runs a handler, so a slow handler does
+// not cost the group membership.
+
+package topology.runtime;
+
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.consumer.CloseOptions;
+import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.LogTruncationException;
+import org.apache.kafka.clients.consumer.NoOffsetForPartitionException;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
+import org.apache.kafka.clients.producer.Producer;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.errors.AuthenticationException;
+import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
+import org.apache.kafka.common.errors.RetriableException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+final class GroupMember implements ConsumerRebalanceListener {
+    private static final Logger LOG = LoggerFactory.getLogger(GroupMember.class);
+    private static final Duration POLL = Duration.ofMillis(100);
+    /** A paused partition is resumed only between two polls. */
+    private static final Duration POLL_WHILE_PAUSED = Duration.ofMillis(5);
+
+    private static final long COMMIT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(2);
+
+    private final Pipeline pipeline;
+    private final Context context;
+    private final Consumer<byte[], byte[]> consumer;
+    private final ClusterWatch.View cluster;
+    private final boolean stopsAtGap;
+    private final Positions positions;
+    private final Progress progress;
+    private final ExecutorService inOrder = Executors.newCachedThreadPool(Threads.named("partition"));
+    private final @Nullable ThreadPoolExecutor byKey;
+    private final PartitionTask.Resources resources;
+    private final Map<TopicPartition, PartitionTask> tasks = new HashMap<>();
+    /** The assigned partitions that are paused until their offsets are known. */
+    private final Set<TopicPartition> unpositioned = new HashSet<>();
+
+    private final Readiness.Stall joining;
+    private final Readiness.Stall refused;
+    private long tickAt = System.nanoTime();
+    private long refusedAt;
+
+    GroupMember(
+            Pipeline pipeline,
+            Consumer<byte[], byte[]> consumer,
+            @Nullable Producer<byte[], byte[]> producer,
+            ClusterWatch.View cluster,
+            Connection connection) {
+        this.pipeline = pipeline;
+        this.consumer = consumer;
+        this.cluster = cluster;
+        context = pipeline.context;
+        stopsAtGap = connection.stopsAtGap;
+        positions = new Positions(consumer, cluster);
+        progress = new Progress(pipeline, cluster, connection.stuckAfter);
+        int threads = pipeline.service.concurrency;
+        byKey = threads == 0
+                ? null
+                : new ThreadPoolExecutor(
+                        threads, threads, 1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(), Threads.named("handler"));
+        resources = new PartitionTask.Resources(pipeline, producer, inOrder, byKey);
+        joining = context.readiness.stall();
+        refused = context.readiness.stall();
+    }
+
+    /** Consumes until the service stops, commits, and closes the consumer. */
+    void run() {
+        try {
+            joining.expect("joining the consumer group");
+            List<String> sources = pipeline.inputs.values().stream()
+                    .filter(it -> it.route() != null)
+                    .map(Pipeline.Input::name)
+                    .toList();
+            while (pipeline.service.startsAtLatest && !tolerate(() -> positions.commitEnds(sources))) {
+                context.waiter().pause(POLL);
+            }
+            consumer.subscribe(pipeline.inputs.keySet(), this);
+            context.markStarted();
+            while (!context.isStopping()) {
+                tolerate(this::step);
+            }
+        } catch (KafkaException e) {
+            context.fail(new ServiceException("the Kafka client reported a fatal error: " + Failure.describe(e)));
+        } finally {
+            int unacknowledged = release(Set.copyOf(tasks.keySet()));
+            if (unacknowledged > 0) {
+                context.fail(
+                        new ServiceException(unacknowledged + " records were not acknowledged in time; their input "
+                                + "records are processed again after a restart"));
+            }
+            consumer.close(CloseOptions.timeout(Duration.ofSeconds(1)));
+            Stream.of(inOrder, byKey).filter(Objects::nonNull).forEach(ExecutorService::shutdown);
+        }
+    }
+
+    /** Runs requests, and returns false after an error that the cluster or its operator can end. */
+    private boolean tolerate(Runnable requests) {
+        try {
+            requests.run();
+            return true;
+        } catch (RetriableException | AuthenticationException | AuthorizationException e) {
+            context.readiness.lastError = Failure.describe(e);
+            refused.report("waiting for the cluster: " + Failure.describe(e));
+            refusedAt = System.nanoTime();
+            context.sleep(Duration.ofMillis(500));
+            return false;
+        }
+    }
+
+    private void step() {
+        position();
+        boolean isAnyPaused = false;
+        for (PartitionTask task : List.copyOf(tasks.values())) {
+            task.settle();
+            if (task.hasFailed() && !context.isStopping()) {
+                trace(task);
+            } else if (task.isFull() != task.isPaused) {
+                setPaused(task, task.isFull());
+            }
+            isAnyPaused |= task.isPaused;
+        }
+        if (System.nanoTime() - tickAt >= COMMIT_INTERVAL_NANOS) {
+            tickAt = System.nanoTime();
+            tick();
+        }
+        try {
+            dispatch(consumer.poll(isAnyPaused ? POLL_WHILE_PAUSED : POLL));
+        } catch (NoOffsetForPartitionException e) {
+            LOG.debug("the next step sets the first offsets of {}", e.partitions());
+        } catch (OffsetOutOfRangeException e) {
+            reposition(e);
+        }
+    }
+
+    private void dispatch(ConsumerRecords<byte[], byte[]> polled) {
+        Set<TopicPartition> advanced = new HashSet<>(polled.partitions());
+        advanced.addAll(polled.nextOffsets().keySet());
+        for (TopicPartition partition : advanced) {
+            List<ConsumerRecord<byte[], byte[]>> records = polled.records(partition);
+            OffsetAndMetadata next = polled.nextOffsets().get(partition);
+            long end = next != null
+                    ? next.offset()
+                    : records.get(records.size() - 1).offset() + 1;
+            // A partition without a task is read again from the offset that `position` sets.
+            if (tasks.containsKey(partition)) {
+                tasks.get(partition).add(new Segment(records, end));
+            }
+        }
+    }
+
+    private void position() {
+        if (unpositioned.isEmpty()) {
+            return;
+        }
+        Map<TopicPartition, Long> offsets = positions.committed(unpositioned);
+        offsets.putAll(positions.beginnings(
+                unpositioned.stream().filter(it -> !offsets.containsKey(it)).toList()));
+        offsets.forEach((partition, offset) -> begin(partition, cluster.topicIds.get(partition.topic()), offset, 0));
+        unpositioned.removeAll(offsets.keySet());
+        joining.close();
+    }
+
+    private PartitionTask begin(TopicPartition partition, @Nullable Uuid topicId, long offset, long traceBefore) {
+        PartitionTask task = new PartitionTask(resources, partition, topicId, offset, traceBefore);
+        PartitionTask old = tasks.put(partition, task);
+        if (old != null) {
+            old.cancel();
+            task.committed = -1;
+        }
+        consumer.seek(partition, offset);
+        setPaused(task, false);
+        return task;
+    }
+
+    private void setPaused(PartitionTask task, boolean isPaused) {
+        task.isPaused = isPaused;
+        if (isPaused) {
+            consumer.pause(List.of(task.partition));
+        } else {
+            consumer.resume(List.of(task.partition));
+        }
+    }
+
+    /** Reads the records whose output may have failed again, once the task has come to rest. */
+    private void trace(PartitionTask task) {
+        task.halt();
+        setPaused(task, true);
+        if (task.isIdle() && task.unacknowledged() == 0) {
+            LOG.warn("an output was not written, so {} is processed again from offset {}", task.partition, task.next);
+            begin(task.partition, task.topicId, task.next, task.end());
+        }
+    }
+
+    /** Continues after a position that the partition does not have. */
+    private void reposition(OffsetOutOfRangeException error) {
+        Map<TopicPartition, Long> wanted = new HashMap<>(error.offsetOutOfRangePartitions());
+        wanted.keySet().retainAll(tasks.keySet());
+        positions.beginnings(wanted.keySet()).forEach((partition, first) -> {
+            PartitionTask task = tasks.get(partition);
+            if (wanted.get(partition) < first) {
+                skipGap(task, wanted.get(partition), first);
+                return;
+            }
+            OffsetAndMetadata common = error instanceof LogTruncationException truncated
+                    ? truncated.divergentOffsets().get(partition)
+                    : null;
+            long offset = common == null ? first : Math.min(common.offset(), task.next);
+            warn("offset " + wanted.get(partition) + " is beyond the end of " + partition + "; continuing at "
+                    + offset);
+            begin(partition, task.topicId, offset, 0);
+        });
+    }
+
+    private void skipGap(PartitionTask task, long from, long to) {
+        TopicPartition partition = task.partition;
+        String what = "offsets " + from + " to " + (to - 1) + " of " + partition.topic() + "[" + partition.partition()
+                + "] were deleted before they were read, by retention or by a request";
+        task.input.metrics().lost.add(to - from);
+        if (stopsAtGap) {
+            throw new ServiceException(what + "\n  help: the results would lack these records, and TOPOLOGY_ON_GAP is "
+                    + "`stop`. To continue without them, run `topology offsets reset " + context.service() + " --topic "
+                    + partition.topic() + " --partition " + partition.partition() + " --to earliest`");
+        }
+        warn(what + "; the results lack these records. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop");
+        consumer.seek(partition, to);
+        task.add(new Segment(List.of(), to));
+    }
+
+    private void warn(String what) {
+        LOG.warn(what);
+        context.readiness.lastError = what;
+    }
+
+    private void tick() {
+        for (PartitionTask task : List.copyOf(tasks.values())) {
+            Uuid id = cluster.topicIds.get(task.partition.topic());
+            if (task.topicId != null && !task.topicId.equals(id)) {
+                warn("the topic of " + task.partition + " was deleted and recreated, and is read from its beginning");
+                begin(task.partition, id, 0, 0);
+            }
+        }
+        Map<PartitionTask, Long> sent = new HashMap<>();
+        tasks.values().stream().filter(task -> task.next != task.committed).forEach(task -> sent.put(task, task.next));
+        if (!sent.isEmpty()) {
+            consumer.commitAsync(offsets(sent.keySet()), (unused, error) -> {
+                if (error == null) {
+                    sent.forEach((task, offset) -> task.committed = offset);
+                } else {
+                    commitFailed(error);
+                }
+            });
+        }
+        progress.update(tasks.values());
+        if (System.nanoTime() - refusedAt > 3 * COMMIT_INTERVAL_NANOS) {
+            refused.close();
+        }
+    }
+
+    private Map<TopicPartition, OffsetAndMetadata> offsets(Collection<PartitionTask> of) {
+        return of.stream()
+                .collect(Collectors.toMap(
+                        task -> task.partition, task -> positions.toCommit(task.partition, task.next, task.topicId)));
+    }
+
+    private void commitFailed(Exception error) {
+        context.metrics.commitsFailed.increment();
+        // The next commit after a rebalance succeeds.
+        if (!(error instanceof RebalanceInProgressException)) {
+            warn("cannot commit offsets, so their records may be processed again: " + Failure.describe(error));
+        }
+    }
+
+    /** Lets the tasks finish their current records, commits, and returns the number of unacknowledged outputs. */
+    private int release(Collection<TopicPartition> partitions) {
+        List<PartitionTask> released = remove(partitions);
+        released.forEach(PartitionTask::halt);
+        if (!Threads.await(() -> released.stream().allMatch(PartitionTask::isIdle), Context.WORK_TIMEOUT)) {
+            LOG.warn("a handler did not return within 10 s, and is interrupted; its record is not committed");
+        }
+        int waiting = released.stream().mapToInt(PartitionTask::unacknowledged).sum();
+        released.forEach(PartitionTask::cancel);
+        if (waiting > 0) {
+            Threads.await(() -> released.stream().allMatch(task -> task.unacknowledged() == 0), Context.FLUSH_TIMEOUT);
+        }
+        released.forEach(PartitionTask::settle);
+        List<PartitionTask> advanced =
+                released.stream().filter(task -> task.next != task.committed).toList();
+        try {
+            if (!advanced.isEmpty()) {
+                consumer.commitSync(offsets(advanced), COMMIT_TIMEOUT);
+            }
+        } catch (KafkaException e) {
+            commitFailed(e);
+        }
+        return released.stream().mapToInt(PartitionTask::unacknowledged).sum();
+    }
+
+    private List<PartitionTask> remove(Collection<TopicPartition> partitions) {
+        unpositioned.removeAll(partitions);
+        return partitions.stream().map(tasks::remove).filter(Objects::nonNull).toList();
+    }
+
+    @Override
+    public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
+        context.metrics.rebalances.increment();
+        partitions.stream().filter(partition -> !tasks.containsKey(partition)).forEach(unpositioned::add);
+        consumer.pause(unpositioned);
+        if (unpositioned.isEmpty()) {
+            joining.close();
+        }
+    }
+
+    @Override
+    public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+        context.metrics.rebalances.increment();
+        release(partitions);
+    }
+
+    @Override
+    public void onPartitionsLost(Collection<TopicPartition> partitions) {
+        context.metrics.rebalances.increment();
+        remove(partitions).forEach(PartitionTask::cancel);
+        joining.expect("joining the consumer group");
+    }
+}

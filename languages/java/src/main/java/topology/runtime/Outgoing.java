@@ -1,0 +1,105 @@
+// An encoded record that has not been passed to Kafka's producer yet.
+
+package topology.runtime;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.header.Header;
+import org.apache.kafka.common.header.internals.RecordHeader;
+import org.jspecify.annotations.Nullable;
+import topology.runtime.codec.EncodeException;
+import topology.runtime.codec.Utf8;
+
+/** A record that is about to be written, and whose headers, timestamp and partition can still be set. */
+public final class Outgoing {
+    /** An upper bound of what Kafka's producer adds to a batch of one record, and to each header. */
+    private static final int RECORD_OVERHEAD = 97;
+
+    private static final int HEADER_OVERHEAD = 10;
+
+    final Destination destination;
+    private final byte @Nullable [] key;
+    private final byte @Nullable [] value;
+    private @Nullable List<Header> headers;
+    private long timestamp = ConsumerRecord.NO_TIMESTAMP;
+    private @Nullable Integer partition;
+    private @Nullable Message<?, ?> followed;
+
+    /** A topic that a service writes, by its name on the cluster. */
+    record Destination(String name, int maxMessageBytes, Metrics.Produced metrics) {}
+
+    Outgoing(Destination destination, byte @Nullable [] key, byte @Nullable [] value) {
+        this.destination = destination;
+        this.key = key;
+        this.value = value;
+    }
+
+    /** Adds a header in UTF-8. */
+    public Outgoing header(String name, String value) {
+        return header(name, Utf8.encode(value));
+    }
+
+    /** Adds a header. */
+    public Outgoing header(String name, byte @Nullable [] value) {
+        return header(new RecordHeader(name, value == null ? null : value.clone()));
+    }
+
+    Outgoing header(Header header) {
+        if (headers == null) {
+            headers = new ArrayList<>();
+        }
+        headers.add(header);
+        return this;
+    }
+
+    /** Sets the timestamp, in milliseconds since 1970. Default: that of the input record, or else the current time. */
+    public Outgoing timestamp(long millis) {
+        if (millis < 0) {
+            throw new EncodeException("the timestamp of a record cannot be negative: " + millis);
+        }
+        timestamp = millis;
+        return this;
+    }
+
+    /** Sets the partition. Default: the partition of the key. */
+    public Outgoing partition(int number) {
+        if (number < 0) {
+            throw new EncodeException("the partition of a record cannot be negative: " + number);
+        }
+        partition = number;
+        return this;
+    }
+
+    /** Inherits the headers and the timestamp of a message. Only a batch handler needs this. */
+    public Outgoing follows(Message<?, ?> message) {
+        if (message != followed) {
+            followed = message;
+            timestamp = message.timestamp();
+            for (Header header : message.original.headers().toArray()) {
+                header(header);
+            }
+        }
+        return this;
+    }
+
+    /** Refuses a record above the producer's limit, before any other output of its handler is sent. */
+    void checkSize(int limit) {
+        long size = RECORD_OVERHEAD + (key == null ? 0L : key.length) + (value == null ? 0 : value.length);
+        for (int at = 0; headers != null && at < headers.size(); at++) {
+            Header header = headers.get(at);
+            size += HEADER_OVERHEAD + header.key().length() + (header.value() == null ? 0 : header.value().length);
+        }
+        if (size > limit) {
+            String reason = "it has about " + size + " bytes, and `max.message.bytes` is " + limit;
+            throw SendException.of(destination.name(), new RecordTooLargeException(reason));
+        }
+    }
+
+    ProducerRecord<byte[], byte[]> toRecord() {
+        return new ProducerRecord<>(
+                destination.name(), partition, timestamp < 0 ? null : timestamp, key, value, headers);
+    }
+}

@@ -1,0 +1,57 @@
+// The topics that a service writes, with their codecs and counters.
+
+package topology.runtime;
+
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+final class Outputs {
+    private record Typed(TopicBinding<?, ?> binding, Outgoing.Destination destination) {}
+
+    private final Map<Topic<?, ?>, Typed> typed = new IdentityHashMap<>();
+    private final Map<String, Outgoing.Destination> destinations = new LinkedHashMap<>();
+    private final Metrics metrics;
+
+    Outputs(List<Topic<?, ?>> topics, Connection.Namespace namespace, Registry registry, Metrics metrics) {
+        this.metrics = metrics;
+        for (Topic<?, ?> topic : topics) {
+            TopicBinding<?, ?> binding = new TopicBinding<>(topic, namespace, registry);
+            typed.put(topic, new Typed(binding, add(binding.name(), topic.maxMessageBytes)));
+        }
+    }
+
+    Outgoing.Destination add(String name, int maxMessageBytes) {
+        Outgoing.Destination destination = new Outgoing.Destination(name, maxMessageBytes, metrics.produced(name));
+        destinations.put(name, destination);
+        return destination;
+    }
+
+    Set<String> names() {
+        return destinations.keySet();
+    }
+
+    List<Integer> limits() {
+        return destinations.values().stream()
+                .map(Outgoing.Destination::maxMessageBytes)
+                .toList();
+    }
+
+    void lookUp(Waiter waiter) {
+        typed.values().forEach(output -> output.binding().lookUp(waiter, true));
+    }
+
+    <K, V> Outgoing encode(Topic<K, V> topic, @Nullable K key, @Nullable V value) {
+        Typed output = typed.get(topic);
+        if (output == null) {
+            throw new IllegalArgumentException("topic `" + topic + "` is not declared as an output of this service");
+        }
+        // The binding was created from this very topic.
+        @SuppressWarnings("unchecked")
+        TopicBinding<K, V> binding = (TopicBinding<K, V>) output.binding();
+        return new Outgoing(output.destination(), binding.encodeKey(key), binding.encodeValue(value));
+    }
+}

@@ -1,0 +1,177 @@
+// A client of the schema registry's REST API.
+
+package topology.runtime;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.net.URI;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import topology.runtime.RegistryException.Reason;
+import topology.runtime.codec.Contract;
+import topology.runtime.codec.JsonWriter;
+
+final class RegistryClient implements Registry {
+    private static final String URL = "TOPOLOGY_SCHEMA_REGISTRY_URL";
+    private static final String PREFIX = "TOPOLOGY_SCHEMA_REGISTRY_";
+    private static final String MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
+    private static final int MAX_REFERENCES = 1000;
+
+    private final Map<String, String> headers = new HashMap<>();
+    private final @Nullable TokenSource tokens;
+    private final Http http;
+    private @Nullable String url;
+
+    RegistryClient(Variables variables) {
+        Tls tls = new Tls(variables, PREFIX).withSystemAuthorities();
+        tokens = TokenSource.read(variables, PREFIX, tls);
+        http = new Http(variables, tls);
+        headers.putAll(variables.pairs(PREFIX + "HEADERS"));
+        headers.put("Accept", MEDIA_TYPE + ", application/json");
+        String username = variables.take(PREFIX + "USERNAME");
+        String password = variables.take(PREFIX + "PASSWORD", "");
+        String written = variables.take(URL);
+        URI uri = written == null ? null : Http.parse(written);
+        if (uri != null) {
+            String host = uri.getRawAuthority().substring(uri.getRawAuthority().lastIndexOf('@') + 1);
+            url = uri.getScheme() + "://" + host + uri.getRawPath().replaceAll("/+$", "");
+            String login = username != null ? username + ":" + password : Http.login(uri);
+            if (login != null) {
+                headers.put("Authorization", Http.basic(login));
+            }
+            if (tls.hasCertificate() && !uri.getScheme().equals("https")) {
+                variables.problem(URL, "a client certificate needs an https:// URL");
+            }
+        } else if (written != null) {
+            variables.problem(URL, "expected one URL, such as http://registry:8081");
+        }
+    }
+
+    @Override
+    public int idOf(String subject, Contract contract, String prefix) {
+        Map<String, Integer> versions = new HashMap<>();
+        try {
+            for (Contract.Source reference : contract.references()) {
+                JsonNode found = lookUp(prefix + reference.name(), query(contract, reference, versions, prefix));
+                versions.put(reference.name(), number(found, "version"));
+            }
+            return number(lookUp(subject, query(contract, contract.source(), versions, prefix)), "id");
+        } catch (RegistryException e) {
+            throw new RegistryException(
+                    e.reason(),
+                    switch (e.reason()) {
+                        case NOT_FOUND ->
+                            "schema `" + contract.name() + "` is not registered under subject `" + subject
+                                    + "`\n  help: run `topology apply`";
+                        case REFUSED -> "cannot look up the schema of subject `" + subject + "`: " + e.getMessage();
+                        case UNAVAILABLE -> e.getMessage();
+                    });
+        }
+    }
+
+    @Override
+    public Writer schema(int id) {
+        JsonNode body = request("/schemas/ids/" + id, null);
+        List<String> references = new ArrayList<>();
+        addReferences(body, new HashSet<>(), references);
+        return new Writer(body.path("schemaType").asText("AVRO"), text(body), references);
+    }
+
+    private void addReferences(JsonNode body, Set<String> visited, List<String> found) {
+        for (JsonNode reference : body.path("references")) {
+            String subject = reference.path("subject").asText();
+            if (visited.add(reference.path("name").asText(subject))) {
+                if (visited.size() > MAX_REFERENCES) {
+                    throw unexpected("a schema of at most 1000 references");
+                }
+                String path = "/subjects/" + Http.encode(subject) + "/versions/" + number(reference, "version");
+                JsonNode inner = request(path + "?deleted=true", null);
+                addReferences(inner, visited, found);
+                found.add(text(inner));
+            }
+        }
+    }
+
+    /** The registry finds a schema only if its references and their versions match. */
+    private static JsonNode query(
+            Contract contract, Contract.Source source, Map<String, Integer> versions, String prefix) {
+        ObjectNode query = JsonNodeFactory.instance.objectNode().put("schema", source.text());
+        if (contract.kind() != Contract.Kind.AVRO) {
+            query.put("schemaType", contract.kind().name());
+        }
+        if (!source.refersTo().isEmpty()) {
+            ArrayNode references = query.putArray("references");
+            for (String name : source.refersTo()) {
+                int version = versions.getOrDefault(name, 1);
+                references
+                        .addObject()
+                        .put("name", name)
+                        .put("subject", prefix + name)
+                        .put("version", version);
+            }
+        }
+        return query;
+    }
+
+    private JsonNode lookUp(String subject, JsonNode query) {
+        return request("/subjects/" + Http.encode(subject), JsonWriter.toText(query));
+    }
+
+    private JsonNode request(String path, @Nullable String body) {
+        if (url == null) {
+            throw new RegistryException(Reason.REFUSED, URL + " is not set, but a topic of this service uses a schema");
+        }
+        Map<String, String> all = new HashMap<>(headers);
+        all.put("Content-Type", MEDIA_TYPE);
+        Http.Response response;
+        try {
+            if (tokens != null) {
+                all.put("Authorization", "Bearer " + tokens.current().value());
+            }
+            response = http.send(URI.create(url + path), all, body);
+        } catch (IOException e) {
+            throw new RegistryException(Reason.UNAVAILABLE, "no response from " + url + ": " + Failure.describe(e));
+        }
+        int status = response.status();
+        if (status / 100 == 2) {
+            return response.body();
+        }
+        // A 404 without the registry's own error code means a wrong URL.
+        if (status == 404 && response.body().path("error_code").isIntegralNumber()) {
+            throw new RegistryException(Reason.NOT_FOUND, path + " was not found");
+        }
+        String message = status / 100 == 3
+                ? "it has moved; set " + URL + " to the new address"
+                : response.body().path("message").asText("no message");
+        boolean isPermanent = status < 500 && status != 408 && status != 425 && status != 429;
+        throw new RegistryException(
+                isPermanent ? Reason.REFUSED : Reason.UNAVAILABLE,
+                url + " responded with status " + status + ": " + Http.redact(message, all.get("Authorization")));
+    }
+
+    private int number(JsonNode body, String name) {
+        if (!body.path(name).isInt()) {
+            throw unexpected("the field `" + name + "`");
+        }
+        return body.path(name).intValue();
+    }
+
+    private String text(JsonNode body) {
+        if (!body.path("schema").isTextual()) {
+            throw unexpected("a schema");
+        }
+        return body.path("schema").textValue();
+    }
+
+    private RegistryException unexpected(String expected) {
+        return new RegistryException(Reason.UNAVAILABLE, url + " did not return " + expected);
+    }
+}

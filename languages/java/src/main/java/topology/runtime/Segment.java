@@ -1,0 +1,91 @@
+// The records of one partition from one poll, with the progress of their handlers and of their output.
+
+package topology.runtime;
+
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.common.header.Header;
+import org.jspecify.annotations.Nullable;
+
+final class Segment {
+    /** About the memory of a record without its key, value and headers. */
+    private static final int RECORD_OVERHEAD = 200;
+
+    final List<ConsumerRecord<byte[], byte[]>> records;
+    /** The offset after the segment, which may be beyond transaction markers and aborted records. */
+    final long end;
+
+    final long arrived = System.nanoTime();
+    final long bytes;
+    /** The number of leading records that may be committed. Only the polling thread uses it. */
+    int settled;
+    /** The number of leading records whose handlers have returned and whose output has been sent. */
+    private final AtomicInteger handled = new AtomicInteger();
+
+    private final AtomicInteger unacknowledged = new AtomicInteger();
+    private volatile boolean hasFailed;
+    private boolean @Nullable [] finished;
+
+    Segment(List<ConsumerRecord<byte[], byte[]>> records, long end) {
+        this.records = records;
+        this.end = end;
+        long sum = RECORD_OVERHEAD;
+        for (ConsumerRecord<byte[], byte[]> record : records) {
+            sum += RECORD_OVERHEAD + record.serializedKeySize() + record.serializedValueSize();
+            for (Header header : record.headers().toArray()) {
+                sum += RECORD_OVERHEAD + (header.value() == null ? 0 : header.value().length);
+            }
+        }
+        bytes = sum;
+    }
+
+    /** Marks all records before an index as handled. */
+    void handledBefore(int index) {
+        handled.lazySet(index);
+    }
+
+    /** Marks one record as handled, in any order. */
+    synchronized void handled(int index) {
+        if (finished == null) {
+            finished = new boolean[records.size()];
+        }
+        finished[index] = true;
+        int count = handled.get();
+        while (count < finished.length && finished[count]) {
+            count++;
+        }
+        handled.set(count);
+    }
+
+    void sent() {
+        unacknowledged.incrementAndGet();
+    }
+
+    void acknowledged(@Nullable Exception error) {
+        if (error != null) {
+            hasFailed = true;
+        }
+        unacknowledged.decrementAndGet();
+    }
+
+    int unacknowledged() {
+        return unacknowledged.get();
+    }
+
+    boolean hasFailed() {
+        return hasFailed;
+    }
+
+    /** The number of leading records that are handled, and whose output is acknowledged. */
+    int complete() {
+        // In this order, the count covers every output of those records, and the flag every acknowledgement.
+        int count = handled.get();
+        return unacknowledged.get() == 0 && !hasFailed ? count : settled;
+    }
+
+    /** The offset of the first record that is not settled. */
+    long nextOffset() {
+        return settled < records.size() ? records.get(settled).offset() : end;
+    }
+}

@@ -1,0 +1,18 @@
+// The error that ends a service with exit code 1.
+
+package topology.runtime;
+
+import org.jspecify.annotations.Nullable;
+
+/** A service cannot start or continue. The message has the cause and the remedy. */
+public final class ServiceException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    ServiceException(String message) {
+        super(message);
+    }
+
+    ServiceException(String message, @Nullable Throwable cause) {
+        super(message, cause);
+    }
+}

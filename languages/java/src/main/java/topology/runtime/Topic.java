@@ -1,0 +1,37 @@
+// The declaration of a topic, which generated code has as a constant.
+
+package topology.runtime;
+
+/**
+ * A topic of the manifest. {@link Connection#bind} connects it to a cluster.
+ *
+ * @param <K> the type of its keys; {@code Void} if it has none
+ * @param <V> the type of its values; {@code Void} if it has none
+ */
+public final class Topic<K, V> {
+    /** The brokers' default {@code max.message.bytes}. */
+    public static final int DEFAULT_MAX_MESSAGE_BYTES = 1_048_588;
+
+    private final String name;
+    final Format<K> key;
+    final Format<V> value;
+    final int maxMessageBytes;
+
+    /** Declares a topic. Generated code calls this. */
+    public Topic(String name, Format<K> key, Format<V> value, int maxMessageBytes) {
+        this.name = name;
+        this.key = key;
+        this.value = value;
+        this.maxMessageBytes = maxMessageBytes;
+    }
+
+    /** The name in the manifest. On the cluster, the prefix of the environment precedes it. */
+    public String name() {
+        return name;
+    }
+
+    @Override
+    public String toString() {
+        return name;
+    }
+}

@@ -1,0 +1,122 @@
+// A topic with its name on a cluster and with the schema ids of that cluster's registry.
+
+package topology.runtime;
+
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.Deserializer;
+import org.apache.kafka.common.serialization.Serde;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.common.serialization.Serializer;
+import org.jspecify.annotations.Nullable;
+import topology.runtime.codec.DecodeException;
+import topology.runtime.codec.EncodeException;
+
+/**
+ * The name and the codecs of a topic, for Kafka's clients, Kafka Streams or Spring. It is thread-safe.
+ *
+ * <p>A serializer looks up the id of its schema once, and never registers it. It throws {@link RegistryException} if
+ * that fails. A deserializer waits while the registry is down, because frameworks take its errors for poison records.
+ */
+public final class TopicBinding<K, V> {
+    final Topic<K, V> topic;
+    private final String name;
+    private final Codec<K> keys;
+    private final Codec<V> values;
+
+    TopicBinding(Topic<K, V> topic, Connection.Namespace namespace, Registry registry) {
+        this.topic = topic;
+        name = namespace.topic(topic.name());
+        keys = topic.key.bind(new Format.Side(true, namespace.prefixOf(topic.name()), registry));
+        values = topic.value.bind(new Format.Side(false, namespace.prefixOf(topic.name()), registry));
+    }
+
+    /** The name on the cluster, with the prefix of the environment. */
+    public String name() {
+        return name;
+    }
+
+    /** A record for this topic. */
+    public ProducerRecord<K, V> record(K key, @Nullable V value) {
+        return new ProducerRecord<>(name, key, value);
+    }
+
+    /** The serializer of keys. */
+    public Serializer<K> keySerializer() {
+        return (unused, key) -> encodeKey(key);
+    }
+
+    /** The serializer of values. It accepts null only if the topic has tombstones or no values. */
+    public Serializer<V> valueSerializer() {
+        return (unused, value) -> encodeValue(value);
+    }
+
+    /** The deserializer of keys. */
+    public Deserializer<K> keyDeserializer() {
+        return deserializer(keys);
+    }
+
+    /** The deserializer of values. */
+    public Deserializer<V> valueDeserializer() {
+        return deserializer(values);
+    }
+
+    /** The serializer and the deserializer of keys. */
+    public Serde<K> keySerde() {
+        return Serdes.serdeFrom(keySerializer(), keyDeserializer());
+    }
+
+    /** The serializer and the deserializer of values. */
+    public Serde<V> valueSerde() {
+        return Serdes.serdeFrom(valueSerializer(), valueDeserializer());
+    }
+
+    private static <T> Deserializer<T> deserializer(Codec<T> codec) {
+        Waiter waiter = Waiter.untilInterrupted();
+        return (unused, bytes) -> bytes == null ? null : codec.decode(bytes, waiter, System.nanoTime());
+    }
+
+    void lookUp(Waiter waiter, boolean isWritten) {
+        keys.lookUp(waiter, isWritten);
+        values.lookUp(waiter, isWritten);
+    }
+
+    byte @Nullable [] encodeKey(@Nullable K key) {
+        if (key == null && !topic.key.isNullable) {
+            throw new EncodeException("the key is null, but topic `" + topic + "` has keys");
+        }
+        return key == null ? null : keys.encode(key);
+    }
+
+    byte @Nullable [] encodeValue(@Nullable V value) {
+        if (value == null && !topic.value.isNullable) {
+            throw new EncodeException("the value is null, but topic `" + topic + "` has no tombstones");
+        }
+        return value == null ? null : values.encode(value);
+    }
+
+    /** Decodes a record. {@code source} is the record that was read, which differs in a retry topic. */
+    Message<K, V> decode(
+            ConsumerRecord<byte[], byte[]> record,
+            ConsumerRecord<?, ?> source,
+            int attempt,
+            Waiter waiter,
+            long arrived) {
+        String side = "key";
+        try {
+            K key = record.key() == null ? absent(topic.key) : keys.decode(record.key(), waiter, arrived);
+            side = "value";
+            V value = record.value() == null ? absent(topic.value) : values.decode(record.value(), waiter, arrived);
+            return new Message<>(topic.name(), key, value, record, source, attempt);
+        } catch (DecodeException e) {
+            throw new DecodeException("its " + side + " cannot be decoded: " + e.getMessage());
+        }
+    }
+
+    private static <T> @Nullable T absent(Format<T> format) {
+        if (!format.isNullable) {
+            throw new DecodeException("it is null");
+        }
+        return null;
+    }
+}

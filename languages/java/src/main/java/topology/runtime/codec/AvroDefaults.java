@@ -1,0 +1,96 @@
+// Encodes the default of an Avro field. The default of a union belongs to the first branch that it fits.
+
+package topology.runtime.codec;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import org.apache.avro.Schema;
+import org.apache.avro.util.internal.Accessor;
+import org.apache.kafka.common.utils.Bytes;
+import org.jspecify.annotations.Nullable;
+
+final class AvroDefaults {
+    /** Ends a default that contains itself. */
+    private static final int MAX_DEPTH = 128;
+
+    private AvroDefaults() {}
+
+    /** Returns null if the field has no default, or one that is not of its type. */
+    static byte @Nullable [] encode(Schema.Field field) {
+        AvroWriter out = new AvroWriter(new byte[0]);
+        return write(field.schema(), Accessor.defaultValue(field), out, 0) ? out.toByteArray() : null;
+    }
+
+    private static boolean write(Schema schema, @Nullable JsonNode value, AvroWriter out, int depth) {
+        if (value == null || depth > MAX_DEPTH || !hasType(schema, value)) {
+            return false;
+        }
+        switch (schema.getType()) {
+            case NULL -> out.writeNull(null);
+            case BOOLEAN -> out.writeBoolean(value.booleanValue());
+            case INT, LONG -> out.writeLong(value.longValue());
+            case FLOAT -> out.writeFloat(value.floatValue());
+            case DOUBLE -> out.writeDouble(value.doubleValue());
+            case STRING -> out.writeString(value.textValue());
+            case BYTES -> out.writeBytes(new Bytes(value.textValue().getBytes(StandardCharsets.ISO_8859_1)));
+            case FIXED -> out.append(value.textValue().getBytes(StandardCharsets.ISO_8859_1));
+            case ENUM -> out.writeLong(schema.getEnumOrdinal(value.textValue()));
+            default -> {
+                return writeParts(schema, value, out, depth + 1);
+            }
+        }
+        return true;
+    }
+
+    private static boolean writeParts(Schema schema, JsonNode value, AvroWriter out, int depth) {
+        boolean fits = true;
+        if (schema.isUnion()) {
+            for (int index = 0; index < schema.getTypes().size(); index++) {
+                AvroWriter branch = new AvroWriter(new byte[0]);
+                branch.writeLong(index);
+                if (write(schema.getTypes().get(index), value, branch, depth)) {
+                    out.append(branch.toByteArray());
+                    return true;
+                }
+            }
+            return false;
+        } else if (schema.getType() == Schema.Type.RECORD) {
+            for (Schema.Field field : schema.getFields()) {
+                JsonNode member = value.has(field.name()) ? value.get(field.name()) : Accessor.defaultValue(field);
+                fits = fits && write(field.schema(), member, out, depth);
+            }
+            return fits;
+        }
+        if (!value.isEmpty()) {
+            out.writeLong(value.size());
+        }
+        for (int at = 0; value.isArray() && at < value.size(); at++) {
+            fits = fits && write(schema.getElementType(), value.get(at), out, depth);
+        }
+        for (Map.Entry<String, JsonNode> entry : value.properties()) {
+            out.writeString(entry.getKey());
+            fits = fits && write(schema.getValueType(), entry.getValue(), out, depth);
+        }
+        out.writeLong(0);
+        return fits;
+    }
+
+    private static boolean hasType(Schema schema, JsonNode value) {
+        boolean isBytes = value.isTextual() && value.textValue().chars().allMatch(unit -> unit <= 0xff);
+        return switch (schema.getType()) {
+            case NULL -> value.isNull();
+            case BOOLEAN -> value.isBoolean();
+            case INT -> value.isIntegralNumber() && value.canConvertToInt();
+            case LONG -> value.isIntegralNumber() && value.canConvertToLong();
+            case FLOAT, DOUBLE -> value.isNumber();
+            case STRING -> value.isTextual();
+            case BYTES -> isBytes;
+            case FIXED -> isBytes && value.textValue().length() == schema.getFixedSize();
+            case ENUM -> value.isTextual() && schema.hasEnumSymbol(value.textValue());
+            case ARRAY -> value.isArray();
+            case MAP, RECORD -> value.isObject();
+            case UNION -> true;
+        };
+    }
+}

@@ -1,0 +1,15 @@
+// The error of a value that cannot be written.
+
+package topology.runtime.codec;
+
+import org.apache.kafka.common.errors.SerializationException;
+
+/** The schema cannot represent a value. A handler that throws this exception is not retried. */
+public final class EncodeException extends SerializationException {
+    private static final long serialVersionUID = 1L;
+
+    /** Creates the exception. */
+    public EncodeException(String message) {
+        super(message);
+    }
+}

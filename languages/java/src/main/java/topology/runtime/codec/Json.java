@@ -1,0 +1,93 @@
+// Parses JSON into Jackson's tree without an `ObjectMapper`, which is slow to start and rounds numbers.
+
+package topology.runtime.codec;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.DecimalNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.math.BigDecimal;
+import org.jspecify.annotations.Nullable;
+
+/** Parses JSON. Numbers retain all their digits. */
+public final class Json {
+    private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
+    private static final JsonFactory PARSERS = JsonFactory.builder()
+            .streamReadConstraints(
+                    StreamReadConstraints.builder().maxNestingDepth(128).build())
+            .build();
+
+    private Json() {}
+
+    /**
+     * Parses a complete document.
+     *
+     * @throws DecodeException if the text is not JSON
+     */
+    public static JsonNode parse(String text) {
+        try (JsonParser parser = PARSERS.createParser(text)) {
+            JsonNode value = value(parser, parser.nextToken());
+            if (parser.nextToken() != null) {
+                throw new DecodeException("text follows the JSON value");
+            }
+            return value;
+        } catch (JsonProcessingException e) {
+            throw new DecodeException("it is not JSON: " + e.getOriginalMessage());
+        } catch (IOException | NumberFormatException e) {
+            throw new DecodeException("it is not JSON: " + e.getMessage());
+        }
+    }
+
+    /** Parses a document, or returns a missing node if the text is not JSON. */
+    public static JsonNode parseOrMissing(String text) {
+        try {
+            return parse(text);
+        } catch (DecodeException e) {
+            return NODES.missingNode();
+        }
+    }
+
+    private static JsonNode value(JsonParser parser, @Nullable JsonToken token) throws IOException {
+        if (token == null) {
+            throw new DecodeException("it is empty, not JSON");
+        }
+        return switch (token) {
+            case START_OBJECT -> {
+                ObjectNode object = NODES.objectNode();
+                for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+                    object.set(name, value(parser, parser.nextToken()));
+                }
+                yield object;
+            }
+            case START_ARRAY -> {
+                ArrayNode array = NODES.arrayNode();
+                for (JsonToken next = parser.nextToken(); next != JsonToken.END_ARRAY; next = parser.nextToken()) {
+                    array.add(value(parser, next));
+                }
+                yield array;
+            }
+            case VALUE_STRING -> NODES.textNode(parser.getText());
+            case VALUE_NUMBER_INT ->
+                switch (parser.getNumberType()) {
+                    case INT -> NODES.numberNode(parser.getIntValue());
+                    case LONG -> NODES.numberNode(parser.getLongValue());
+                    default -> NODES.numberNode(parser.getBigIntegerValue());
+                };
+            case VALUE_NUMBER_FLOAT -> {
+                BigDecimal number = parser.getDecimalValue();
+                boolean isNegativeZero =
+                        number.signum() == 0 && parser.getText().startsWith("-");
+                yield isNegativeZero ? NODES.numberNode(-0.0) : DecimalNode.valueOf(number);
+            }
+            case VALUE_TRUE, VALUE_FALSE -> NODES.booleanNode(token == JsonToken.VALUE_TRUE);
+            default -> NODES.nullNode();
+        };
+    }
+}

@@ -1,0 +1,75 @@
+// Connects a generated type to its schema and to the encoding of that schema's format.
+
+package topology.runtime.codec;
+
+import java.nio.ByteBuffer;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+
+/** Encodes and decodes the values of one schema, without the framing of the wire format. */
+public interface SchemaType<T> {
+    /** The registered schema. */
+    Contract contract();
+
+    /** Decodes all bytes from an offset on. */
+    T read(byte[] bytes, int offset);
+
+    /** Returns the prefix, followed by the encoded value. */
+    byte[] write(byte[] prefix, T value);
+
+    /** The same type with the encoding for keys, in which equal values have equal bytes in all languages. */
+    default SchemaType<T> forKeys() {
+        return this;
+    }
+
+    /** The type of an Avro record. */
+    static <T> SchemaType<T> avro(Contract contract, Function<AvroReader, T> read, BiConsumer<AvroWriter, T> write) {
+        return new SchemaType<>() {
+            @Override
+            public Contract contract() {
+                return contract;
+            }
+
+            @Override
+            public T read(byte[] bytes, int offset) {
+                AvroReader in = new AvroReader(bytes, offset);
+                T value = read.apply(in);
+                in.finish();
+                return value;
+            }
+
+            @Override
+            public byte[] write(byte[] prefix, T value) {
+                AvroWriter out = new AvroWriter(prefix);
+                write.accept(out, value);
+                return out.toByteArray();
+            }
+        };
+    }
+
+    /** The type of a JSON Schema. */
+    static <T> SchemaType<T> json(Contract contract, JsonReader.Decoder<T> read, BiConsumer<JsonWriter, T> write) {
+        return new SchemaType<>() {
+            @Override
+            public Contract contract() {
+                return contract;
+            }
+
+            @Override
+            public T read(byte[] bytes, int offset) {
+                return read.read(new JsonReader(), Json.parse(Utf8.decode(bytes, offset, bytes.length - offset)));
+            }
+
+            @Override
+            public byte[] write(byte[] prefix, T value) {
+                JsonWriter out = new JsonWriter();
+                write.accept(out, value);
+                byte[] body = Utf8.encode(out.toString());
+                return ByteBuffer.allocate(prefix.length + body.length)
+                        .put(prefix)
+                        .put(body)
+                        .array();
+            }
+        };
+    }
+}

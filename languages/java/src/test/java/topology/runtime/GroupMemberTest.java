@@ -1,0 +1,207 @@
+// Tests which offsets are committed, with Kafka's mock clients.
+
+package topology.runtime;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.BooleanSupplier;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.MockConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
+import org.apache.kafka.clients.producer.MockProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.header.internals.RecordHeaders;
+import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import topology.runtime.codec.Utf8;
+
+class GroupMemberTest {
+    private static final TopicPartition PARTITION = new TopicPartition("in", 0);
+
+    private final List<Long> commits = new CopyOnWriteArrayList<>();
+    private final List<String> log = new CopyOnWriteArrayList<>();
+    private final MockConsumer<byte[], byte[]> consumer = new MockConsumer<>("none") {
+        /** Serves the log from the current position, as a broker does. */
+        @Override
+        public ConsumerRecords<byte[], byte[]> poll(Duration timeout) {
+            super.poll(timeout);
+            Threads.await(() -> false, Duration.ofMillis(1));
+            if (!assignment().contains(PARTITION)
+                    || paused().contains(PARTITION)
+                    || position(PARTITION) >= log.size()) {
+                return ConsumerRecords.empty();
+            }
+            int offset = (int) position(PARTITION);
+            seek(PARTITION, offset + 1);
+            byte[] value = Utf8.encode(log.get(offset));
+            ConsumerRecord<byte[], byte[]> record = new ConsumerRecord<>(
+                    "in",
+                    0,
+                    offset,
+                    0,
+                    TimestampType.CREATE_TIME,
+                    1,
+                    value.length,
+                    Arrays.copyOf(value, 1),
+                    value,
+                    new RecordHeaders(),
+                    Optional.empty());
+            return new ConsumerRecords<>(Map.of(PARTITION, List.of(record)), Map.of());
+        }
+
+        @Override
+        public synchronized void commitAsync(
+                Map<TopicPartition, OffsetAndMetadata> offsets,
+                org.apache.kafka.clients.consumer.OffsetCommitCallback done) {
+            commits.add(offsets.get(PARTITION).offset());
+            super.commitAsync(offsets, done);
+        }
+    };
+    private final MockProducer<byte[], byte[]> producer =
+            new MockProducer<>(false, null, new ByteArraySerializer(), new ByteArraySerializer());
+    private final Context context = new Context("shop", "billing", "0");
+    private final CountDownLatch release = new CountDownLatch(1);
+    private final List<String> handled = new CopyOnWriteArrayList<>();
+    private Thread member = new Thread();
+
+    private void start(ConsumerService service, String... values) {
+        log.addAll(List.of(values));
+        Connection connection =
+                Connection.of(Map.of("TOPOLOGY_BOOTSTRAP_SERVERS", "unused:1", "TOPOLOGY_STUCK_AFTER", "1ms"));
+        Pipeline pipeline = new Pipeline(service, context, Connection.Namespace.NONE, connection.registry);
+        consumer.updateBeginningOffsets(Map.of(PARTITION, 0L));
+        consumer.schedulePollTask(() -> consumer.rebalance(List.of(PARTITION)));
+        member = Threads.start(
+                "member", new GroupMember(pipeline, consumer, producer, new ClusterWatch.View(), connection)::run);
+    }
+
+    /** Copies values, waits in those that end with `!`, and rejects those that end with `?`. */
+    private ConsumerService copying(OnError.Then then) {
+        return HarnessTest.service(then, (message, output) -> {
+            handled.add(message.value());
+            if (message.value().endsWith("!")) {
+                release.await();
+            } else if (message.value().endsWith("?")) {
+                throw new RejectException("no");
+            }
+            output.send(HarnessTest.OUT, message.key(), message.value());
+        });
+    }
+
+    private static void await(BooleanSupplier condition) {
+        assertTrue(Threads.await(condition, Duration.ofSeconds(30)));
+    }
+
+    private void acknowledgeUntil(BooleanSupplier condition) {
+        await(() -> !producer.completeNext() && condition.getAsBoolean());
+    }
+
+    private long consumed() {
+        return context.metrics.consumed("in").consumed.sum();
+    }
+
+    @AfterEach
+    void stop() {
+        release.countDown();
+        context.stop();
+        acknowledgeUntil(() -> !member.isAlive());
+    }
+
+    @Test
+    void commitsOnlyRecordsWhoseOutputIsAcknowledged() {
+        start(copying(OnError.Then.STOP), "a", "b");
+        await(() -> producer.history().size() == 2);
+        producer.completeNext();
+        await(() -> !commits.isEmpty());
+        assertEquals(List.of(1L), commits);
+        stop();
+        assertEquals(List.of(1L, 2L), commits);
+        assertNull(context.error());
+    }
+
+    @Test
+    void tracesARefusedOutputToItsRecord() {
+        start(copying(OnError.Then.DEAD_LETTER), "a");
+        await(() -> producer.errorNext(new RecordTooLargeException("too large")));
+        await(() -> producer.errorNext(new RecordTooLargeException("too large")));
+        await(() -> producer.history().size() == 3);
+        assertEquals(0, consumed());
+        ProducerRecord<byte[], byte[]> letter = producer.history().get(2);
+        assertArrayEquals(
+                Utf8.encode("refused"),
+                letter.headers().lastHeader("topology-kind").value());
+        acknowledgeUntil(() -> consumed() == 1);
+    }
+
+    @Test
+    void anUnwrittenOutputStopsTheServiceAndIsNeverDeadLettered() {
+        start(copying(OnError.Then.DEAD_LETTER), "a");
+        await(() -> !producer.errorNext(new AuthorizationException("denied")) && !member.isAlive());
+        assertTrue(context.error().getMessage().contains("cannot write to topic `out`: denied"));
+        assertTrue(producer.history().stream().allMatch(record -> record.topic().equals("out")));
+        assertTrue(commits.stream().allMatch(offset -> offset == 0));
+    }
+
+    @Test
+    void stopsAtAFailedRecordAndCommitsThoseBefore() {
+        start(copying(OnError.Then.STOP), "a", "b?", "c");
+        acknowledgeUntil(() -> !member.isAlive());
+        assertEquals(List.of("a", "b?"), handled);
+        assertEquals(1, commits.get(commits.size() - 1));
+    }
+
+    @Test
+    void keysRunConcurrentlyAndAStuckOneHoldsBackTheOffset() {
+        start(copying(OnError.Then.STOP).concurrency(2), "a", "b!", "b", "c", "c");
+        acknowledgeUntil(() -> !context.readiness.stuck.isEmpty());
+        assertEquals(1, context.readiness.stuck.get(0).offset());
+        assertEquals(List.of("a", "b!", "c", "c"), handled.stream().sorted().toList());
+        assertEquals(1, consumed());
+        release.countDown();
+        acknowledgeUntil(() -> consumed() == 5);
+    }
+
+    @Test
+    void aBacklogPausesThePartitionAndALostPartitionCommitsNothing() {
+        start(
+                copying(OnError.Then.SKIP),
+                Collections.nCopies(100, "x".repeat(200_000) + "!").toArray(new String[0]));
+        await(() -> !handled.isEmpty() && consumer.paused().contains(PARTITION));
+        assertTrue(consumer.position(PARTITION) < 20);
+        consumer.schedulePollTask(() -> consumer.losePartitions(List.of(PARTITION)));
+        await(() -> consumer.assignment().isEmpty());
+        stop();
+        assertEquals(List.of(), commits);
+        assertEquals(0, context.metrics.consumed("in").skipped.sum());
+    }
+
+    @Test
+    void countsRecordsThatWereDeletedBeforeTheyWereRead() {
+        start(copying(OnError.Then.STOP));
+        await(() -> context.readiness.reasons().isEmpty());
+        consumer.updateBeginningOffsets(Map.of(PARTITION, 40L));
+        consumer.setPollException(new OffsetOutOfRangeException(Map.of(PARTITION, 0L)));
+        await(() -> commits.contains(40L));
+        assertTrue(context.metrics
+                .text("shop", "billing", true)
+                .contains("topology_records_lost_total{topic=\"in\"} 40\n"));
+    }
+}

@@ -1,0 +1,51 @@
+// Tests the notation of JSON, and the indexes of Protobuf messages.
+
+package topology.runtime.codec;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class JsonTest {
+    @Test
+    void writesWhatRustWrites() {
+        String text = "[1.0,-0.0,0.1,0.00001,1e-6,5e-324,1000000000000000.0,1e+16,2e+23,18446744073709551616,"
+                + "0.12345678901234567890123,\"\\u001f\\n\\\"\u00e9\ud83e\udd80\",{\"a\":null,\"b\":[[],{}]}]";
+        assertEquals(text, JsonWriter.toText(Json.parse(text)));
+        assertThrows(EncodeException.class, () -> new JsonWriter().writeDouble(Double.NaN));
+    }
+
+    @Test
+    void readsIntegersExactly() {
+        JsonReader in = new JsonReader();
+        assertEquals(9_007_199_254_740_993L, in.readLong(Json.parse("9007199254740993.0")));
+        for (String number : List.of("1.5", "9223372036854775808", "1e999999999", "\"1\"")) {
+            assertThrows(DecodeException.class, () -> in.readLong(Json.parse(number)), number);
+        }
+    }
+
+    @Test
+    void refusesIncompleteAndDeepDocuments() {
+        for (String text : List.of("", "{", "[1", "1 2", "[".repeat(100_000))) {
+            assertThrows(DecodeException.class, () -> Json.parse(text));
+        }
+    }
+
+    @Test
+    void findsProtobufMessagesByTheirIndexes() {
+        ProtobufOutline outline = new ProtobufOutline("""
+                package a.b; // message Not {
+                option (x) = "message Nor {";
+                message A { oneof o { group G = 1 {} } message B {} }
+                message C {}
+                """);
+        Map.of(List.of(0), "a.b.A", List.of(0, 1), "a.b.A.B", List.of(1), "a.b.C", List.of(2), "message [2]")
+                .forEach((indexes, name) -> assertEquals(
+                        name, outline.find(ProtobufOutline.encode(indexes), 0).name()));
+        assertArrayEquals(new byte[] {0}, ProtobufOutline.encode(List.of(0)));
+    }
+}
