@@ -24,13 +24,20 @@ pub fn strimzi() -> PathBuf {
 /// Downloads the dependencies of a `pom.xml` in the repository into a subdirectory of the target directory, unless they
 /// are up to date.
 pub fn fetch(pom: &str, folder: &str) -> PathBuf {
+    fetch_scope(pom, folder, "runtime")
+}
+
+/// As [`fetch`], for the dependencies of a Maven scope.
+pub fn fetch_scope(pom: &str, folder: &str, scope: &str) -> PathBuf {
     let (pom, folder) = (repository().join(pom), PathBuf::from(target()).join(folder));
     let contents = std::fs::read_to_string(&pom).expect("the POM is in the repository");
     let complete = folder.join("complete");
     let _lock = file_lock::acquire(MAVEN_LOCK);
     if std::fs::read_to_string(&complete).ok().as_ref() != Some(&contents) {
+        // Libraries of earlier versions would stay on the class path.
+        std::fs::remove_dir_all(&folder).ok();
         let output = Command::new("mvn")
-            .args(["-B", "-q", "-ntp", "dependency:copy-dependencies", "-DincludeScope=runtime", "-f"])
+            .args(["-B", "-q", "-ntp", "dependency:copy-dependencies", &format!("-DincludeScope={scope}"), "-f"])
             .arg(&pom)
             .arg(format!("-DoutputDirectory={}", folder.display()))
             .output()

@@ -7,11 +7,13 @@
 )]
 
 mod workspace;
+mod corpora;
 
 mod accepted;
 mod events;
 mod features;
 mod formats;
+mod java;
 mod python;
 mod random;
 mod rejected;
