@@ -23,6 +23,8 @@ pub(crate) trait Word: Clone + 'static {
     const WORDS: &'static [(&'static str, Self)];
     /// The words that are reserved for a later version.
     const LATER: &'static [&'static str] = &[];
+    /// An alternative to all words, as the end of the help that lists them.
+    const OTHERWISE: &'static str = "";
 }
 
 pub(crate) fn text_of<W: Word + PartialEq>(value: &W) -> &'static str {
@@ -214,13 +216,13 @@ impl Word for Database {
 
 /// `None` is Rust.
 impl Word for Option<Language> {
-    const NOUN: &'static str = "a language";
+    const NOUN: &'static str = "a supported language";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("rust", None),
         (Language::Python.as_str(), Some(Language::Python)),
         (Language::Java.as_str(), Some(Language::Java)),
     ];
-    const LATER: &'static [&'static str] = &["typescript", "go"];
+    const OTHERWISE: &'static str = ", or replace `language` with `command: [PROGRAM, ARGUMENT]`";
 }
 
 impl Word for Medium {

@@ -156,7 +156,7 @@ fn mistakes_in_overrides_and_foreign_declarations() {
         ("shell command", consumer("command: python3 main.py")),
         ("empty command", consumer("command: []")),
         ("both", consumer("command: [cat], external: true, on_error: { retries: 1 }")),
-        ("language", consumer("language: python")),
+        ("language", consumer("language: elixir")),
     ]));
 }
 

@@ -9,7 +9,7 @@ use crate::syntax::Value;
 
 /// Keys that users of other tools expect. Each entry has the noun of the shape, the key, and help that names the
 /// alternative.
-const ALTERNATIVES: [(&str, &str, &str); 9] = [
+const ALTERNATIVES: [(&str, &str, &str); 7] = [
     ("the error handling of", "dead_letter", DEAD_LETTER_RETENTION),
     ("the error handling of", "retention", DEAD_LETTER_RETENTION),
     (
@@ -17,8 +17,6 @@ const ALTERNATIVES: [(&str, &str, &str); 9] = [
         "changelog",
         "remove it: state is restored from the changelog, so a retention would lose state that is still in use",
     ),
-    ("producer", "language", OTHER_LANGUAGE),
-    ("consumer", "language", OTHER_LANGUAGE),
     ("processor", "command", OTHER_PROCESSOR),
     ("processor", "external", OTHER_PROCESSOR),
     (
@@ -36,9 +34,6 @@ const ALTERNATIVES: [(&str, &str, &str); 9] = [
 
 const DEAD_LETTER_RETENTION: &str =
     "to set the retention, write `internal_topics: { dead_letter: { retention: 3d } }` next to `on_error`";
-
-const OTHER_LANGUAGE: &str =
-    "write `command: [PROGRAM, ARGUMENT]` for a service in any language, or `external: true` if it runs elsewhere";
 
 const OTHER_PROCESSOR: &str = "declare a stream processor that is not generated under `consumers`, with `produces`";
 

@@ -176,7 +176,7 @@ impl<'t> Field<'t> {
         let nearest = findings.nearest(text.value, words.iter().copied());
         findings.push(match nearest {
             Some(word) => finding.help(format!("did you mean `{word}`?")).fix(text.location, word),
-            None => finding.help(format!("write {}", either(&words))),
+            None => finding.help(format!("write {}{}", either(&words), W::OTHERWISE)),
         });
         None
     }
