@@ -32,6 +32,7 @@ mod startup;
 mod state;
 mod symlinks;
 mod teams;
+mod toolchains;
 mod up;
 mod workflows;
 
