@@ -8,7 +8,6 @@
 //! The run-time code of a language is source code in `languages/` of this repository, which its package includes.
 
 /// Run-time source files as `(path, text)` pairs. `$folder` is relative to `languages/`, and each path to `$folder`.
-#[allow(unused_macros, reason = "each language uses it")]
 macro_rules! runtime_sources {
     ($folder:literal, [$($path:literal),* $(,)?]) => {
         [$(($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../languages/", $folder, "/", $path)))),*]
