@@ -436,8 +436,8 @@ impl Flow<'_> {
         if repartitioned.is_empty() {
             return calls;
         }
-        if let Some(aggregate) = self.partial_aggregate(index) {
-            let function = self.stages.partial_aggregate(aggregate);
+        if self.combines(index) {
+            let function = self.stages.partial_aggregate(index);
             let state = self.properties[index].state.as_ref().map(|_| quote!(state,));
             let send = quote!(#function(#key, #event, #state output));
             return if readers.is_empty() { send } else { quote!(#send?; #calls) };

@@ -242,7 +242,7 @@ impl StageNames {
         ident(&self.derived["made"][stage])
     }
 
-    /// The function that writes a partial aggregate.
+    /// The function that writes a stage's records as partial aggregates. A cogroup has one for each input.
     pub(crate) fn partial_aggregate(&self, stage: usize) -> Ident {
         ident(&self.derived["subtotal"][stage])
     }

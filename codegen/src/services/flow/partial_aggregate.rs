@@ -144,9 +144,9 @@ impl Flow<'_> {
         })
     }
 
-    /// The aggregation for which a stage calls a [function](Self::partial_aggregate_function) instead of writing its records.
-    pub(super) fn partial_aggregate(&self, stage: usize) -> Option<usize> {
-        self.combining(stage).map(|(index, ..)| index)
+    /// Whether a stage calls a [function](Self::partial_aggregate_function) instead of writing its records.
+    pub(super) fn combines(&self, stage: usize) -> bool {
+        self.combining(stage).is_some()
     }
 
     /// The function that writes a record's contribution to an aggregation.
@@ -168,7 +168,7 @@ impl Flow<'_> {
         };
         let doc = format!(" Stage `{}`: combines a record with others before repartitioning.", self.name(index));
         let (function, key) =
-            (self.stages.partial_aggregate(index), self.names.borrowed(self.processor.flow[stage].key));
+            (self.stages.partial_aggregate(stage), self.names.borrowed(self.processor.flow[stage].key));
         Some(self.signature(
             &quote!(fn #function),
             &doc,
