@@ -105,7 +105,7 @@ impl<'d> Model<'d> {
             Kind::Fixed { .. } => Body::Native,
             Kind::Alias(of) => Body::Alias(self.shape(of, id, &name)),
             Kind::OneOf(branches) => {
-                let branches = branches.iter().enumerate().map(|(index, (label, of))| (index, label.clone(), of));
+                let branches = branches.iter().enumerate().map(|(index, (label, of))| (index, names::class(label), of));
                 Body::Union(Union { branches: self.branches(branches, id, &name), null: None })
             }
         }

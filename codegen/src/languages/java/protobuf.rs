@@ -166,11 +166,14 @@ impl Printer<'_> {
             imports.map(|file| format!("import \"{}\";\n", self.protobuf.files[*file].name)).collect();
         let package = scope.strip_prefix('.').map(|name| format!("package {name};")).unwrap_or_default();
         let ((java_package, outer), version) = (&self.protobuf.java[index], if self.is_proto3() { 3 } else { 2 });
+        // The specialized code for a group calls deprecated methods, and the compiler warns about each call.
+        let has_group = descriptor.message_type.iter().any(has_group);
+        let size = if has_group { "option optimize_for = CODE_SIZE;" } else { "" };
         indent(&format!(
             "// {HEADER}\n\nsyntax = \"proto{version}\";\n{package}\n\n{imports}
             option java_package = \"{java_package}\";
             option java_outer_classname = \"{outer}\";
-            option java_multiple_files = true;\n\n{body}"
+            option java_multiple_files = true;\n{size}\n\n{body}"
         ))
     }
 
@@ -296,6 +299,10 @@ impl Printer<'_> {
         });
         format!("{}enum {} {{\n{alias}{}}}\n\n", self.comment(path), self.name(&full_name), values.collect::<String>())
     }
+}
+
+fn has_group(message: &DescriptorProto) -> bool {
+    message.field.iter().any(|field| field.r#type() == Type::Group) || message.nested_type.iter().any(has_group)
 }
 
 fn is_map_entry(message: &DescriptorProto) -> bool {

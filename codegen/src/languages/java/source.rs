@@ -124,7 +124,8 @@ pub(super) fn indent(text: &str) -> String {
             result.push('\n');
         }
         has_gap = false;
-        let width = 4 * depth + usize::from(line.starts_with('*')) + if line.starts_with(['.', '+']) { 4 } else { 0 };
+        let is_continued = line.starts_with('+') || line.starts_with('.') && line.contains('(');
+        let width = 4 * depth + usize::from(line.starts_with('*')) + if is_continued { 4 } else { 0 };
         writeln!(result, "{:width$}{line}", "").expect("writing to a string cannot fail");
         depth += usize::from(!is_comment && line.ends_with(['{', '(']));
     }
