@@ -21,7 +21,14 @@ pub(crate) fn build(folder: PathBuf, services: &[&str]) -> PathBuf {
 /// Runs a command that may build the project in `folder`.
 pub(crate) fn run(folder: &Path, arguments: &[&str]) -> Outcome {
     let (artifacts, shared) = (artifacts().display().to_string(), binary::target());
-    binary::run_with(folder, arguments, &[("CARGO_TARGET_DIR", &artifacts), ("CARGO_BUILD_BUILD_DIR", &shared)])
+    let python = project::virtual_environment().display().to_string();
+    let variables = [
+        ("CARGO_TARGET_DIR", artifacts.as_str()),
+        ("CARGO_BUILD_BUILD_DIR", &shared),
+        ("TOPOLOGY_VENV", &python),
+        ("MAVEN_OPTS", project::JVM_OPTIONS),
+    ];
+    binary::run_with(folder, arguments, &variables)
 }
 
 /// A separate target directory, because the examples run concurrently and have services with the same names.

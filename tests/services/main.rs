@@ -31,6 +31,7 @@ mod group_protocol;
 mod handlers;
 mod interchange;
 mod kills;
+mod languages;
 mod late_requests;
 mod load;
 mod mock_registry;
@@ -260,6 +261,9 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         kills_lose_and_duplicate_nothing_on_the_embedded_cluster,
         kills_lose_and_duplicate_nothing_on_apache_kafka,
     }
+    languages::contract as "languages::" { failures_look_the_same_in_every_language }
+    languages::corpus as "languages::" { every_language_reads_what_every_language_writes_on_apache_kafka }
+    languages::kills as "languages::" { python_and_java_survive_kills_and_rebalances_on_apache_kafka }
     late_requests as "late_requests::" {
         a_late_commit_cannot_end_a_later_transaction,
         two_hundred_late_commits_duplicate_nothing_on_apache_kafka,

@@ -1,4 +1,4 @@
-//! Services that connect to Apache Kafka over TLS, and authenticate with SCRAM.
+//! Services in each language that connect to Apache Kafka over TLS, and authenticate with SCRAM.
 //!
 //! `cargo test --workspace --features topology-tests/tls --test services -- scram`
 
@@ -7,9 +7,9 @@ use std::process::Command;
 
 use topology_tests::kafka::{Kafka, distribution};
 
-use crate::admin;
 use crate::fixtures::WRITE;
 use crate::process::Service;
+use crate::{admin, languages};
 
 const PASSWORD: &str = "alice-secret";
 
@@ -25,16 +25,16 @@ pub(crate) fn services_work_over_tls_with_scram() {
     add_user(&kafka);
     admin::create_all(&kafka, &["orders", "copies", "invoices"], 3, &[]);
     let servers = kafka.sasl_addresses().join(",");
+    let login = [
+        ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_ssl"),
+        ("TOPOLOGY_SASL_MECHANISM", "SCRAM-SHA-512"),
+        ("TOPOLOGY_SASL_USERNAME", "alice"),
+        ("TOPOLOGY_SASL_PASSWORD", PASSWORD),
+        ("TOPOLOGY_SSL_CA_FILE", authority.to_str().expect("the path is UTF-8")),
+    ];
     let start = |role, password| {
-        let environment = [
-            ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_ssl"),
-            ("TOPOLOGY_SASL_MECHANISM", "SCRAM-SHA-512"),
-            ("TOPOLOGY_SASL_USERNAME", "alice"),
-            ("TOPOLOGY_SASL_PASSWORD", password),
-            ("TOPOLOGY_SSL_CA_FILE", authority.to_str().expect("the path is UTF-8")),
-            (WRITE, "500:100"),
-        ];
-        Service::start(role, &servers, &environment)
+        let own = [("TOPOLOGY_SASL_PASSWORD", password), (WRITE, "500:100")];
+        Service::start(role, &servers, &[&login[..], &own].concat())
     };
     let services = ["writer", "copier once", "biller"].map(|role| start(role, PASSWORD));
     services[0].wait_for("written 500, refused 0, others 0", 1);
@@ -50,6 +50,7 @@ pub(crate) fn services_work_over_tls_with_scram() {
     for service in services {
         service.stop();
     }
+    languages::contract::assert_logins_work(&kafka, &servers, &login);
 }
 
 /// Creates a self-signed certificate for the loopback address.

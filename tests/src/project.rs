@@ -9,6 +9,9 @@ use crate::file_lock;
 /// The package that [`share_dependencies`] adds to a workspace. A cargo command that selects packages must select it too.
 pub const FEATURES_PACKAGE: &str = "topology-test-features";
 
+/// The options with which a JVM that runs for seconds uses the least CPU time.
+pub const JVM_OPTIONS: &str = "-Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1";
+
 /// The crates of this repository that services link.
 const RUNTIME_CRATES: [&str; 3] = ["topology-runtime ", "topology-client-auth ", "topology-codec "];
 
@@ -72,6 +75,11 @@ pub fn once(name: &str, create: impl FnOnce() -> PathBuf) -> PathBuf {
 /// Keeps other tests from building until the lock is dropped. For projects whose executables have the same names.
 pub fn build_lock() -> File {
     file_lock::acquire("project-build")
+}
+
+/// The virtual environment that the Python services of all test projects share.
+pub fn virtual_environment() -> PathBuf {
+    Path::new(&target()).join("python-services")
 }
 
 /// Pins a project's third-party crates to the versions that the examples use, and changes nothing else.
