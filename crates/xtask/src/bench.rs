@@ -36,7 +36,7 @@ fn run_one(selection: &Selection<'_>) -> Result<(), String> {
         "schema" => run_schema(selection),
         "up" => up::run(&build::measured_cli()?),
         "codec" => drive(selection, None),
-        "services" | "streams" | "nexmark" => drive(selection, Some(&build::debug_cli()?)),
+        "services" | "languages" | "streams" | "nexmark" => drive(selection, Some(&build::debug_cli()?)),
         _ => drive(selection, Some(&build::measured_cli()?)),
     }
 }

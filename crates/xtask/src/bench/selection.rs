@@ -3,11 +3,12 @@
 //! The jobs are listed here as well as in the drivers, so that a mistake is reported before anything is built.
 
 /// Each benchmark with its jobs and options, in the order of a complete run.
-const BENCHMARKS: [(&str, &[&str]); 11] = [
+const BENCHMARKS: [(&str, &[&str]); 12] = [
     ("lint", &["manifest", "lsp", "plan"]),
     ("codec", &[]),
     ("broker", &["embedded", "kafka"]),
     ("services", &["produce", "process", "consume", "batch", "send", "embedded", "kafka"]),
+    ("languages", &["python", "java"]),
     ("streams", STREAMS),
     ("nexmark", NEXMARK),
     ("schema", &["engine", "against"]),
