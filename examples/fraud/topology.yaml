@@ -1,23 +1,14 @@
-# Fraud detection in Python: two teams, a platform policy, and no Rust.
-# It needs `python3` with `pip install confluent-kafka`. Run `topology up` to start it.
+# Fraud detection with a service in each language, two teams and a platform policy: `checkout` (Java) takes payments, `scorer`
+# (Python) decides on them, and `ledger` (Rust) books them. `docs/guides/other-languages.md` builds the same services step by step.
+# It needs Python 3.11, a JDK 17 and Maven. Run `topology up` to start it.
 topology: fraud
 version: 1
 include: [teams/*/team.yaml, policies.yaml]
 
+runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
+
 environments:
   local: { cluster: { provider: embedded, brokers: 3 } }
-  prod:
-    cluster:
-      provider: external
-      bootstrap_servers: "${KAFKA_BROKERS}"
-      security: { protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USER}", password: "${KAFKA_PASSWORD}" }
-    topics:
-      payments: { partitions: 48, retention: 30d }
-      verdicts: { partitions: 48 }
-    services:
-      scorer: { instances: 6 }
 
 defaults:
   topics: { partitions: 6, replication_factor: 3, retention: 7d, config: { min.insync.replicas: 2 } }
-
-access: {}

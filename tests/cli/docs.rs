@@ -1,4 +1,5 @@
 //! Checks the documentation against the binary.
 
+mod languages;
 pub(crate) mod manual;
 mod tutorial;

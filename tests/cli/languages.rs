@@ -1,4 +1,4 @@
-//! Services in other languages: `up --detach`, `env` and the exports, on the Python example.
+//! Services with `command`: `up --detach`, `env` and the exports, on the Python project `tests/fixtures/commands`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,7 +17,7 @@ struct Detached(tempfile::TempDir);
 impl Detached {
     fn fraud() -> Self {
         let folder = tempfile::tempdir().expect("a temporary directory");
-        project::copy(&binary::repository().join("examples/fraud"), folder.path());
+        project::copy(&binary::repository().join("tests/fixtures/commands"), folder.path());
         Self(folder)
     }
 

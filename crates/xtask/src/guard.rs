@@ -13,7 +13,7 @@ use std::fs;
 
 use crate::{features, shell, test};
 
-/// The Rust projects in `examples`.
+/// The projects in `examples` whose generated code and lock file are committed.
 pub(crate) const EXAMPLES: [&str; 5] = ["shop", "parcels", "warehouse", "bank", "storefront"];
 
 /// Each rule has a crate, the crates that it must not depend on even transitively, and the reason.

@@ -92,9 +92,9 @@ fn run_id() -> &'static str {
 
 /// Checks that the examples pass `lint`, and that their generated code is up to date.
 fn example_checks() -> impl Iterator<Item = Job> {
-    let generated = guard::EXAMPLES.into_iter().chain(["fraud"]);
-    // `nexmark` has no committed code to check, because its benchmark generates it.
-    let lint = generated.clone().chain(["nexmark"]).map(|example| (example, ["lint", "--quiet"]));
+    let generated = guard::EXAMPLES.into_iter();
+    // The generated code of `fraud` and `nexmark` is not committed.
+    let lint = generated.clone().chain(["fraud", "nexmark"]).map(|example| (example, ["lint", "--quiet"]));
     lint.chain(generated.map(|example| (example, ["generate", "--check"]))).map(|(example, args)| {
         let mut command = supervisor::command(Priority::Low, shell::target().join("debug/topology"));
         command.args(args).args(["--manifest", &format!("examples/{example}/topology.yaml")]);

@@ -84,7 +84,7 @@ fn run(directory: &Path, arguments: &[&str]) -> String {
     binary::run_with(directory, arguments, &[("CARGO_TARGET_DIR", &binary::target())]).expect_code(0).transcript()
 }
 
-fn write_file(directory: &Path, block: &Block) {
+pub(super) fn write_file(directory: &Path, block: &Block) {
     let sentence = block.introduction.rsplit(". ").next().unwrap_or_default();
     match sentence.split('`').collect::<Vec<_>>().as_slice() {
         [verb @ ("Create " | "Replace " | "Append to "), path, ":"] => {
@@ -101,7 +101,7 @@ fn write_file(directory: &Path, block: &Block) {
 }
 
 /// Splits a command line at spaces, except within single quotes.
-fn split(line: &str) -> Vec<&str> {
+pub(super) fn split(line: &str) -> Vec<&str> {
     let parts = line.split('\'').enumerate();
     parts
         .flat_map(|(index, part)| if index % 2 == 1 { vec![part] } else { part.split_whitespace().collect() })
@@ -109,7 +109,7 @@ fn split(line: &str) -> Vec<&str> {
 }
 
 /// Whether each expected line matches a line of the output.
-fn shows(output: &str, expected: &str) -> bool {
+pub(super) fn shows(output: &str, expected: &str) -> bool {
     let matches = |line: &str, pattern: &str| {
         let (line, pattern) = (line.replace(' ', ""), pattern.replace(' ', ""));
         pattern.split('…').try_fold(line.as_str(), |rest, part| Some(rest.split_once(part)?.1)).is_some()

@@ -37,8 +37,9 @@ fn an_api_server_and_compose_accept_every_export() {
     let secured =
         manifest(&format!("{}{QUOTAS}", SECURED.replace("instances: 2", "outbox: sqlite, ports: { api: 3000 }")));
     let mut systems = Vec::from(LOGINS.map(|environment| (fixture(), environment)));
-    let examples = [("shop", "kafka"), ("bank", "local"), ("parcels", "local"), ("fraud", "prod")];
+    let examples = [("shop", "kafka"), ("bank", "local"), ("parcels", "local"), ("fraud", "local")];
     systems.extend(examples.map(|(name, environment)| (repository().join("examples").join(name), environment)));
+    systems.push((repository().join("tests/fixtures/commands"), "prod"));
     systems.extend(["elsewhere", "prod"].map(|environment| (secured.path().to_owned(), environment)));
     let (configured, large) = (manifest(CONFIGURED), large_schemas());
     systems.extend([(configured.path().to_owned(), "prod"), (large.path().to_owned(), "local")]);

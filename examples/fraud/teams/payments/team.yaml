@@ -1,16 +1,11 @@
+schemas:
+  payment: { file: ../../schemas/payment.avsc, compatibility: backward }
+
 topics:
-  payments: { doc: "The amount of each payment in cents, keyed by card.", owner: checkout, key: string, value: string }
+  payments: { doc: "Each payment, keyed by card.", owner: checkout, key: string, value: payment }
 
 producers:
-  checkout:
-    doc: Produces sample payments, and exits.
-    owner: payments
-    topics: [payments]
-    command: [python3, checkout.py]
+  checkout: { doc: Takes a sample payment every second., owner: payments, language: java, topics: [payments] }
 
 consumers:
-  ledger:
-    doc: Books the accepted payments. It runs in another data centre.
-    owner: payments
-    topics: [verdicts]
-    external: true
+  ledger: { doc: Books the accepted payments., owner: payments, topics: [verdicts] }

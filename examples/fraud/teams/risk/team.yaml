@@ -1,14 +1,16 @@
+schemas:
+  verdict: { file: ../../schemas/verdict.avsc, compatibility: backward }
+
 topics:
-  verdicts: { doc: "`accept` or `review` for each payment, keyed by card.", owner: risk, key: string, value: string }
+  verdicts: { doc: "The decision on each payment, keyed by card.", owner: risk, key: string, value: verdict }
 
 consumers:
   scorer:
     doc: Sends large payments to a review.
     owner: risk
+    language: python
     topics: [payments]
     produces: [verdicts]
-    command: [python3, scorer.py]
-    ready: /ready
-    image: registry.example.com/risk/scorer:1.0.0
+    on_error: { retries: 3, then: dead_letter }
     settings:
-      limit: { type: int, default: 10000, doc: "The largest amount that is accepted without a review, in cents." }
+      limit: { type: int, default: 100, doc: "The largest amount that is accepted without a review, in euros." }
