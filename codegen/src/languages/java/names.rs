@@ -86,7 +86,8 @@ fn segment(name: &str) -> String {
 
 /// The name of a class. `Builder` would clash with the builder inside it.
 pub(super) fn class(name: &str) -> String {
-    let class = type_name(name).trim_end_matches('_').to_owned();
+    let words = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    let class = type_name(&words).trim_end_matches('_').to_owned();
     if class == "Builder" { class + "_" } else { class }
 }
 
