@@ -141,7 +141,8 @@ fn a_pack_shows_single_records_and_is_not_skipped(project: &TestProject, client:
     let records: Vec<Value> = records.iter().map(|record| json!([record["offset"], record["key"]])).collect();
     assert_eq!(records, [json!([0, "a"]), json!([1, "x"]), json!([1, "y"]), json!([1, "z"])]);
     let shown = project.run(&["offsets", "show", "count"]).expect_code(0).stdout;
-    assert!(shown.contains("about 3"), "{shown}");
+    // The two offsets have four records, and one offset is unread.
+    assert!(shown.contains("about 2"), "{shown}");
     let refused = project.run(&["offsets", "skip", "count", &format!("{topic}:0:1")]).expect_code(2);
     assert!(refused.stderr.contains("a pack of 3 records"), "{}", refused.transcript());
 }
