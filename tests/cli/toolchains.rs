@@ -43,7 +43,7 @@ fn lint_names_the_alternative_to_what_needs_rust() {
         ("processors: { p: { language: python, flow: { a: { source: orders } } } }", "a consumer with `produces`"),
         ("consumers: { c: { language: python, topics: [orders], command: [sh] } }", "remove `language`"),
         ("consumers: { c: { language: java, topics: [orders] }, java: { topics: [orders] } }", "`was: java`"),
-        ("consumers: { c: { language: go, topics: [orders] } }", "`command: [PROGRAM, ARGUMENT]`"),
+        ("consumers: { c: { language: go, topics: [orders] } }", "replace `language` with"),
     ] {
         assert_contains(&binary::run(manifest(&[services]).path(), &["lint"]).expect_code(1).transcript(), &[expected]);
     }
@@ -144,7 +144,10 @@ fn exports_build_and_probe_every_language() {
     );
     binary::run(root, &["export", "grafana", "grafana"]).expect_code(0);
     assert_contains(&read(root, "grafana/alerts.yaml"), &["fraud", "checkout"]);
-    assert_contains(&binary::run(root, &["access", "why", "fraud"]).expect_code(0).stdout, &["shop-fraud-dead-letters"]);
+    assert_contains(
+        &binary::run(root, &["access", "why", "fraud"]).expect_code(0).stdout,
+        &["shop-fraud-dead-letters"],
+    );
 }
 
 /// Stops the environment of a project when it is dropped.
