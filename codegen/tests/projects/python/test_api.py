@@ -19,11 +19,11 @@ from codegen_tests_projects_python.runtime import (
     ServiceError,
     TimeMillis,
 )
-from codegen_tests_projects_python.services import async_, events_, import_, message_
+from codegen_tests_projects_python.services import async_, import_, message_, print_
 
 
-class Events(events_.Handler):
-    def on_events(self, message: Message[str, events.None_], context: Context, output: events_.Output) -> None:
+class Events(print_.Handler):
+    def on_events(self, message: Message[str, events.None_], context: Context, output: print_.Output) -> None:
         output.send_list(1, events.Tree(count=context.attempt), headers={"own": "é"})
         match message.key:
             case "flaky" if context.attempt < 3:
@@ -37,10 +37,10 @@ class Events(events_.Handler):
             case "large":
                 output.send_list(1, events.Tree(count=0, optional="x" * 2000))
 
-    def on_list(self, message: Message[int, events.Tree | None], context: Context, output: events_.Output) -> None:
+    def on_list(self, message: Message[int, events.Tree | None], context: Context, output: print_.Output) -> None:
         output.send_list(message.key, message.value)
 
-    def on_class(self, message: Message[None, events.Members], context: Context, output: events_.Output) -> None:
+    def on_class(self, message: Message[None, events.Members], context: Context, output: print_.Output) -> None:
         output.send_topic_1st(1, message.value)
         output.send_topic_1st(2, message.value.Stamp)
         output.send_topic_1st(3, NAMES)
@@ -56,7 +56,7 @@ def test_defaults_have_the_types_of_their_branches() -> None:
 
 
 def test_only_the_output_of_the_last_attempt_is_written_and_inherits_from_its_input() -> None:
-    harness = events_.harness(Events())
+    harness = print_.harness(Events())
     headers = {"traceparent": "t", "topology-command": "c"}
     assert harness.send(topics.EVENTS, "flaky", NAMES, headers=headers, timestamp=5) is Outcome.DONE
     [written] = harness.written(topics.LIST)
@@ -65,7 +65,7 @@ def test_only_the_output_of_the_last_attempt_is_written_and_inherits_from_its_in
 
 
 def test_a_failing_record_passes_each_retry_topic_and_keeps_its_origin() -> None:
-    harness = events_.harness(Events())
+    harness = print_.harness(Events())
     assert harness.send(topics.EVENTS, "broken", NAMES, headers={"a": None}) is Outcome.RETRY_SCHEDULED
     assert harness.advance(timedelta(seconds=59)) == []
     assert harness.advance(timedelta(minutes=11)) == [Outcome.RETRY_SCHEDULED, Outcome.DEAD_LETTERED]
@@ -76,7 +76,7 @@ def test_a_failing_record_passes_each_retry_topic_and_keeps_its_origin() -> None
 
 
 def test_permanent_failures_are_not_retried() -> None:
-    harness = events_.harness(Events())
+    harness = print_.harness(Events())
     harness.send(topics.EVENTS, "rejected", NAMES)
     harness.send(topics.EVENTS, "large", NAMES)
     harness.send_bytes(topics.EVENTS, b"k", b"\0\0\0\0\x63")
@@ -86,11 +86,11 @@ def test_permanent_failures_are_not_retried() -> None:
 
 
 def test_the_deadline_interrupts_a_handler() -> None:
-    assert events_.harness(Events()).send(topics.EVENTS, "slow", NAMES) is Outcome.RETRY_SCHEDULED
+    assert print_.harness(Events()).send(topics.EVENTS, "slow", NAMES) is Outcome.RETRY_SCHEDULED
 
 
 def test_json_distinguishes_absent_from_null_and_a_tombstone_from_both() -> None:
-    harness = events_.harness(Events())
+    harness = print_.harness(Events())
     trees = [
         events.Tree(count=2**63 - 1, class_=["a", [[]]], rest={"x": True}),
         events.Tree(count=0, nullable=None),
@@ -109,7 +109,7 @@ def test_a_topic_with_several_schemas_keeps_the_type_of_each_record() -> None:
         int=-(2**63), inner=events.Members.Inner(property="p"), levels={"a": events.Members.Level.HIGH}
     )
     members.Stamp.at.FromSeconds(1)
-    harness = events_.harness(Events())
+    harness = print_.harness(Events())
     assert harness.send(topics.CLASS, None, members) is Outcome.DONE
     assert [message.value for message in harness.written(topics.TOPIC_1ST)] == [members, members.Stamp, NAMES]
 

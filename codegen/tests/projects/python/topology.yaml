@@ -27,7 +27,7 @@ producers:
       lambda: { type: secret }
 
 consumers:
-  events:
+  print:
     language: python
     topics: [events, list, class]
     produces: [list, 1st]
