@@ -28,10 +28,10 @@ use crate::file::File;
 use crate::render::HEADER;
 use names::Names;
 
-const DEPENDENCIES: [&str; 2] = ["confluent-kafka==2.16.2", "fastavro==1.15.0"];
+const KAFKA_DEPENDENCY: &str = "confluent-kafka==2.16.2";
 const PROTOBUF_DEPENDENCY: &str = "protobuf==7.36.2";
 
-const RUNTIME: [(&str, &str); 37] = runtime_sources!(
+const RUNTIME: [(&str, &str); 36] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -41,7 +41,6 @@ const RUNTIME: [(&str, &str); 37] = runtime_sources!(
         "avro/logical.py",
         "avro/model.py",
         "avro/read.py",
-        "avro/wire.py",
         "avro/write.py",
         "cluster.py",
         "config.py",
@@ -106,7 +105,7 @@ pub(super) fn files(description: &Description<'_>) -> Vec<File> {
 
 fn project(names: &Names<'_>, doc: &str) -> Vec<File> {
     let protobuf = (!names.description.proto_files.is_empty()).then_some(PROTOBUF_DEPENDENCY);
-    let dependencies: Vec<&str> = DEPENDENCIES.into_iter().chain(protobuf).collect();
+    let dependencies: Vec<&str> = [KAFKA_DEPENDENCY].into_iter().chain(protobuf).collect();
     let pyproject = include_str!("python/pyproject.toml")
         .replace("PACKAGE", &names.package)
         .replace("DEPENDENCIES", &dependencies.join("\", \""))

@@ -105,6 +105,12 @@ def test_a_value_keeps_its_type_and_its_bytes(type_: Any, value: Any, body: byte
     assert (read(type_, body), type(read(type_, body))) == (value, type(value))
 
 
+@pytest.mark.parametrize("bits", range(64))
+def test_integers_of_every_length_match_those_of_fastavro(bits: int) -> None:
+    for number in (2**bits - 1, -(2**bits)):
+        assert (write("long", number), read("long", plain("long", number))) == (plain("long", number), number)
+
+
 def test_an_array_may_have_several_blocks_with_their_sizes() -> None:
     assert read({"type": "array", "items": "int"}, b"\x01\x02\x02\x02\x04\0") == [1, 2]
 

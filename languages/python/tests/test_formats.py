@@ -4,11 +4,11 @@ import dataclasses
 from typing import Any
 
 import pytest
-from google.protobuf import timestamp_pb2
+from google.protobuf import descriptor_pb2, struct_pb2, timestamp_pb2
 
 from topology_runtime import ABSENT, Config, DecodeError, EncodeError, Topic
 from topology_runtime import json_schema as shapes
-from topology_runtime.protobuf import ProtobufSchema
+from topology_runtime.protobuf import Files, ProtobufSchema, message
 from topology_runtime.schema import Contract, WriterSchema
 from topology_runtime.topic import Format
 
@@ -92,6 +92,28 @@ def test_nested_json_unions_take_linear_time() -> None:
     named["list"] = shapes.OneOf(shapes.List(shapes.Named(named, "list")), shapes.List(shapes.Named(named, "list")))
     with pytest.raises(ValueError, match="no branch"):
         read_json(named["list"], "[" * 60 + "1" + "]" * 60)
+
+
+def test_two_packages_can_have_the_same_protobuf_file_but_not_two_versions_of_it() -> None:
+    def file(package: str, *names: str) -> bytes:
+        messages = [descriptor_pb2.DescriptorProto(name=name) for name in names]
+        return descriptor_pb2.FileDescriptorProto(
+            name="a.proto", package=package, message_type=messages
+        ).SerializeToString()
+
+    for package, encoded in (("one", file("first", "A")), ("two", file("first", "A")), ("three", file("second", "A"))):
+        Files(package).add(encoded)
+    assert message("first.A") is not message("second.A")
+    with pytest.raises(ImportError, match="another version"):
+        Files("four").add(file("first", "A", "B"))
+
+
+def test_keys_have_the_bytes_of_rust_services() -> None:
+    numbers = shapes.JsonSchema(Contract("", "{}"), shapes.ANY).key_encoder(b"")
+    assert numbers([-1.5e-5, 1e-7, 1e16, '"1e-05']) == rb'[-0.000015,1e-7,1e+16,"\"1e-05"]'
+    struct = ProtobufSchema(Contract("google.protobuf.Struct", ""), struct_pb2.Struct, [0]).key_encoder(b"")
+    fields = {"b": struct_pb2.Value(), "": struct_pb2.Value(bool_value=False), "a": struct_pb2.Value()}
+    assert struct(struct_pb2.Struct(fields=fields)) == b"\0\n\x04\x12\x02 \0\n\x03\n\x01a\n\x03\n\x01b"
 
 
 def test_protobuf_messages_are_matched_by_name() -> None:

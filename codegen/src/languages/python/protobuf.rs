@@ -39,6 +39,9 @@ pub(super) struct Declaration<'d> {
     pub(super) path: String,
     file: &'d ProtoFile,
     content: Content<'d>,
+    /// Whether it is the entry of a map whose values are of an enum that does not begin with 0. The library refuses
+    /// such a map, so it becomes a list of entries, which has the same encoding.
+    is_listed_entry: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +63,8 @@ impl Declaration<'_> {
 
     fn map_entry(&self) -> Option<&DescriptorProto> {
         let Content::Message(message) = self.content else { return None };
-        message.options.as_ref().is_some_and(prost_types::MessageOptions::map_entry).then_some(message)
+        let is_entry = message.options.as_ref().is_some_and(prost_types::MessageOptions::map_entry);
+        (is_entry && !self.is_listed_entry).then_some(message)
     }
 }
 
@@ -81,7 +85,8 @@ fn all<'d>(description: &'d Description<'d>) -> Vec<Declaration<'d>> {
             Content::Enum(declared) => (declared.name(), Vec::new()),
         };
         let path = format!("{outer}{name}");
-        found.push(Declaration { package: file.descriptor.package(), path: path.clone(), file, content });
+        let package = file.descriptor.package();
+        found.push(Declaration { package, path: path.clone(), file, content, is_listed_entry: false });
         for content in inner {
             add(found, file, &format!("{path}."), content);
         }
@@ -93,7 +98,31 @@ fn all<'d>(description: &'d Description<'d>) -> Vec<Declaration<'d>> {
             add(&mut found, file, "", content);
         }
     }
+    let lacks_zero = |it: &&Declaration<'_>| matches!(it.content, Content::Enum(declared) if declared.value.first().is_some_and(|first| first.number() != 0));
+    let enums: BTreeSet<String> = found.iter().filter(lacks_zero).map(|it| format!(".{}", it.full_name())).collect();
+    for declared in &mut found {
+        let value = declared.map_entry().and_then(|entry| entry.field.last());
+        declared.is_listed_entry = value.is_some_and(|value| enums.contains(value.type_name()));
+    }
     found
+}
+
+/// The encoded descriptor of a file, in which the listed entries are ordinary messages.
+fn encoded(file: &ProtoFile, declared: &[Declaration<'_>]) -> Vec<u8> {
+    let mut descriptor = FileDescriptorProto { source_code_info: None, ..file.descriptor.clone() };
+    for entry in declared.iter().filter(|it| it.is_listed_entry && it.file.name == file.name) {
+        clear_options(&mut descriptor.message_type, &entry.path);
+    }
+    schema::protobuf::encode(&descriptor)
+}
+
+fn clear_options(messages: &mut [DescriptorProto], path: &str) {
+    let (name, rest) = path.split_once('.').unwrap_or((path, ""));
+    match messages.iter_mut().find(|message| message.name() == name) {
+        Some(message) if rest.is_empty() => message.options = None,
+        Some(message) => clear_options(&mut message.nested_type, rest),
+        None => {}
+    }
 }
 
 fn contents<'d>(enums: &'d [EnumDescriptorProto], messages: &'d [DescriptorProto]) -> Vec<Content<'d>> {
@@ -101,13 +130,14 @@ fn contents<'d>(enums: &'d [EnumDescriptorProto], messages: &'d [DescriptorProto
 }
 
 pub(super) fn module(names: &Names<'_>) -> String {
-    let mut body = String::new();
+    let declarations = declarations(names.description);
+    let mut body = format!("_files = _protobuf.Files({})\n", string(&names.package));
     for file in &names.description.proto_files {
-        let lines: Vec<String> = file.encoded.chunks(48).map(bytes).collect();
-        body += &format!("_protobuf.add_file(\n    {},\n    {},\n)\n", string(&file.name), lines.join("\n    "));
+        let lines: Vec<String> = encoded(file, &declarations).chunks(48).map(bytes).collect();
+        body += &format!("_files.add(\n    {}\n)\n", lines.join("\n    "));
     }
     body += "\n";
-    for declared in declarations(names.description) {
+    for declared in declarations {
         let (name, kind) =
             (declared.full_name(), if let Content::Enum(_) = declared.content { "enum" } else { "message" });
         body += &format!("{} = _protobuf.{kind}({})\n", names.protobuf[&name], string(&name));
@@ -187,7 +217,8 @@ impl Stubs<'_> {
             parameters.push(format!("{name}: {accepted} | None = ..."));
         }
         let receiver = if members.iter().any(|member| member == "self") { "_this, /" } else { "self" };
-        parameters.insert(0, if parameters.is_empty() { receiver.to_owned() } else { format!("{receiver}, *") });
+        let star = (!parameters.is_empty()).then_some("*");
+        parameters.splice(..0, [receiver].into_iter().chain(star).map(str::to_owned));
         if fields.len() < message.field.len() {
             parameters.push(format!("**_others: {}", built_in("object", &members)));
         }

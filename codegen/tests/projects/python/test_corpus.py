@@ -4,9 +4,11 @@ import dataclasses
 import importlib
 import io
 import json
+import multiprocessing
 import pkgutil
 import random
 import uuid
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -51,7 +53,7 @@ def sample(node: Any, depth: int) -> bytes:
             return varint(random.randrange(len(node.symbols)))
         case "decimal":
             number = random.choice([-1, 1]) * (10**node.precision - 1)
-            body = number.to_bytes(node.size or number.bit_length() // 8 + 1, signed=True)
+            body: bytes = number.to_bytes(node.size or number.bit_length() // 8 + 1, signed=True)
             return body if node.size else varint(len(body)) + body
         case "uuid" if node.kind == "string":
             return varint(36) + str(uuid.UUID(int=random.getrandbits(128))).encode()
@@ -70,6 +72,12 @@ def sample(node: Any, depth: int) -> bytes:
 
 @pytest.mark.parametrize("package", PACKAGES)
 def test_a_package_imports_and_writes_what_it_has_read(package: str) -> None:
+    # A process can have only one version of a Protobuf message.
+    with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
+        process.submit(check, package).result()
+
+
+def check(package: str) -> None:
     random.seed(package)
     for module in pkgutil.iter_modules([str(SOURCES / package / "services")]):
         importlib.import_module(f"{package}.services.{module.name}")

@@ -7,6 +7,7 @@ ranges, and unknown properties are ignored.
 import dataclasses
 import json
 import math
+import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal
@@ -269,6 +270,16 @@ _PARSE_LARGE = json.JSONDecoder(parse_constant=_refuse_constant, parse_float=_la
 _PRINT = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":")).encode
 
 
+_SMALL_NUMBER = re.compile(rb'"(?:\\.|[^"\\])*"|([0-9])\.?([0-9]*)e-0([0-9])')
+
+
+def _as_in_rust(found: re.Match[bytes]) -> bytes:
+    """Python writes `1e-05` and `1e-06` for `0.00001` and `1e-6`."""
+    if found[3] is None:
+        return found[0]
+    return b"0.0000" + found[1] + found[2] if found[3] == b"5" else found[0].replace(b"e-0", b"e-")
+
+
 class JsonSchema(Schema):
     """A JSON Schema."""
 
@@ -280,6 +291,10 @@ class JsonSchema(Schema):
     def encoder(self, frame: bytes) -> Callable[[Any], bytes]:
         write = self._shape.write
         return lambda value: frame + _PRINT(write(value)).encode()
+
+    def key_encoder(self, frame: bytes) -> Callable[[Any], bytes]:
+        encode = self.encoder(b"")
+        return lambda value: frame + _SMALL_NUMBER.sub(_as_in_rust, encode(value))
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
         read = self._shape.read

@@ -7,23 +7,61 @@ from contextlib import suppress
 from typing import Any
 
 from google.protobuf import descriptor_pool, message_factory
+from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.internal.enum_type_wrapper import EnumTypeWrapper
+from google.protobuf.message import Message
 
 from .errors import DecodeError
-from .schema import FRAME_LENGTH, Contract, Schema, WriterSchema, mistyped
+from .schema import FRAME_LENGTH, Contract, Schema, WriterSchema, instance_of
 
 _POOL: Any = descriptor_pool.Default()  # type: ignore[no-untyped-call, unused-ignore]
 _MAX_INDEXES = 100
 _TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[\w.]+|\S""", re.DOTALL)
 
 
-def add_file(name: str, descriptor: bytes) -> None:
-    """Registers a file as a module from `protoc` does, unless an installed library of Google's has it."""
-    if name.startswith("google/"):
-        with suppress(ImportError):
-            importlib.import_module(name.removesuffix(".proto").replace("/", ".") + "_pb2")
-            return
-    _POOL.AddSerializedFile(descriptor)
+class Files:
+    """Registers the files of a package in the default pool, whose messages can contain the well-known types."""
+
+    def __init__(self, package: str) -> None:
+        self._package = package
+        self._names: dict[str, str] = {}
+        """The name of each file in the pool, which other packages share."""
+
+    def add(self, encoded: bytes) -> None:
+        """Adds a file after its imports, unless a library or another package has added the same types."""
+        file = FileDescriptorProto.FromString(encoded)
+        name = file.name
+        if name.startswith("google/"):
+            with suppress(ImportError):
+                importlib.import_module(name.removesuffix(".proto").replace("/", ".") + "_pb2")
+                self._names[name] = name
+                return
+        file.dependency[:] = [self._names[imported] for imported in file.dependency]
+        file.name = self._names[name] = self._copy_of(file) or f"{self._package}/{name}"
+        if file.name.startswith(f"{self._package}/"):
+            _POOL.AddSerializedFile(file.SerializeToString())
+
+    def _copy_of(self, file: FileDescriptorProto) -> str | None:
+        for name in (*(it.name for it in file.message_type), *(it.name for it in file.enum_type)):
+            with suppress(KeyError):
+                other = _POOL.FindFileContainingSymbol(f"{file.package}.{name}".lstrip("."))
+                if _types_of(FileDescriptorProto.FromString(other.serialized_pb)) == _types_of(file):
+                    return str(other.name)
+                raise ImportError(
+                    f"`{other.name}` has another version of the Protobuf type `{name}`; a process can have only one"
+                )
+        return None
+
+
+def _types_of(file: FileDescriptorProto) -> tuple[object, ...]:
+    """What a file declares, without the JSON names that only some generators include."""
+    copy = FileDescriptorProto.FromString(file.SerializeToString())
+    messages = [*copy.message_type]
+    for declared in messages:
+        messages += declared.nested_type
+        for field in declared.field:
+            field.ClearField("json_name")
+    return [*copy.message_type], [*copy.enum_type]
 
 
 def message(full_name: str) -> Any:
@@ -49,17 +87,17 @@ class ProtobufSchema(Schema):
         self.contract, self.python_type, self._indexes = contract, python_type, list(indexes)
 
     def encoder(self, frame: bytes) -> Callable[[Any], bytes]:
-        numbers = [0] if self._indexes == [0] else [len(self._indexes), *self._indexes]
-        frame += b"".join(map(_varint, numbers))
         cls: Any = self.python_type
+        return self._framed(frame, cls.SerializeToString)
 
-        def encode(value: Any) -> bytes:
-            if not isinstance(value, cls):
-                raise mistyped(cls.__name__, value)
-            body: bytes = value.SerializeToString(deterministic=True)
-            return frame + body
+    def key_encoder(self, frame: bytes) -> Callable[[Any], bytes]:
+        return self._framed(frame, _as_in_rust)
 
-        return encode
+    def _framed(self, frame: bytes, serialize: Callable[[Any], bytes]) -> Callable[[Any], bytes]:
+        numbers = [0] if self._indexes == [0] else [len(self._indexes), *self._indexes]
+        frame += b"".join(_varint(number << 1) for number in numbers)
+        check = instance_of(self.python_type or object)
+        return lambda value: frame + serialize(check(value))
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
         # Another version of the file may order its messages differently, so they are matched by name.
@@ -106,8 +144,47 @@ def _outline(text: str) -> dict[tuple[int, ...], str]:
     return {indexes: package + name for indexes, name in names.items()}
 
 
+def _as_in_rust(value: Any) -> bytes:
+    """Protobuf allows several encodings of one message. This is that of `prost`.
+
+    It omits unknown fields, puts a `oneof` at its lowest number, sorts maps, and omits the zeros in their entries.
+    """
+    if not value.IsInitialized():
+        raise ValueError(f"it lacks the required fields {', '.join(value.FindInitializationErrors())}")
+    parts: dict[int, bytes] = {}
+    for field, content in value.ListFields():
+        if field.is_extension:
+            raise ValueError("a key cannot have extensions, because Rust services would drop them")
+        position = min(it.number for it in field.containing_oneof.fields) if field.containing_oneof else field.number
+        if field.message_type is None:
+            alone = type(value)()
+            if field.is_repeated:
+                getattr(alone, field.name).extend(content)
+            else:
+                setattr(alone, field.name, content)
+            parts[position] = alone.SerializePartialToString()
+        elif field.message_type.GetOptions().map_entry:
+            parts[position] = b"".join(_nested(field, _entry(content, key)) for key in sorted(content))
+        else:
+            parts[position] = b"".join(_nested(field, it) for it in (content if field.is_repeated else [content]))
+    return b"".join(part for _, part in sorted(parts.items()))
+
+
+def _entry(content: Any, key: Any) -> Any:
+    value = content[key]
+    is_zero = not (value.ListFields() if isinstance(value, Message) else value)
+    return content.GetEntryClass()(key=key or None, value=None if is_zero else value)
+
+
+def _nested(field: Any, value: Any) -> bytes:
+    body, tag = _as_in_rust(value), field.number << 3
+    if field.type == field.TYPE_GROUP:
+        return _varint(tag | 3) + body + _varint(tag | 4)
+    return _varint(tag | 2) + _varint(len(body)) + body
+
+
 def _varint(number: int) -> bytes:
-    rest, written = number << 1, bytearray()
+    rest, written = number, bytearray()
     while rest > 0x7F:
         written.append(rest & 0x7F | 0x80)
         rest >>= 7

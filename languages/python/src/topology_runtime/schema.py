@@ -61,6 +61,10 @@ class Schema(ABC):
         Raises `DecodeError` if none of these payloads can be read.
         """
 
+    def key_encoder(self, frame: bytes) -> Callable[[Any], bytes]:
+        """As `encoder`, with exactly the bytes of a Rust service, because they select the partition."""
+        return self.encoder(frame)
+
     def as_writer(self) -> WriterSchema:
         """This schema, for the records that have its own id."""
         return WriterSchema(self.kind, self.contract.text)

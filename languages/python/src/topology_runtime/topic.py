@@ -129,7 +129,7 @@ class Codec:
             problem = f"schema `{schema.contract.name}` is not registered under subject `{subject}`"
             raise NotFoundError(f"{problem}\n  help: run `topology apply`", is_permanent=True) from None
         self._by_frame[frame] = schema.decoder(schema.as_writer(), [it for _, it in self.schemas])
-        self._encoders[schema] = schema.encoder(frame)
+        self._encoders[schema] = schema.key_encoder(frame) if self._side == "key" else schema.encoder(frame)
         if schema.python_type is not None:
             self._by_type[schema.python_type] = self._encoders[schema]
 

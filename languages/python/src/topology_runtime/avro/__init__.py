@@ -1,28 +1,25 @@
-"""Avro. `fastavro` writes the bytes, but gets no choices: its logical types round, and it guesses a union's branch.
+"""Avro's binary encoding, directly from and to the generated types, as in Rust services.
 
-It does not read them. Its reader returns a value for some malformed bytes, such as a negative index of a union, refuses
-records that are nested half as deep as Rust services allow, and resolves schemas by other rules.
+`fastavro` would change values silently: it reads a negative index of a union and an integer of more than 64 bits as
+other values, and guesses the branch of a union. It also refuses nesting that Rust services write, and resolves schemas
+by other rules. Checking and converting its dictionaries costs more than this package does. The tests compare with it.
 
 * `model`: parses a schema.
 * `logical`: converts times, decimals and UUIDs exactly.
 * `classes`: relates the types of a schema to the generated classes.
-* `wire`, `write`: check the generated types, and turn them into the plain values that `fastavro` writes.
-* `binary`, `read`: read the generated types, by the rules of schema resolution.
+* `binary`, `read`: read values, by the rules of schema resolution.
+* `write`: checks and writes values.
 """
 
 import struct
 from collections.abc import Callable, Mapping, Sequence
-from io import BytesIO
 from typing import Any
-
-from fastavro import schemaless_writer
 
 from ..errors import DecodeError
 from ..schema import FRAME_LENGTH, Contract, Schema, WriterSchema
-from .model import Field, Node, parse
+from .model import parse
 from .read import Resolver
-from .wire import Wire
-from .write import Flattener
+from .write import Encoder
 
 
 class AvroSchema(Schema):
@@ -37,17 +34,8 @@ class AvroSchema(Schema):
         self._definition = definition or contract.text
 
     def encoder(self, frame: bytes) -> Callable[[Any], bytes]:
-        root = parse(self._definition)
-        wire = Wire(_as_record(root))
-        schema, convert = wire.schema, Flattener(wire, self._types).compile(root)
-        flatten = convert if root.kind == "record" else lambda value: {"0": convert(value)}
-
-        def encode(value: Any) -> bytes:
-            stream = BytesIO()
-            schemaless_writer(stream, schema, flatten(value))
-            return frame + stream.getvalue()
-
-        return encode
+        write = Encoder(self._types).compile(parse(self._definition))
+        return lambda value: frame + write(value)
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
         resolver = Resolver(self._types)
@@ -72,8 +60,3 @@ class AvroSchema(Schema):
 
     def may_read(self, writer: WriterSchema) -> bool:
         return parse(writer.text, writer.references).name == self.contract.name
-
-
-def _as_record(root: Node) -> Node:
-    """`fastavro` parses any other schema again for each value."""
-    return root if root.kind == "record" else Node("record", fields=[Field("value", root)])
