@@ -83,7 +83,7 @@ fn stage_by_town(
         output.dropped("by-town", topology_runtime::DropReason::NullKey);
         return Ok(());
     };
-    stage_loads_subtotal(&key, event, output)
+    stage_by_town_subtotal(&key, event, output)
 }
 
 /// Stage `loads`: aggregates records by key and window, and emits the result when the window closes.
@@ -230,7 +230,7 @@ fn stage_days_out(
 }
 
 /// Stage `loads`: combines a record with others before repartitioning.
-fn stage_loads_subtotal(
+fn stage_by_town_subtotal(
     key: &str,
     event: &events::Delivery,
     output: &mut Output,
