@@ -114,7 +114,9 @@ final class ClusterWatch implements AutoCloseable {
             return true;
         } catch (ExecutionException e) {
             if (!context.isStopping()) {
-                stall.report(explain(topic, e.getCause()));
+                String reason = explain(topic, e.getCause());
+                context.readiness.lastError = reason;
+                stall.report(reason);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -335,6 +335,11 @@ final class GroupMember implements ConsumerRebalanceListener {
         if (unpositioned.isEmpty()) {
             joining.close();
         }
+        String owned = consumer.assignment().stream()
+                .map(partition -> partition.topic() + "[" + partition.partition() + "]")
+                .sorted()
+                .collect(Collectors.joining(" "));
+        LOG.info("owns {}", owned.isEmpty() ? "no partition" : owned);
     }
 
     @Override

@@ -54,6 +54,14 @@ public final class Json {
         }
     }
 
+    /** JSON can escape half of a surrogate pair, which is not a character. */
+    private static String unicode(String text) {
+        if (Utf8.unpairedSurrogate(text) >= 0) {
+            throw new DecodeException("a string has an unpaired surrogate");
+        }
+        return text;
+    }
+
     private static JsonNode value(JsonParser parser, @Nullable JsonToken token) throws IOException {
         if (token == null) {
             throw new DecodeException("it is empty, not JSON");
@@ -62,7 +70,7 @@ public final class Json {
             case START_OBJECT -> {
                 ObjectNode object = NODES.objectNode();
                 for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
-                    object.set(name, value(parser, parser.nextToken()));
+                    object.set(unicode(name), value(parser, parser.nextToken()));
                 }
                 yield object;
             }
@@ -73,7 +81,7 @@ public final class Json {
                 }
                 yield array;
             }
-            case VALUE_STRING -> NODES.textNode(parser.getText());
+            case VALUE_STRING -> NODES.textNode(unicode(parser.getText()));
             case VALUE_NUMBER_INT ->
                 switch (parser.getNumberType()) {
                     case INT -> NODES.numberNode(parser.getIntValue());

@@ -33,12 +33,21 @@ public final class Utf8 {
 
     /** Encodes a string. */
     public static byte[] encode(String text) {
-        for (int at = 0; at < text.length(); at++) {
-            if (Character.isSurrogate(text.charAt(at)) && Character.isBmpCodePoint(text.codePointAt(at++))) {
-                throw new EncodeException("a string has an unpaired surrogate at index " + (at - 1));
-            }
+        int at = unpairedSurrogate(text);
+        if (at >= 0) {
+            throw new EncodeException("a string has an unpaired surrogate at index " + at);
         }
         return text.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** The index of the first character that UTF-8 cannot encode, or -1. */
+    static int unpairedSurrogate(String text) {
+        for (int at = 0; at < text.length(); at++) {
+            if (Character.isSurrogate(text.charAt(at)) && Character.isBmpCodePoint(text.codePointAt(at++))) {
+                return at - 1;
+            }
+        }
+        return -1;
     }
 
     /** The entries of a map, in the order of their keys. */
