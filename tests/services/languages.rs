@@ -119,10 +119,13 @@ impl System {
         admin::committed_messages(self, &format!("{}-dead-letters", group(language)))
     }
 
-    /// The values of the jobs that a language has copied.
+    /// The values of the jobs that a language has copied, sorted.
     fn copied_jobs(&self, language: &str) -> Vec<String> {
         let copies = admin::committed_messages(self, "jobs-copies");
-        copies.iter().filter(|copy| header(copy, "copier") == language).map(|copy| text(copy.payload())).collect()
+        let copies = copies.iter().filter(|copy| header(copy, "copier") == language);
+        let mut jobs: Vec<String> = copies.map(|copy| text(copy.payload())).collect();
+        jobs.sort_unstable();
+        jobs
     }
 }
 

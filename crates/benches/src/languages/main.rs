@@ -1,6 +1,6 @@
 //! Compares the CPU time per record of generated Python and Java services with that of hand-written clients.
 //!
-//! Both sides use the same libraries and client settings, and run in turn on one Apache Kafka broker. The producers
+//! Both sides use the same Kafka client and settings, and run in turn on one Apache Kafka broker. The producers
 //! write the backlog that the consumers then read. `crates/benches/languages` has the manifest and the programs.
 #![expect(clippy::print_stdout, reason = "the benchmark prints its results")]
 

@@ -62,8 +62,10 @@ impl Project {
         project.run(&["generate"]);
         for workload in WORKLOADS {
             let services = project.folder.join("services");
-            let python = services.join(format!("python-{workload}/main.py"));
-            fs::copy(project.folder.join("main.py"), python).expect("the project is writable");
+            for file in ["main.py", "requirements.txt"] {
+                let copy = services.join(format!("python-{workload}/{file}"));
+                fs::copy(project.folder.join(file), copy).expect("the project is writable");
+            }
             let source = fs::read_to_string(project.folder.join("Main.java")).expect("the source is in the repository");
             let source = source.replace("package bench.javaproduce;", &format!("package bench.java{workload};"));
             let java = services.join(format!("java-{workload}/src/main/java/bench/java{workload}/Main.java"));
