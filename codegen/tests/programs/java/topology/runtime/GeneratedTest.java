@@ -5,6 +5,7 @@ package topology.runtime;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import codegentestsprojectsformats.events.json.choices.Choices;
@@ -43,6 +44,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import topology.runtime.codec.AvroResolver;
 import topology.runtime.codec.Contract;
+import topology.runtime.codec.EncodeException;
 import topology.runtime.codec.JsonNullable;
 import topology.runtime.codec.SchemaType;
 import topology.runtime.codec.Utf8;
@@ -201,6 +203,15 @@ class GeneratedTest {
         assertEquals(
                 "000000000100" + "1803" + "1002" + "2203120161" + "220608ffffffff0f",
                 HexFormat.of().formatHex(bytes));
+    }
+
+    @Test
+    void protobufRefusesAStringThatItWouldChange() {
+        TopicBinding<Key, ?> binding =
+                new TopicBinding<>(Topics.CLASS, Connection.Namespace.NONE, new Written().registry);
+        binding.encodeKey(Key.newBuilder().putNames(1, "a?").build());
+        Key key = Key.newBuilder().putNames(1, "a\ud800").build();
+        assertThrows(EncodeException.class, () -> binding.encodeKey(key));
     }
 
     @Test

@@ -118,7 +118,7 @@ final class PartitionTask {
         return bytes >= MAX_BYTES;
     }
 
-    /** Whether an output has failed, or a worker has given up, so that {@code next} cannot advance. */
+    /** Whether an output has failed, or a worker has ended early, so that {@code next} cannot advance. */
     boolean hasFailed() {
         return halted.getCount() == 0
                 || !unsettled.isEmpty() && unsettled.element().hasFailed();

@@ -55,14 +55,24 @@ public final class ProtobufType<T extends Message> implements SchemaType<T> {
     @Override
     public byte[] write(byte[] prefix, T value) {
         try {
-            if (isKey) {
-                return ByteString.copyFrom(prefix).concat(asKey(value)).toByteArray();
-            }
             byte[] bytes = Arrays.copyOf(prefix, prefix.length + value.getSerializedSize());
             value.writeTo(CodedOutputStream.newInstance(bytes, prefix.length, bytes.length - prefix.length));
-            return bytes;
+            checkStrings(value, bytes, prefix.length);
+            return isKey ? ByteString.copyFrom(prefix).concat(asKey(value)).toByteArray() : bytes;
         } catch (IOException e) {
             throw new EncodeException("cannot encode `" + contract.name() + "`: " + e.getMessage());
+        }
+    }
+
+    /** protobuf-java writes `?` for an unpaired surrogate, so a message with that byte is read back and compared. */
+    private static void checkStrings(Message value, byte[] bytes, int offset) throws IOException {
+        int at = offset;
+        while (at < bytes.length && bytes[at] != '?') {
+            at++;
+        }
+        if (at < bytes.length
+                && !value.equals(value.getParserForType().parsePartialFrom(bytes, offset, bytes.length - offset))) {
+            throw new IOException("a string has an unpaired surrogate");
         }
     }
 
