@@ -9,7 +9,9 @@ use super::names::built_in;
 use super::source::{bytes, float, string};
 use crate::languages::description::{DefinitionId, Kind, Type};
 
-/// What follows the `=` of a field. Only literals and the members of enums are shared between instances.
+/// What follows the `=` of a field; `None` if its Python type cannot hold the default, so that the field is required.
+///
+/// Only literals and the members of enums are shared between instances.
 pub(super) fn of(scope: Scope<'_>, value: &Type, json: &Json) -> Option<String> {
     let expression = expression(scope, value, json, None)?;
     let is_literal = !expression.ends_with([')', ']', '}']);
@@ -47,7 +49,7 @@ fn expression(scope: Scope<'_>, value: &Type, json: &Json, tag: Option<&str>) ->
             let of = |branch| expression(scope, branch, json, scope.tag(branch, branches).as_deref());
             return branches.iter().find_map(of);
         }
-        (Type::Logical(logical), _) => {
+        (Type::Logical(logical), _) if has_value(*logical, json) => {
             let (name, base, scale) = parts(*logical);
             return Some(converted(name, &expression(scope, &base, json, None)?, scale, tag));
         }
@@ -101,6 +103,27 @@ fn converted(logical: &str, plain: &str, scale: u32, tag: Option<&str>) -> Strin
 /// The bytes of a default, each of which is one character.
 fn code_points(text: &str) -> Option<Vec<u8>> {
     text.chars().map(|c| u8::try_from(c).ok()).collect()
+}
+
+/// Whether the Python type can hold a default. Avro checks only the base type, and so allows `""` as a UUID.
+fn has_value(logical: Logical, json: &Json) -> bool {
+    const DAY_MILLIS: i64 = 86_400_000;
+    // The days of the years 1 to 9999.
+    let years = |per_day: i64| -719_162 * per_day..2_932_897 * per_day;
+    let range = match logical {
+        Logical::Date => years(1),
+        Logical::TimeMillis => 0..DAY_MILLIS,
+        Logical::TimeMicros => 0..DAY_MILLIS * 1000,
+        Logical::TimestampMillis | Logical::LocalTimestampMillis => years(DAY_MILLIS),
+        Logical::TimestampMicros | Logical::LocalTimestampMicros => years(DAY_MILLIS * 1000),
+        Logical::TimestampNanos | Logical::LocalTimestampNanos | Logical::Decimal { .. } => return true,
+        Logical::Uuid => {
+            let groups = json.as_str().unwrap_or_default().split('-');
+            let digits = groups.map(|group| group.bytes().all(|byte| byte.is_ascii_hexdigit()).then_some(group.len()));
+            return digits.eq([8, 4, 4, 4, 12].map(Some));
+        }
+    };
+    matches!(&json.kind, JsonKind::Number(number) if number.parse::<i64>().is_ok_and(|count| range.contains(&count)))
 }
 
 /// The name, base type and scale of a logical type.
