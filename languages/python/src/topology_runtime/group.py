@@ -198,17 +198,17 @@ class Member:
             for it in committed
         }
         self._process.status.met("group")
-        self._note_rebalance("assigned", assigned)
+        self._note_rebalance()
 
     def _on_revoke(self, _: object, revoked: list[TopicPartition]) -> None:
         self._settle(self._remove(revoked), time.monotonic())
-        self._note_rebalance("revoked", revoked)
+        self._note_rebalance()
 
     def _on_lost(self, _: object, lost: list[TopicPartition]) -> None:
         """Other members may own these partitions already, so nothing more is committed."""
         self._halt(self._remove(lost))
         self._process.status.waits("group", "the partitions were lost; joining the consumer group again")
-        self._note_rebalance("lost", lost)
+        self._note_rebalance()
 
     def _remove(self, listed: list[TopicPartition]) -> list[Partition]:
         kept = self._worker.partitions.copy()
@@ -218,10 +218,10 @@ class Member:
         self._set_paused([partition for partition in removed if partition.is_paused], is_paused=False)
         return removed
 
-    def _note_rebalance(self, what: str, partitions: list[TopicPartition]) -> None:
+    def _note_rebalance(self) -> None:
         self._process.metrics.rebalances += 1
-        if partitions:
-            log.info("%s: %s", what, ", ".join(f"{it.topic}[{it.partition}]" for it in partitions))
+        owned = sorted(f"{topic}[{number}]" for topic, number in self._worker.partitions)
+        log.info("owns %s", " ".join(owned) or "no partition")
 
     def _on_commit(self, error: KafkaError | None, partitions: list[TopicPartition]) -> None:
         error = error or next((partition.error for partition in partitions if partition.error), None)

@@ -302,6 +302,9 @@ class JsonSchema(Schema):
         def decode(payload: bytes) -> Any:
             text = payload[FRAME_LENGTH:].decode()
             plain = _PARSE(text)
+            if "\\ud" in text or "\\uD" in text:
+                # JSON can escape half of a surrogate pair, which is not a character and fails here.
+                json.dumps(plain, ensure_ascii=False).encode()
             try:
                 return read(plain, None)
             except (TypeError, ValueError):
