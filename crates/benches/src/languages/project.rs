@@ -80,7 +80,7 @@ impl Project {
     pub(crate) fn command(&self, language: Language, workload: &str, side: Side) -> Command {
         let service = format!("{}-{workload}", language.name());
         if workload != "produce" {
-            self.run(&["offsets", "reset", &service, "--to", "earliest", "--yes"]);
+            self.run(&["offsets", "reset", &service, "--to", "earliest"]);
         }
         let mut command;
         match language {
