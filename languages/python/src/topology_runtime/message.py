@@ -3,7 +3,8 @@
 import threading
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Generic, TypeAlias, TypeVar, cast
+from operator import methodcaller
+from typing import Any, Generic, TypeAlias, TypeVar, cast
 
 import confluent_kafka
 
@@ -19,6 +20,9 @@ HeaderList: TypeAlias = list[tuple[str, bytes | None]]
 
 Record: TypeAlias = confluent_kafka.Message
 """A record before it is decoded."""
+
+_UNREADABLE: Any = []
+_read_headers = methodcaller("headers")
 
 
 class Message(Generic[K, V]):
@@ -113,10 +117,17 @@ def timestamp_of(record: Record) -> int | None:
 
 
 def headers_of(record: Record) -> HeaderList:
+    """For a name that is not UTF-8, `confluent_kafka` sets an exception, but returns and caches a corrupt list.
+
+    Using that list crashes the process. A direct call may be optimized so that it misses the exception.
+    """
     try:
-        return cast(HeaderList, record.headers() or [])
+        headers: HeaderList | None = _read_headers(record)
     except (UnicodeDecodeError, SystemError):
-        raise DecodeError("its headers cannot be decoded: confluent-kafka needs their names in UTF-8") from None
+        record.set_headers(headers := _UNREADABLE)
+    if headers is _UNREADABLE:
+        raise DecodeError("its headers cannot be decoded: confluent-kafka needs their names in UTF-8")
+    return headers or []
 
 
 def header_list(headers: Headers) -> HeaderList:

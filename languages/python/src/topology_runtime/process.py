@@ -63,7 +63,7 @@ class Process:
     def pause(self, seconds: float) -> None:
         """Sleeps during startup. Raises `Halted` if the service stops."""
         if time.monotonic() + seconds > self.startup_deadline:
-            raise ServiceError(f"cannot connect: {self.status.reasons()[-1]}")
+            raise ServiceError(f"cannot connect: {'; '.join(self.status.reasons()[1:])}")
         if self.stopping.wait(seconds):
             raise self.error if isinstance(self.error, ServiceError) else Halted
 
