@@ -33,6 +33,7 @@ mod cluster;
 mod platform;
 mod contracts;
 mod json;
+mod keys;
 mod expression;
 mod access;
 mod budget;
@@ -106,6 +107,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     cluster::check(topology, &mut findings);
     contracts::check(topology, &mut findings);
     json::check(topology, &mut findings);
+    keys::check(topology, &mut findings);
     expression::check(topology, &mut findings);
     findings.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     findings

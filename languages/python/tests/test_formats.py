@@ -4,7 +4,7 @@ import dataclasses
 from typing import Any
 
 import pytest
-from google.protobuf import descriptor_pb2, struct_pb2, timestamp_pb2
+from google.protobuf import descriptor_pb2, struct_pb2, timestamp_pb2, wrappers_pb2
 
 from topology_runtime import ABSENT, Config, DecodeError, EncodeError, Topic
 from topology_runtime import json_schema as shapes
@@ -111,6 +111,8 @@ def test_two_packages_can_have_the_same_protobuf_file_but_not_two_versions_of_it
 def test_keys_have_the_bytes_of_rust_services() -> None:
     numbers = shapes.JsonSchema(Contract("", "{}"), shapes.ANY).key_encoder(b"")
     assert numbers([-1.5e-5, 1e-7, 1e16, '"1e-05']) == rb'[-0.000015,1e-7,1e+16,"\"1e-05"]'
+    double = ProtobufSchema(Contract("google.protobuf.DoubleValue", ""), wrappers_pb2.DoubleValue, [0]).key_encoder(b"")
+    assert double(wrappers_pb2.DoubleValue(value=-0.0)) == b"\0"
     struct = ProtobufSchema(Contract("google.protobuf.Struct", ""), struct_pb2.Struct, [0]).key_encoder(b"")
     fields = {"b": struct_pb2.Value(), "": struct_pb2.Value(bool_value=False), "a": struct_pb2.Value()}
     assert struct(struct_pb2.Struct(fields=fields)) == b"\0\n\x04\x12\x02 \0\n\x03\n\x01a\n\x03\n\x01b"

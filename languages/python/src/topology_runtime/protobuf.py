@@ -148,6 +148,7 @@ def _as_in_rust(value: Any) -> bytes:
     """Protobuf allows several encodings of one message. This is that of `prost`.
 
     It omits unknown fields, puts a `oneof` at its lowest number, sorts maps, and omits the zeros in their entries.
+    -0.0 counts as zero.
     """
     if not value.IsInitialized():
         raise ValueError(f"it lacks the required fields {', '.join(value.FindInitializationErrors())}")
@@ -155,6 +156,8 @@ def _as_in_rust(value: Any) -> bytes:
     for field, content in value.ListFields():
         if field.is_extension:
             raise ValueError("a key cannot have extensions, because Rust services would drop them")
+        if isinstance(content, float) and content == 0 and not field.has_presence:
+            continue
         position = min(it.number for it in field.containing_oneof.fields) if field.containing_oneof else field.number
         if field.message_type is None:
             alone = type(value)()
@@ -172,7 +175,7 @@ def _as_in_rust(value: Any) -> bytes:
 
 def _entry(content: Any, key: Any) -> Any:
     value = content[key]
-    is_zero = not (value.ListFields() if isinstance(value, Message) else value)
+    is_zero = not (_as_in_rust(value) if isinstance(value, Message) else value)
     return content.GetEntryClass()(key=key or None, value=None if is_zero else value)
 
 
