@@ -13,7 +13,7 @@ use crate::render::HEADER;
 const PROTOBUF: &str = "    <!-- protobuf -->\n";
 /// The plugins of Maven's life cycle, whose default versions depend on Maven's own.
 const PLUGINS: [&str; 4] = ["resources", "compiler", "surefire", "jar"];
-const IGNORED: &str = "target/\n";
+const IGNORED: &str = "/target/\n";
 
 pub(super) fn files(description: &Description<'_>, packages: &Packages, proto_files: &[File]) -> Vec<File> {
     let [(_, runtime), (_, library), (_, reactor), (_, stub)] = runtime_sources!(

@@ -75,13 +75,13 @@ pub(super) fn is_keyword(name: &str) -> bool {
     KEYWORDS.split(' ').any(|keyword| keyword == name)
 }
 
-/// One part of a package name.
+/// One part of a package name. Git and Docker are told to ignore directories named `target`.
 fn segment(name: &str) -> String {
     let part = name.to_ascii_lowercase().replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "");
     if part.is_empty() || part.starts_with(|c: char| c.is_ascii_digit()) {
         return format!("_0{part}");
     }
-    if is_keyword(&part) { part + "_" } else { part }
+    if is_keyword(&part) || part == "target" { part + "_" } else { part }
 }
 
 /// The name of a class. `Builder` would clash with the builder inside it.

@@ -173,6 +173,7 @@ impl Printer<'_> {
             "// {HEADER}\n\nsyntax = \"proto{version}\";\n{package}\n\n{imports}
             option java_package = \"{java_package}\";
             option java_outer_classname = \"{outer}\";
+            option java_string_check_utf8 = true;
             option java_multiple_files = true;\n{size}\n\n{body}"
         ))
     }
@@ -219,7 +220,7 @@ impl Printer<'_> {
         for (nested, at) in message.nested_type.iter().zip(0..) {
             let own = format!("{full_name}.{}", nested.name());
             let is_group = message.field.iter().any(|field| field.r#type() == Type::Group && field.type_name() == own);
-            if !is_group && !is_map_entry(nested) {
+            if !is_group && !self.is_map(nested) {
                 text += &format!("\n{}", self.message(nested, full_name, &[path, &[3, at]].concat()));
             }
         }
@@ -243,9 +244,8 @@ impl Printer<'_> {
             (member_name(field.name(), field.number()), format!("= {}{}", field.number(), self.options(field)));
         let mut nested = scope.message.nested_type.iter().zip(0..);
         match nested.find(|(it, _)| field.type_name() == format!("{}.{}", scope.full_name, it.name())) {
-            Some((entry, _)) if is_map_entry(entry) => {
-                let lacks_zero = self.protobuf.types.get(entry.field[1].type_name()).is_some_and(|it| it.lacks_zero);
-                let value = if lacks_zero { "int32".to_owned() } else { self.type_name(&entry.field[1]) };
+            Some((entry, _)) if self.is_map(entry) => {
+                let value = self.type_name(&entry.field[1]);
                 format!("{comment}map<{}, {value}> {name} {rest};\n", self.type_name(&entry.field[0]))
             }
             Some((message, at)) if field.r#type() == Type::Group => {
@@ -255,6 +255,12 @@ impl Printer<'_> {
             }
             _ => format!("{comment}{label}{} {name} {rest};\n", self.type_name(field)),
         }
+    }
+
+    /// Whether a message is the entry of a map that protoc accepts. Any other map is printed as a list of entries.
+    fn is_map(&self, message: &DescriptorProto) -> bool {
+        message.options.as_ref().is_some_and(prost_types::MessageOptions::map_entry)
+            && self.protobuf.types.get(message.field[1].type_name()).is_none_or(|it| !it.lacks_zero)
     }
 
     fn type_name(&mut self, field: &FieldDescriptorProto) -> String {
@@ -303,10 +309,6 @@ impl Printer<'_> {
 
 fn has_group(message: &DescriptorProto) -> bool {
     message.field.iter().any(|field| field.r#type() == Type::Group) || message.nested_type.iter().any(has_group)
-}
-
-fn is_map_entry(message: &DescriptorProto) -> bool {
-    message.options.as_ref().is_some_and(prost_types::MessageOptions::map_entry)
 }
 
 /// protoc derives no Java name from underscores alone.

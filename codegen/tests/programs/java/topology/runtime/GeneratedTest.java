@@ -206,6 +206,16 @@ class GeneratedTest {
     }
 
     @Test
+    void negativeZeroIsZeroInAProtobufKey() {
+        Key zero = Key.newBuilder().setWeight(-0.0).build();
+        Key key = zero.toBuilder().putShares("a", -0.0f).putParts("b", zero).build();
+        byte[] bytes =
+                new TopicBinding<>(Topics.CLASS, Connection.Namespace.NONE, new Written().registry).encodeKey(key);
+        assertEquals(
+                "000000000100" + "3a030a0161" + "42030a0162", HexFormat.of().formatHex(bytes));
+    }
+
+    @Test
     void protobufRefusesAStringThatItWouldChange() {
         TopicBinding<Key, ?> binding =
                 new TopicBinding<>(Topics.CLASS, Connection.Namespace.NONE, new Written().registry);

@@ -75,7 +75,7 @@ public final class Connection {
         }
         String stuck = variables.take("TOPOLOGY_STUCK_AFTER", "1m");
         stuckAfter = Variables.duration(stuck);
-        if (stuckAfter == null && !stuck.equals("off")) {
+        if (stuckAfter == null ? !stuck.equals("off") : stuckAfter.isZero()) {
             variables.problem("TOPOLOGY_STUCK_AFTER", "expected a duration such as 90s, or off, found `" + stuck + "`");
         }
         stopsAtGap = variables.oneOf("TOPOLOGY_ON_GAP", "warn", "stop").equals("stop");

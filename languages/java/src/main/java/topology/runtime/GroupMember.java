@@ -141,8 +141,8 @@ final class GroupMember implements ConsumerRebalanceListener {
             task.settle();
             if (task.hasFailed() && !context.isStopping()) {
                 trace(task);
-            } else if (task.isFull() != task.isPaused) {
-                setPaused(task, task.isFull());
+            } else if (task.isFull(tasks.size()) != task.isPaused) {
+                setPaused(task, !task.isPaused);
             }
             isAnyPaused |= task.isPaused;
         }

@@ -4,6 +4,7 @@ package topology.runtime;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.errors.RecordTooLargeException;
@@ -20,12 +21,24 @@ public final class Outgoing {
 
     private static final int HEADER_OVERHEAD = 10;
 
+    /** The headers that describe one specific record, and that its output does not inherit. */
+    private static final Set<String> UNINHERITED = Set.of(
+            "topology-call",
+            "topology-expects",
+            "topology-command",
+            "topology-version",
+            "topology-origin",
+            "topology-pack");
+
     final Destination destination;
     private final byte @Nullable [] key;
     private final byte @Nullable [] value;
     private @Nullable List<Header> headers;
     private long timestamp = ConsumerRecord.NO_TIMESTAMP;
-    private @Nullable Integer partition;
+
+    @Nullable
+    Integer partition;
+
     private @Nullable Message<?, ?> followed;
 
     /** A topic that a service writes, by its name on the cluster. */
@@ -79,7 +92,9 @@ public final class Outgoing {
             followed = message;
             timestamp = message.timestamp();
             for (Header header : message.original.headers().toArray()) {
-                header(header);
+                if (!UNINHERITED.contains(header.key())) {
+                    header(header);
+                }
             }
         }
         return this;

@@ -32,6 +32,9 @@ final class PartitionTask {
     /** The memory for records that are not settled, above which the partition is paused. */
     private static final long MAX_BYTES = 2 << 20;
 
+    /** The same for all partitions together, so that the heap need not grow with their number. */
+    private static final long MAX_TOTAL_BYTES = 32 << 20;
+
     private static final Object IN_ORDER = new Object();
 
     /** What the tasks of a service share. {@code byKey} exists if the service has {@code concurrency}. */
@@ -114,8 +117,8 @@ final class PartitionTask {
         progressAt = System.nanoTime();
     }
 
-    boolean isFull() {
-        return bytes >= MAX_BYTES;
+    boolean isFull(int partitions) {
+        return bytes >= Math.min(MAX_BYTES, MAX_TOTAL_BYTES / partitions);
     }
 
     /** Whether an output has failed, or a worker has ended early, so that {@code next} cannot advance. */
@@ -204,7 +207,7 @@ final class PartitionTask {
                     segment = work.segment();
                     process(processor, work);
                 }
-            } catch (Halted e) {
+            } catch (Halted | InterruptException e) {
                 halt();
             } catch (RuntimeException | Error e) {
                 resources.pipeline().context.fail(e);
@@ -256,6 +259,11 @@ final class PartitionTask {
         public void write(List<Outgoing> records) {
             Segment origin = Objects.requireNonNull(segment);
             for (Outgoing record : records) {
+                if (record.partition != null) {
+                    checkPartition(record.destination.name(), record.partition);
+                }
+            }
+            for (Outgoing record : records) {
                 if (isTracing) {
                     writeAndWait(record);
                     continue;
@@ -272,6 +280,21 @@ final class PartitionTask {
                     origin.acknowledged(e);
                     throw new Halted();
                 }
+            }
+        }
+
+        /** Kafka's producer would wait without a limit for the partition to be created. */
+        private void checkPartition(String topic, int partition) {
+            int count;
+            try {
+                count = resources.producer().partitionsFor(topic).size();
+            } catch (InterruptException e) {
+                throw new Halted();
+            } catch (KafkaException e) {
+                throw SendException.of(topic, e);
+            }
+            if (partition >= count) {
+                throw SendException.of(topic, new KafkaException("it has no partition " + partition));
             }
         }
 

@@ -114,7 +114,7 @@ final class Variables {
         }
     }
 
-    /** Parses a duration such as {@code 1h30m}; null if it is malformed or zero. */
+    /** Parses a duration such as {@code 1h30m}; null if it is malformed. */
     static @Nullable Duration duration(String written) {
         String text = written.strip();
         long millis = 0;
@@ -131,7 +131,7 @@ final class Variables {
                 return null;
             }
         }
-        return end == text.length() && millis > 0 ? Duration.ofMillis(millis) : null;
+        return end == text.length() && end > 0 ? Duration.ofMillis(millis) : null;
     }
 
     private static boolean resembles(String name, String known) {

@@ -34,6 +34,11 @@ import topology.runtime.codec.SchemaType;
 import topology.runtime.codec.Utf8;
 
 class ConnectionTest {
+    @Test
+    void aSettingMayBeAZeroDuration() {
+        assertEquals(Duration.ZERO, SettingsReader.read(Map.of(), in -> in.readDuration("pause", "0s")));
+    }
+
     private static final Contract CONTRACT = new Contract(
             Contract.Kind.JSON, "Count", new Contract.Source("", "{}", List.of()), List.of(), "", List.of());
     private static final Topic<Void, Long> COUNTS = new Topic<>(

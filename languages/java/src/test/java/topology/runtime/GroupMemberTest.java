@@ -161,6 +161,16 @@ class GroupMemberTest {
     }
 
     @Test
+    void anOutputForAMissingPartitionStopsTheService() {
+        ConsumerService.Handler<String, String> handler =
+                (message, output) -> output.send(HarnessTest.OUT, "k", "v").partition(9);
+        start(HarnessTest.service(OnError.Then.SKIP, handler), "a");
+        await(() -> !member.isAlive());
+        assertTrue(context.error().getMessage().contains("it has no partition 9"));
+        assertEquals(List.of(), commits);
+    }
+
+    @Test
     void stopsAtAFailedRecordAndCommitsThoseBefore() {
         start(copying(OnError.Then.STOP), "a", "b?", "c");
         acknowledgeUntil(() -> !member.isAlive());

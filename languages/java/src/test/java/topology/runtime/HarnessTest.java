@@ -30,6 +30,14 @@ class HarnessTest {
     }
 
     @Test
+    void anOutputDoesNotInheritTheHeadersOfACommand() {
+        Harness harness = service(OnError.Then.STOP, (message, output) -> output.send(OUT, "k", "v"))
+                .harness();
+        harness.send(IN, "k", "v", record -> record.header("topology-command", "1"));
+        assertEquals(List.of(), harness.written(OUT).get(0).headers());
+    }
+
+    @Test
     void writesOnlyTheOutputOfTheSuccessfulAttempt() {
         Harness harness = service(OnError.Then.STOP, (message, output) -> {
                     output.send(OUT, message.key(), "attempt " + message.attempt())

@@ -195,8 +195,11 @@ public final class JsonReader {
 
     private static BigInteger integer(JsonNode node) {
         expect(node.isNumber(), "an integer", node);
-        BigDecimal value = node.decimalValue().stripTrailingZeros();
-        expect(value.scale() <= 0 && (long) value.precision() - value.scale() <= MAX_DIGITS, "a 64-bit integer", node);
+        BigDecimal value = node.decimalValue();
+        // Stripping the zeros of a larger number can overflow its scale.
+        expect(value.signum() == 0 || (long) value.precision() - value.scale() <= MAX_DIGITS, "a 64-bit integer", node);
+        value = value.stripTrailingZeros();
+        expect(value.scale() <= 0, "a 64-bit integer", node);
         return value.toBigInteger();
     }
 

@@ -10,6 +10,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import com.google.protobuf.UnknownFieldSet;
+import com.google.protobuf.WireFormat;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -78,7 +79,7 @@ public final class ProtobufType<T extends Message> implements SchemaType<T> {
 
     /**
      * Protobuf defines no canonical encoding, so this is that of Rust services: a oneof has the position of its lowest
-     * number, map entries are sorted and omit their zero parts, and unknown fields are dropped.
+     * number, map entries are sorted and omit their zero parts, -0.0 counts as zero, and unknown fields are dropped.
      */
     private static ByteString asKey(Message message) throws IOException {
         ByteString.Output bytes = ByteString.newOutput();
@@ -87,7 +88,10 @@ public final class ProtobufType<T extends Message> implements SchemaType<T> {
         fields.sort(Comparator.comparingInt(ProtobufType::position));
         for (FieldDescriptor field : fields) {
             Object value = message.getField(field);
-            if (field.getType() != FieldDescriptor.Type.MESSAGE) {
+            if (isZero(value) && !field.hasPresence()) {
+                continue;
+            }
+            if (field.getJavaType() != FieldDescriptor.JavaType.MESSAGE) {
                 message.newBuilderForType()
                         .setField(field, value)
                         .buildPartial()
@@ -99,7 +103,14 @@ public final class ProtobufType<T extends Message> implements SchemaType<T> {
                 items.sort(byKey(field.getMessageType().findFieldByNumber(1)));
             }
             for (Object item : items) {
-                out.writeBytes(field.getNumber(), field.isMapField() ? entry((Message) item) : asKey((Message) item));
+                ByteString body = field.isMapField() ? entry((Message) item) : asKey((Message) item);
+                if (field.getType() == FieldDescriptor.Type.GROUP) {
+                    out.writeTag(field.getNumber(), WireFormat.WIRETYPE_START_GROUP);
+                    out.writeRawBytes(body);
+                    out.writeTag(field.getNumber(), WireFormat.WIRETYPE_END_GROUP);
+                } else {
+                    out.writeBytes(field.getNumber(), body);
+                }
             }
         }
         out.flush();
@@ -113,15 +124,20 @@ public final class ProtobufType<T extends Message> implements SchemaType<T> {
         for (FieldDescriptor field : entry.getDescriptorForType().getFields()) {
             Object value = entry.getField(field);
             if (value instanceof Message message) {
-                if (message.getSerializedSize() > 0) {
-                    out.writeBytes(field.getNumber(), asKey(message));
+                ByteString body = asKey(message);
+                if (!body.isEmpty()) {
+                    out.writeBytes(field.getNumber(), body);
                 }
-            } else if (!value.equals(field.getDefaultValue())) {
+            } else if (!isZero(value) && !value.equals(field.getDefaultValue())) {
                 parts.getField(field.getNumber()).writeTo(field.getNumber(), out);
             }
         }
         out.flush();
         return bytes.toByteString();
+    }
+
+    private static boolean isZero(Object value) {
+        return value instanceof Number number && number.doubleValue() == 0;
     }
 
     private static int position(FieldDescriptor field) {

@@ -23,7 +23,7 @@ class JsonTest {
     void readsIntegersExactly() {
         JsonReader in = new JsonReader();
         assertEquals(9_007_199_254_740_993L, in.readLong(Json.parse("9007199254740993.0")));
-        for (String number : List.of("1.5", "9223372036854775808", "1e999999999", "\"1\"")) {
+        for (String number : List.of("1.5", "9223372036854775808", "1e999999999", "100e2147483647", "\"1\"")) {
             assertThrows(DecodeException.class, () -> in.readLong(Json.parse(number)), number);
         }
     }
