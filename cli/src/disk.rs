@@ -147,7 +147,7 @@ pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
             let path = folder.join(&name);
             if !kind.is_dir() {
                 found.push(path.to_string_lossy().into_owned());
-            } else if !is_build_output(&path) {
+            } else if !is_build_output(root, &path) {
                 folders.push(path);
             }
         }
@@ -156,11 +156,14 @@ pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     Ok(found)
 }
 
-/// Whether a tool has created a directory. Below `src`, `target` is a module or a package.
-fn is_build_output(folder: &Path) -> bool {
+/// Whether a tool has created a directory. Elsewhere than beside a build file, `target` may be a module or data.
+fn is_build_output(root: &Path, folder: &Path) -> bool {
     const CACHES: [&str; 5] = ["__pycache__", ".mypy_cache", ".pytest_cache", ".ruff_cache", ".venv"];
+    let is_generated = || folder.starts_with(GENERATED) && folder.iter().skip(2).all(|part| part != "src");
+    let has_build_file =
+        || ["Cargo.toml", "pom.xml"].iter().any(|name| root.join(folder).with_file_name(name).exists());
     CACHES.iter().any(|name| folder.ends_with(name))
-        || (folder.ends_with("target") && folder.iter().skip(2).all(|part| part != "src"))
+        || (folder.ends_with("target") && (is_generated() || has_build_file()))
 }
 
 /// Atomically replaces the content of a user's file. The file keeps its permissions, and a symbolic link stays a link.

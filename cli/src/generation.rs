@@ -22,7 +22,7 @@ pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, F
     stubs::update_workspace(root, declared, &obsolete, &mut written)?;
     stubs::omit_written(root, declared, &mut files)?;
     let written = disk::write(root, &files, written)?;
-    obsolete.remove_build_output(root)?;
+    stubs::remove_build_output(root)?;
     Ok(written)
 }
 

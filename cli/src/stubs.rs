@@ -19,15 +19,13 @@ use crate::renamed;
 
 const WORKSPACE: &str = "Cargo.toml";
 
-/// What the last `generate` wrote for services and languages that the manifest no longer has.
+/// What the last `generate` wrote for services that the manifest no longer has.
 #[derive(Debug, Default)]
 pub(crate) struct Obsolete {
     /// The directories of services that have no code in their former language, once their stubs are removed.
     services: Vec<String>,
     /// The directories of unmodified stubs, with their files.
     stubs: Vec<(String, Vec<String>)>,
-    /// The directories of packages.
-    packages: Vec<String>,
 }
 
 impl Obsolete {
@@ -36,9 +34,6 @@ impl Obsolete {
         let scaffolds = lock::scaffolds(&disk::read(&root.join(lock::PATH))?.unwrap_or_default());
         let mut obsolete = Self::default();
         for (name, language) in scaffolds.keys().filter_map(|path| service_of(path)) {
-            if topology.services_in(language).next().is_none() {
-                obsolete.packages.push(layout::package_folder(language));
-            }
             let folder = format!("services/{name}");
             let service = topology.services.iter().find(|service| service.name.as_str() == name);
             // A service with `command` may go on running the same code.
@@ -55,25 +50,35 @@ impl Obsolete {
             }
             obsolete.services.push(folder);
         }
+        // Without a lock file, only `was` shows that a new stub would take over the offsets of existing code.
+        for service in &topology.services {
+            let Some((was, language)) = service.was.as_ref().zip(service.language()) else { continue };
+            let (old, new) = (layout::service_folder(&was.value), layout::service_folder(&service.name));
+            if !obsolete.services.contains(&old) && has_code(root, &old, language)? && !has_code(root, &new, language)?
+            {
+                return Err(unclaimed(topology, was.value.as_str(), language));
+            }
+        }
         Ok(obsolete)
     }
 
     /// Removes the unmodified stubs, with their build output.
     pub(crate) fn remove_stubs(&self, root: &Path, written: &mut Written) -> Result<(), Failure> {
         for (folder, files) in &self.stubs {
-            for path in files {
-                disk::remove(root, path, "services")?;
-                written.removed.push(path.clone());
+            if !remove_if_only(root, folder, files)? {
+                files.iter().try_for_each(|path| disk::remove(root, path, "services"))?;
             }
-            remove_if_only_build_output(root, folder)?;
+            written.removed.extend(files.iter().cloned());
         }
         Ok(())
     }
+}
 
-    /// Removes what is left of the packages after their generated files were removed.
-    pub(crate) fn remove_build_output(&self, root: &Path) -> Result<(), Failure> {
-        self.packages.iter().try_for_each(|folder| remove_if_only_build_output(root, folder))
-    }
+/// Removes the build output that is left of a package after its files were removed, by `generate` or by a checkout.
+/// Cargo would take the directory for a member of the workspace.
+pub(crate) fn remove_build_output(root: &Path) -> Result<(), Failure> {
+    let mut folders = Language::ALL.into_iter().map(layout::package_folder);
+    folders.try_for_each(|folder| remove_if_only(root, &folder, &[]).map(drop))
 }
 
 /// The service and its language, if `path` is the entry file of a stub.
@@ -91,12 +96,15 @@ fn is_source(path: &str, language: Language) -> bool {
     Path::new(path).extension().is_some_and(|extension| extension == layout::extension(language))
 }
 
-fn remove_if_only_build_output(root: &Path, folder: &str) -> Result<(), Failure> {
+/// Removes a directory if it has nothing but these files and build output, and returns whether it did.
+fn remove_if_only(root: &Path, folder: &str, files: &[String]) -> Result<bool, Failure> {
     let path = root.join(folder);
-    if path.is_dir() && disk::files(root, folder)?.is_empty() {
+    let is_plain = path.is_dir() && !path.is_symlink() && !path.join(".git").exists();
+    let is_removed = is_plain && disk::files(root, folder)? == files;
+    if is_removed {
         Files::of(root).remove_tree(folder).map_err(|error| disk::cannot_write(&path, &error))?;
     }
-    Ok(())
+    Ok(is_removed)
 }
 
 /// The failure for code that belongs to no service in its language.

@@ -85,12 +85,41 @@ fn generate_keeps_the_cargo_workspace_valid_and_never_replaces_code() {
     write(root, "services/fraud/main.py", "# mine\n");
     project::edit(&file, "fraud: {", "risk: { was: fraud,");
     assert_contains(&generate(1), &["move services/fraud to services/risk"]);
+    fs::rename(root.join("generated"), root.join("aside")).expect("the directory is writable");
+    assert_contains(&generate(1), &["move services/fraud to services/risk"]);
+    fs::rename(root.join("aside"), root.join("generated")).expect("the directory is writable");
     assert!(!root.join("services/risk").exists());
     fs::rename(root.join("services/fraud"), root.join("services/risk")).expect("the directory is writable");
     generate(0);
     assert_eq!(read(root, "services/risk/main.py"), "# mine\n");
     assert!(!members().contains("risk"));
     check(0);
+}
+
+#[test]
+fn removing_a_stub_spares_a_repository_and_data_named_target() {
+    let folder = manifest(&[JAVA, PYTHON]);
+    let (root, kept) = (folder.path(), ["services/checkout/.git/HEAD", "services/fraud/target/labels.csv"]);
+    binary::run(root, &["generate"]).expect_code(0);
+    for path in kept {
+        write(root, path, "mine");
+    }
+    write(root, "topology.yaml", &format!("{TOPICS}{PYTHON}"));
+    binary::run(root, &["generate"]).expect_code(0);
+    write(root, "topology.yaml", TOPICS);
+    assert_contains(&binary::run(root, &["generate"]).expect_code(1).stderr, &["its code is in services/fraud"]);
+    assert_eq!(kept.map(|path| read(root, path)), ["mine", "mine"]);
+}
+
+#[test]
+fn lint_refuses_a_key_that_would_get_another_partition() {
+    let folder = manifest(&[
+        "  keyed: { key: id, value: string }\nschemas: { id: id.proto }\n",
+        &JAVA.replace("orders", "keyed"),
+    ]);
+    let schema = "syntax = \"proto2\"; message Id { enum E { A = 1; } map<string, E> parts = 1; }";
+    write(folder.path(), "id.proto", schema);
+    assert_contains(&binary::run(folder.path(), &["lint"]).expect_code(1).transcript(), &["`Id.parts`"]);
 }
 
 #[test]

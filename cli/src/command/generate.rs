@@ -1,4 +1,4 @@
-//! `generate`: writes the generated code, or checks that they are up to date.
+//! `generate`: writes the generated code, or checks that it is up to date.
 
 use codegen::compare::DifferenceKind;
 use topology::Topology;
