@@ -18,6 +18,10 @@ use crate::process::Service;
 /// Longer than a service looks up a schema id that the registry does not know.
 const OUTAGE: Duration = Duration::from_secs(7);
 
+/// The metrics of aggregates, outboxes and processors, which every Rust service exports.
+const RUST_ONLY_METRICS: [&str; 3] =
+    ["topology_commands_refused_total", "topology_outbox_seconds", "topology_purges_failed_total"];
+
 /// A copier in each language, in the order of [`LANGUAGES`].
 struct Copiers {
     services: [Service; 3],
@@ -171,7 +175,9 @@ impl Copiers {
         let is_exact = |line: &str| line.starts_with("topology_records_") || line.starts_with("topology_service_");
         let samples = |language: &str, service: &Service| -> BTreeSet<String> {
             let metrics = service.get("/metrics").unwrap_or_default().replace(&format!("{language}-copier"), "copier");
-            let samples = metrics.lines().filter(|line| !line.starts_with('#'));
+            let samples = metrics
+                .lines()
+                .filter(|line| !line.starts_with('#') && !RUST_ONLY_METRICS.iter().any(|name| line.starts_with(name)));
             samples
                 .filter_map(|line| if is_exact(line) { Some(line) } else { Some(line.rsplit_once(' ')?.0) })
                 .map(str::to_owned)

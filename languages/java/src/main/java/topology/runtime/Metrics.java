@@ -130,9 +130,7 @@ final class Metrics {
             for (int at = 0; at <= BOUNDS_MICROS.length; at++) {
                 String bound = at == BOUNDS_MICROS.length ? "+Inf" : decimal(BOUNDS_MICROS[at], 6);
                 count += series.buckets.get(at);
-                sample(
-                        "_bucket{topic=\"" + topic + "\",le=\"" + bound + (bound.matches("\\d+") ? ".0" : "") + "\"}",
-                        count);
+                sample("_bucket{topic=\"" + topic + "\",le=\"" + bound + "\"}", count);
             }
             sample("_sum{topic=\"" + topic + "\"}", decimal(series.nanos.sum(), 9));
             sample("_count{topic=\"" + topic + "\"}", count);

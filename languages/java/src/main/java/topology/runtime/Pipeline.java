@@ -59,7 +59,8 @@ final class Pipeline {
         for (String declared : retryTopics) {
             Duration delay = service.retryTopics.get(declared);
             addInput(namespace.topic(declared), null, delay, next);
-            next = delay.isZero() ? next : outputs.add(namespace.topic(declared), limit);
+            Outgoing.Destination destination = outputs.add(namespace.topic(declared), limit);
+            next = delay.isZero() ? next : destination;
         }
         for (ConsumerService.Subscription<?, ?> subscription : service.subscriptions) {
             Route<?, ?> route = route(subscription, namespace, registry);
