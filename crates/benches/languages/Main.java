@@ -19,6 +19,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import org.apache.avro.Schema;
 import org.apache.avro.generic.GenericData;
 import org.apache.avro.generic.GenericDatumReader;
@@ -91,6 +93,7 @@ public final class Main {
         private volatile boolean isStopping;
 
         HandWritten() throws IOException {
+            Logger.getLogger("").setLevel(Level.WARNING);
             String url = System.getenv("TOPOLOGY_SCHEMA_REGISTRY_URL") + "/subjects/orders-value/versions/latest";
             try (InputStream response = URI.create(url).toURL().openStream()) {
                 JsonNode latest = new ObjectMapper().readTree(response);

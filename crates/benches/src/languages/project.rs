@@ -36,8 +36,8 @@ impl Language {
     /// The measured records of a run, which take about a second.
     pub(crate) fn records(self) -> u32 {
         match self {
-            Self::Python => 80_000,
-            Self::Java => 800_000,
+            Self::Python => 60_000,
+            Self::Java => 600_000,
         }
     }
 }
