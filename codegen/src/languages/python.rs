@@ -31,7 +31,7 @@ use names::Names;
 const KAFKA_DEPENDENCY: &str = "confluent-kafka==2.16.2";
 const PROTOBUF_DEPENDENCY: &str = "protobuf==7.36.2";
 
-const RUNTIME: [(&str, &str); 36] = runtime_sources!(
+const RUNTIME: [(&str, &str); 37] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -53,6 +53,7 @@ const RUNTIME: [(&str, &str); 36] = runtime_sources!(
         "logs.py",
         "message.py",
         "metrics.py",
+        "offsets.py",
         "output.py",
         "partition.py",
         "process.py",

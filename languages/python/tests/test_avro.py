@@ -142,6 +142,7 @@ def test_a_time_is_converted_to_utc_and_truncated_to_its_unit() -> None:
         (["null", "string"], 1),
         (ITEMS, Duration()),
         ({"type": "array", "items": "string"}, "text"),
+        (MILLIS, datetime(1, 1, 1, tzinfo=timezone(timedelta(hours=5)))),
     ],
 )
 def test_a_value_that_would_change_is_refused(type_: Any, value: Any) -> None:

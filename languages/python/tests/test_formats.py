@@ -87,6 +87,11 @@ def test_a_json_integer_has_any_notation_but_must_be_exact() -> None:
             read_json(shape, text)
 
 
+def test_untyped_json_has_no_infinity() -> None:
+    with pytest.raises(ValueError, match="no number inf"):
+        read_json(shapes.ANY, '{"a":[1e999]}')
+
+
 def test_nested_json_unions_take_linear_time() -> None:
     named: dict[str, shapes.Shape] = {}
     named["list"] = shapes.OneOf(shapes.List(shapes.Named(named, "list")), shapes.List(shapes.Named(named, "list")))

@@ -14,13 +14,17 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from topology_runtime.offsets import _hash
+
 HERE = Path(__file__).parent
-KEYS = {"hangs": ["a", "flaky", "hang", "b"], "fails": ["a", "fail", "b"]}
+KEYS = {"hangs": ["a", "flaky", "hang", "b"], "fails": ["a", "fail", "b"], "refuses": ["a", "refused", "b"]}
 ORDERED = ["a", "flaky", "b"] * 30
 
 
 class Running:
-    def __init__(self, cluster: Producer, name: str, keys: list[str], *arguments: str) -> None:
+    def __init__(
+        self, cluster: Producer, name: str, keys: list[str], *arguments: str, is_recreated: bool = False
+    ) -> None:
         self.name = name
         for number, key in enumerate(keys):
             cluster.produce(f"{name}-in", str(number), key, 0)
@@ -28,6 +32,11 @@ class Running:
         cluster.flush()
         [broker] = cluster.list_topics(timeout=10).brokers.values()
         self.servers = f"{broker.host}:{broker.port}"
+        if is_recreated:
+            scope = _hash(f"{cluster.list_topics(timeout=10).cluster_id} {name}-in 2".encode())
+            late = TopicPartition(f"{name}-in", 0, 2, f" changelogs1= topic1=462054ec:{scope}")
+            with Consumer({"bootstrap.servers": self.servers, "group.id": name}) as consumer:
+                consumer.commit(offsets=[late], asynchronous=False)
         variables = {name: value for name, value in os.environ.items() if not name.startswith("TOPOLOGY_")}
         variables |= {"TOPOLOGY_BOOTSTRAP_SERVERS": self.servers, "TOPOLOGY_STUCK_AFTER": "300ms"}
         variables["PYTHONPATH"] = str(HERE.parent / "src")
@@ -54,6 +63,7 @@ class Running:
         log = self.process.communicate(timeout=40)[1]
         with Consumer({"bootstrap.servers": self.servers, "group.id": self.name}) as consumer:
             [committed] = consumer.committed([TopicPartition(f"{self.name}-in", 0)], 10)
+        self.metadata = committed.metadata or ""
         return self.process.returncode, committed.offset, log
 
 
@@ -63,6 +73,7 @@ def services() -> Iterator[dict[str, Running]]:
     cluster = Producer({"test.mock.num.brokers": 1})
     running = [Running(cluster, name, keys) for name, keys in KEYS.items()]
     running.append(Running(cluster, "concurrent", [*ORDERED, "hang", "a"], "8"))
+    running.append(Running(cluster, "recreated", KEYS["fails"], is_recreated=True))
     yield {service.name: service for service in running}
     for service in running:
         service.process.kill()
@@ -85,6 +96,19 @@ def test_a_failed_record_stops_the_service_after_the_earlier_ones_are_committed(
     code, committed, log = services["fails"].finish()
     assert (code, committed) == (1, 1)
     assert "error: record at fails-in[0] offset 1 with key `fail`: OSError: down" in log
+
+
+def test_only_the_record_whose_output_a_broker_refuses_fails(services: dict[str, Running]) -> None:
+    code, committed, log = services["refuses"].finish()
+    assert (code, committed) == (1, 1), log
+    assert "error: record at refuses-in[0] offset 1 with key `refused`: topic `refuses-out` did not accept" in log
+
+
+def test_the_offset_of_a_deleted_topic_is_ignored_and_replaced(services: dict[str, Running]) -> None:
+    assert (_hash((1).to_bytes(8) + (2).to_bytes(8)), _hash(b"east orders 30")) == ("462054ec", "a718b694")
+    code, committed, log = services["recreated"].finish()
+    assert (code, committed) == (1, 1), log
+    assert re.fullmatch(r" changelogs1= topic1=(?!462054ec)\w{8}:\w{8} ", services["recreated"].metadata)
 
 
 def test_concurrent_records_keep_the_order_of_their_keys_and_of_commits(services: dict[str, Running]) -> None:

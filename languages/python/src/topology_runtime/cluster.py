@@ -2,6 +2,7 @@
 
 import json
 import logging
+import struct
 import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
@@ -31,6 +32,10 @@ class Cluster:
         self._login_failure: str | None = None
         self._connected_at = time.monotonic()
         self._admin: AdminClient | None = None
+        self.id: str | None = None
+        self.topic_ids: dict[str, bytes] = {}
+        """The newest id of each topic; empty if the brokers have no topic ids."""
+        self._seen_ids: set[tuple[str, bytes]] = set()
 
     def client(self, create: Callable[[dict[str, Any]], C], properties: dict[str, Any], on_statistics: Any = None) -> C:
         """Creates a client that reports its errors and its connections to `/ready`."""
@@ -90,30 +95,48 @@ class Cluster:
         self._status.met("topics")
         return partitions
 
-    def topic_ids(self, topics: Sequence[str]) -> dict[str, str]:
-        """The ids that the cluster reports now. A topic that is deleted makes the service unready."""
-        admin, ids = self._admin_client(), {}
+    def await_topic_ids(self, topics: Sequence[str]) -> None:
+        """Waits until `topic_ids` has all these topics."""
+        for pause in backoff():
+            self.request_topic_ids(topics)
+            if self.topic_ids.keys() >= set(topics):
+                break
+            self._status.waits("topics", "waiting for the ids of the topics")
+            self._process.pause(pause)
+        self._status.met("topics")
+
+    def request_topic_ids(self, topics: Sequence[str]) -> None:
+        """Updates `topic_ids`. A topic that is deleted makes the service unready."""
+        admin = self._admin_client()
         futures = admin.describe_topics(TopicCollection([*topics]), request_timeout=REQUEST_TIMEOUT)
         for topic, future in futures.items():
             error = future.exception()
             if error is None:
-                ids[topic] = str(future.result().topic_id)
+                self._note_id(topic, future.result().topic_id)
                 self._status.met(f"topic {topic}")
             elif isinstance(error, KafkaException) and error.args[0].code() == KafkaError.UNKNOWN_TOPIC_OR_PART:
                 self._status.waits(f"topic {topic}", _missing(topic))
         admin.poll(0)
-        return ids
+
+    def _note_id(self, topic: str, uuid: Any) -> None:
+        """A broker with stale metadata may report an old id again."""
+        halves = (uuid.get_most_significant_bits(), uuid.get_least_significant_bits())
+        topic_id = struct.pack(">qq", *halves) if any(halves) else b""
+        if (topic, topic_id) not in self._seen_ids and (topic_id or topic not in self.topic_ids):
+            self._seen_ids.add((topic, topic_id))
+            self.topic_ids[topic] = topic_id
 
     def _partitions(self, topic: str) -> list[int] | str:
         """The partitions of a topic, or why it cannot be used."""
         admin = self._admin_client()
         try:
-            found = admin.list_topics(topic, timeout=REQUEST_TIMEOUT).topics.get(topic)
+            metadata = admin.list_topics(topic, timeout=REQUEST_TIMEOUT)
         except KafkaException as error:
             # A failed login makes the request time out; its reason arrives as an error of the client.
             admin.poll(0)
             return f"no broker responded: {self._login_failure or reason_of(error)}"
         admin.poll(0)
+        self.id, found = metadata.cluster_id, metadata.topics.get(topic)
         if found is not None and found.error is not None and found.error.code() != KafkaError.UNKNOWN_TOPIC_OR_PART:
             return f"topic `{topic}` cannot be used: {found.error.str()}"
         return [*found.partitions] if found is not None and found.partitions else _missing(topic)

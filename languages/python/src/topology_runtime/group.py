@@ -5,17 +5,18 @@ stored offsets every second, before a revocation completes, and when the consume
 """
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any
 
 import confluent_kafka
-from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, KafkaException, TopicPartition
 
-from .cluster import REQUEST_TIMEOUT, Cluster, reason_of
+from .cluster import Cluster, reason_of
 from .errors import Halted, ServiceError
 from .logs import log
 from .message import Record, offset_of
+from .offsets import Offsets
 from .partition import MAX_RECORDS, Chunk, Partition
 from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process, backoff
 from .progress import Progress
@@ -26,7 +27,6 @@ _POLL_TIMEOUT = 0.05
 _MAX_BUFFERED_BYTES = 4 << 20
 _FULL_TIMEOUT = 0.5
 """How long full buffers may keep the consumer from polling. Pausing a partition discards its prefetched records."""
-_GROUP_HAS_MEMBERS = (KafkaError.UNKNOWN_MEMBER_ID, KafkaError.ILLEGAL_GENERATION, KafkaError.REBALANCE_IN_PROGRESS)
 
 
 class Member:
@@ -34,17 +34,19 @@ class Member:
         self._process, self._service, self._cluster, self._worker = process, service, cluster, worker
         self._progress = Progress(process)
         self._topics = [*worker.processor.routes, *worker.processor.delays]
-        self._recreated: list[str] = []
+        self._offsets = Offsets(process, cluster)
         self._full_since: float | None = None
         self._statistics: dict[str, Any] | None = None
-        own = {"enable.auto.commit": True, "enable.auto.offset.store": False, "on_commit": self._on_commit}
+        own = {"enable.auto.commit": True, "enable.auto.offset.store": False, "on_commit": self._offsets.on_commit}
         properties = {"auto.commit.interval.ms": 1000} | process.config.consumer(service.group) | own
         self._consumer = cluster.client(confluent_kafka.Consumer, properties, self._on_statistics)
 
     def join(self, partitions: dict[str, list[int]]) -> None:
         """Starts the threads. `partitions` are those of each topic."""
+        self._cluster.await_topic_ids(self._topics)
         if self._service.start == "latest":
-            self._await(lambda: self._commit_ends(partitions), "commit the group's initial offsets")
+            sources = [TopicPartition(topic, it) for topic in self._worker.processor.routes for it in partitions[topic]]
+            self._await(lambda: self._offsets.commit_ends(self._consumer, sources), "commit the initial offsets")
         self._process.status.waits("group", "joining the consumer group", is_expected=True)
         self._consumer.subscribe(self._topics, self._on_assign, self._on_revoke, self._on_lost)
         self._process.spawn("topics", self._watch_topics)
@@ -80,8 +82,9 @@ class Member:
                 if any(partition.chunks for partition in worker.partitions.values()):
                     worker.wake()
             self._store(worker.partitions.values())
-            while self._recreated:
-                self._rewind(self._recreated.pop())
+            for partition in worker.partitions.values():
+                if partition.topic_id != self._cluster.topic_ids[partition.topic] or partition.has_unwritten_output:
+                    self._rewind(partition)
             self._progress.check(worker.partitions.values())
             if self._statistics is not None:
                 self._progress.measure_lag(worker.partitions.values(), self._statistics, self._end_of)
@@ -150,6 +153,7 @@ class Member:
                 if self._process.config.stops_on_gap:
                     reset = f"topology offsets reset {self._service.name} --topic {topic} --partition {number}"
                     help_ = f"TOPOLOGY_ON_GAP is `stop`. To continue without these records, run `{reset} --to earliest`"
+                    partition.is_halted = True
                     self._process.fail(ServiceError(f"{what}\n  help: {help_}"))
                     return False
                 log.warning("%s. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop to stop instead", what)
@@ -159,12 +163,7 @@ class Member:
     def _store(self, partitions: Iterable[Partition]) -> None:
         if self._worker.processor.sender is not None:
             self._worker.processor.sender.serve_if_neglected()
-        offsets = [TopicPartition(it.topic, it.number, it.position or 0) for it in partitions if it.advance()]
-        try:
-            if offsets:
-                self._consumer.store_offsets(offsets=offsets)
-        except KafkaException as error:
-            log.debug("cannot store offsets, so their records will be processed again: %s", reason_of(error))
+        self._offsets.store(self._consumer, [partition for partition in partitions if partition.advance()])
 
     def _settle(self, partitions: Iterable[Partition], since: float) -> None:
         """Halts partitions, waits for their running handlers and their output, and stores their offsets."""
@@ -190,13 +189,11 @@ class Member:
         self._worker.wake()
 
     def _on_assign(self, _: object, assigned: list[TopicPartition]) -> None:
-        committed: list[TopicPartition] = []
         with suppress(Halted):
-            committed = self._await(lambda: self._committed(assigned), "fetch the group's offsets") if assigned else []
-        self._worker.partitions = self._worker.partitions | {
-            (it.topic, it.partition): Partition(it.topic, it.partition, it.offset if it.offset >= 0 else None)
-            for it in committed
-        }
+            if assigned:
+                added = self._await(lambda: self._offsets.resume(self._consumer, assigned), "fetch the group's offsets")
+                self._consumer.incremental_assign([_start_of(partition) for partition in added])
+                self._worker.partitions = self._worker.partitions | {(it.topic, it.number): it for it in added}
         self._process.status.met("group")
         self._note_rebalance()
 
@@ -223,13 +220,6 @@ class Member:
         owned = sorted(f"{topic}[{number}]" for topic, number in self._worker.partitions)
         log.info("owns %s", " ".join(owned) or "no partition")
 
-    def _on_commit(self, error: KafkaError | None, partitions: list[TopicPartition]) -> None:
-        error = error or next((partition.error for partition in partitions if partition.error), None)
-        if error is not None and error.code() != KafkaError._NO_OFFSET:
-            self._process.metrics.commits_failed += 1
-            self._process.status.last_error = f"cannot commit offsets: {error.str()}"
-            log.warning("%s", self._process.status.last_error)
-
     def _on_statistics(self, statistics: dict[str, Any]) -> None:
         self._statistics = statistics
 
@@ -250,66 +240,27 @@ class Member:
                 return result
         return None
 
-    def _committed(self, partitions: Sequence[TopicPartition]) -> list[TopicPartition]:
-        found = self._consumer.committed([TopicPartition(it.topic, it.partition) for it in partitions], REQUEST_TIMEOUT)
-        _raise_errors(found)
-        return found
-
-    def _commit_ends(self, partitions: dict[str, list[int]]) -> None:
-        """Commits the end of each topic that the group has never read.
-
-        With `auto.offset.reset=latest`, a member would skip records if it restarted before its first commit.
-        """
-        topics = self._worker.processor.routes
-        committed = self._committed([TopicPartition(topic, it) for topic in topics for it in partitions[topic]])
-        known = {partition.topic for partition in committed if partition.offset >= 0}
-        new = [partition for partition in committed if partition.topic not in known]
-        if not new:
-            return
-        ends = [
-            TopicPartition(it.topic, it.partition, self._consumer.get_watermark_offsets(it, REQUEST_TIMEOUT)[1])
-            for it in new
-        ]
-        try:
-            _raise_errors(self._consumer.commit(offsets=ends, asynchronous=False))
-        except KafkaException as error:
-            # The first member of the group has committed the offsets.
-            if error.args[0].code() in _GROUP_HAS_MEMBERS:
-                return
-            raise
-        log.warning(
-            "no committed offset in %s: starting at the end (`start: latest`) and skipping earlier records. If the "
-            "group has run before, its offsets have expired (`offsets.retention.minutes`)",
-            ", ".join(sorted({partition.topic for partition in new})),
-        )
-
     def _watch_topics(self) -> None:
-        """Detects topics that are recreated. A broker with stale metadata may report an old id again."""
-        known: dict[str, set[str]] = {topic: set() for topic in self._topics}
-        while not self._process.stopping.is_set():
-            for topic, topic_id in self._cluster.topic_ids(self._topics).items():
-                if known[topic] and topic_id not in known[topic]:
-                    self._recreated.append(topic)
-                known[topic].add(topic_id)
-            self._process.stopping.wait(1)
+        while not self._process.stopping.wait(1):
+            self._cluster.request_topic_ids(self._topics)
 
-    def _rewind(self, topic: str) -> None:
-        """The client would continue at its old offsets, and so skip the first records of the new topic."""
-        log.warning("topic `%s` was deleted and recreated; reading it from its beginning", topic)
-        old = [TopicPartition(topic, it.number, 0) for it in self._worker.partitions.values() if it.topic == topic]
-        self._halt(self._remove(old))
-        self._worker.partitions = self._worker.partitions | {
-            (topic, it.partition): Partition(topic, it.partition) for it in old
-        }
-        for partition in old:
-            self._consumer.seek(TopicPartition(topic, partition.partition, OFFSET_BEGINNING))
-        if old:
-            with suppress(KafkaException):
-                self._consumer.store_offsets(offsets=old)
-                self._consumer.commit(offsets=old, asynchronous=True)
+    def _rewind(self, old: Partition) -> None:
+        """Reads a partition again: a recreated topic from its beginning, and otherwise from its position."""
+        topic, number, topic_id = old.topic, old.number, self._cluster.topic_ids[old.topic]
+        self._settle(self._remove([TopicPartition(topic, number)]), time.monotonic())
+        if topic_id == old.topic_id:
+            new = Partition(topic, number, old.position, topic_id)
+            new.suspect_until = max(old.suspect_until, old.expected or 0)
+        else:
+            log.warning("topic `%s` was deleted and recreated; reading partition %d from its beginning", topic, number)
+            new = Partition(topic, number, None, topic_id)
+        self._worker.partitions = self._worker.partitions | {(topic, number): new}
+        self._consumer.seek(_start_of(new))
+        # Without an offset, `start: latest` would skip the new topic's records after a restart.
+        if topic_id != old.topic_id:
+            self._offsets.store(self._consumer, [new])
 
 
-def _raise_errors(partitions: list[TopicPartition]) -> None:
-    for partition in partitions:
-        if partition.error is not None:
-            raise KafkaException(partition.error)
+def _start_of(partition: Partition) -> TopicPartition:
+    offset = OFFSET_BEGINNING if partition.position is None else partition.position
+    return TopicPartition(partition.topic, partition.number, offset)

@@ -93,7 +93,17 @@ def _any(value: Any) -> Any:
     raise mistyped("JSON", value)
 
 
-ANY = _Scalar(lambda plain: plain, _any)
+def _all_finite(plain: Any) -> Any:
+    """The parser reads a number such as `1e999` as infinity."""
+    if type(plain) is float:
+        _finite(plain)
+    elif type(plain) in (dict, list):
+        for item in plain.values() if type(plain) is dict else plain:
+            _all_finite(item)
+    return plain
+
+
+ANY = _Scalar(_all_finite, _any)
 NULL = _Scalar(instance_of(NoneType))
 BOOLEAN = _Scalar(instance_of(bool))
 SIGNED = _whole(int64)

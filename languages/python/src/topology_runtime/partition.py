@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from confluent_kafka import KafkaError
 
-from .errors import ServiceError
+from .logs import log
 from .message import HeaderList, Record, offset_of
 from .process import Process
 from .sender import Outgoing, Sender
@@ -27,10 +27,21 @@ class Chunk(NamedTuple):
 class Segment:
     """Consecutive records of a partition that are being processed, and the acknowledgements of their output."""
 
-    __slots__ = ("_process", "_produced", "_sender", "acked", "current", "end", "sent", "since")
+    __slots__ = (
+        "_is_suspect",
+        "_partition",
+        "_produced",
+        "_sender",
+        "acked",
+        "current",
+        "end",
+        "sent",
+        "since",
+    )
 
-    def __init__(self, process: Process, sender: Sender | None, first: Record) -> None:
-        self._process, self._sender, self._produced = process, sender, process.metrics.produced
+    def __init__(self, process: Process, sender: Sender | None, partition: "Partition", first: Record) -> None:
+        self._sender, self._produced = sender, process.metrics.produced
+        self._partition, self._is_suspect = partition, offset_of(first) < partition.suspect_until
         self.current = first
         """The handlers of all earlier records of the segment have returned."""
         self.end: int | None = None
@@ -45,6 +56,8 @@ class Segment:
 
     def send(self, record: Outgoing, timestamp: int, inherited: HeaderList | None) -> None:
         assert self._sender is not None
+        if self._is_suspect:
+            return self._sender.send_alone(record, timestamp, inherited)
         # It counts first, because another thread may serve the report before `send` returns.
         self.sent += 1
         try:
@@ -59,13 +72,15 @@ class Segment:
             self.acked += 1
         elif self._sender is not None:
             failure = self._sender.failure(record.topic(), error)
-            remedy = "fix the cause and restart: its input was not committed and will be redelivered"
-            self._process.fail(ServiceError(f"an output was not written: {failure}\n  help: {remedy}"))
+            if not (partition := self._partition).has_unwritten_output:
+                position = f"{partition.topic}[{partition.number}]"
+                log.warning("%s; the uncommitted records of %s will be processed again", failure, position)
+            partition.has_unwritten_output = True
 
 
 class Partition:
-    def __init__(self, topic: str, number: int, committed: int | None = None) -> None:
-        self.topic, self.number = topic, number
+    def __init__(self, topic: str, number: int, committed: int | None = None, topic_id: bytes = b"") -> None:
+        self.topic, self.number, self.topic_id = topic, number, topic_id
         self.chunks: deque[Chunk] = deque()
         self.segments: deque[Segment] = deque()
         self.position = committed
@@ -78,6 +93,10 @@ class Partition:
         """The timestamp of the first record that was taken last."""
         self.is_busy = False
         """Whether records were taken that are not in a segment yet."""
+        self.has_unwritten_output = False
+        """If so, it must be read again. A broker refuses a whole batch, so another record may be at fault."""
+        self.suspect_until = 0
+        """Each output of an earlier offset is sent alone, so that its failure is that of its own record."""
         self.is_halted = False
         self.is_paused = False
         self.stall: str | None = None

@@ -6,6 +6,7 @@ waiting means: the workers and the test harness have one each.
 
 import inspect
 import time
+from asyncio import CancelledError
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from dataclasses import replace
@@ -77,7 +78,7 @@ class Processor:
         return {it.name: it.topic.max_message_bytes for it in self.outputs} | failure_topics
 
     def open(self, partition: Partition, first: Record) -> Segment:
-        segment = Segment(self._process, self.sender, first)
+        segment = Segment(self._process, self.sender, partition, first)
         partition.segments.append(segment)
         partition.record_time = timestamp_of(first)
         return segment
@@ -86,7 +87,9 @@ class Processor:
         if partition.is_halted or self._process.stopping.is_set():
             raise Halted
 
-    def run(self, partition: Partition, segment: Segment, records: Iterator[Record], until: float) -> Exception | None:
+    def run(
+        self, partition: Partition, segment: Segment, records: Iterator[Record], until: float
+    ) -> BaseException | None:
         """Handles the records of a source topic one at a time until the time `until`, or until one fails.
 
         `segment.current` is then the last record, and the result is its failure. Nearly all records take only this
@@ -120,7 +123,7 @@ class Processor:
                         since = now
                         break
                 segment.since = since = now
-        except Exception as error:
+        except (Exception, CancelledError) as error:
             failure = error
             if not isinstance(error, UnknownSchema):
                 metrics.observe(clock() - since)

@@ -29,6 +29,8 @@ class Client(Protocol):
 
     def poll(self, timeout: float) -> int: ...
 
+    def flush(self, timeout: float) -> int: ...
+
     def __len__(self) -> int: ...
 
 
@@ -75,11 +77,31 @@ class Sender:
             try:
                 return self._produce(topic, value, key, partition, report, None, own_timestamp or timestamp, headers)
             except BufferError:
-                if time.monotonic() > self._process.stopping_since + FLUSH_TIMEOUT:
-                    raise SendError(f"the service stopped before topic `{topic}` accepted the record") from None
+                self._check_shutdown(topic)
                 self.serve(0.05)
             except KafkaException as error:
-                raise self.failure(topic, error.args[0]) from None
+                raise self.failure(topic, error.args[0], partition) from None
+
+    def send_alone(self, record: Outgoing, timestamp: int, inherited: HeaderList | None) -> None:
+        """Writes a record in a batch of its own, and raises its failure. No other thread may send meanwhile."""
+        topic, errors = record[0], list[KafkaError | None]()
+        while len(self._client):
+            self._flush(topic)
+        self.send(record, lambda error, _: errors.append(error), timestamp, inherited)
+        while not errors:
+            self._flush(topic)
+        if errors[0] is not None:
+            raise self.failure(topic, errors[0], record[3])
+        self._process.metrics.produced[topic] += 1
+
+    def _flush(self, topic: str) -> None:
+        self._check_shutdown(topic)
+        with self._lock:
+            self._client.flush(0.05)
+
+    def _check_shutdown(self, topic: str) -> None:
+        if time.monotonic() > self._process.stopping_since + FLUSH_TIMEOUT:
+            raise SendError(f"the service stopped before topic `{topic}` accepted the record") from None
 
     def check_size(self, record: Outgoing) -> None:
         topic, key, value, _, _, headers = record
@@ -87,13 +109,15 @@ class Sender:
         if size > self._limits[topic] - _BATCH_OVERHEAD:
             raise _too_large(topic, size)
 
-    def failure(self, topic: str | None, error: KafkaError) -> SendError:
+    def failure(self, topic: str | None, error: KafkaError, partition: int = -1) -> SendError:
         """Counts a record that was not written, and describes why."""
         self._process.metrics.unproduced[topic] += 1
         if error.code() in _REFUSALS:
             return RefusedError(f"topic `{topic}` did not accept the record: {error.str()}")
         if error.code() == KafkaError._MSG_TIMED_OUT:
             return SendError(f"topic `{topic}` did not acknowledge the record in time: {error.str()}")
+        if error.code() == KafkaError._UNKNOWN_PARTITION and partition >= 0:
+            return SendError(f"topic `{topic}` has no partition {partition}")
         return SendError(f"cannot write to topic `{topic}`: {error.str()}")
 
     def serve(self, timeout: float = 0.0) -> None:

@@ -85,6 +85,8 @@ class _Cluster:
     def poll(self, timeout: float) -> int:
         return 0
 
+    flush = poll
+
     def __len__(self) -> int:
         return 0
 

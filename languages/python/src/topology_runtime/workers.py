@@ -19,6 +19,7 @@ from .process import WORK_TIMEOUT, Process
 from .processor import Handle, Handlers, Processor, check_result
 from .service import ConsumerService
 
+_CANCELLED = "the handler awaited something that was cancelled"
 _TURN = 0.05
 """How long a partition is processed before the next one."""
 _ACK_INTERVAL = 0.01
@@ -119,6 +120,12 @@ class SerialWorker(Worker):
 
     async def call(self, segment: Segment, handle: Handle, arguments: tuple[Any, ...]) -> None:
         segment.since = time.monotonic()
+        try:
+            self._call_within_deadline(handle, arguments)
+        except asyncio.CancelledError as error:
+            raise RuntimeError(_CANCELLED) from error
+
+    def _call_within_deadline(self, handle: Handle, arguments: tuple[Any, ...]) -> None:
         if self._service.deadline is None or threading.current_thread() is not threading.main_thread():
             return check_result(handle(*arguments))
         previous = signal.signal(signal.SIGALRM, self._interrupt)
@@ -198,7 +205,7 @@ class AsyncWorker(Worker):
                 task = asyncio.current_task()
                 if task is not None and task.cancelling():
                     raise
-                raise RuntimeError("the handler awaited something that was cancelled") from error
+                raise RuntimeError(_CANCELLED) from error
 
     async def _run(self) -> None:
         self._schedule = asyncio.get_running_loop().call_soon_threadsafe

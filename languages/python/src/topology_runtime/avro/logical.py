@@ -99,14 +99,19 @@ def _timestamp_reader(epoch: datetime, unit: timedelta) -> Callable[[int], datet
 
 
 def _timestamp_writer(epoch: datetime, unit: timedelta) -> Callable[[Any], int]:
+    first, last = (datetime.min - LOCAL_EPOCH) // unit, (datetime.max - LOCAL_EPOCH) // unit
+
     def write_timestamp(value: Any) -> int:
         if not isinstance(value, datetime):
             raise mistyped("datetime", value)
         try:
-            return (value - epoch) // unit
+            count = (value - epoch) // unit
         except TypeError:
             expected = "with a time zone, such as datetime.now(UTC)" if epoch.tzinfo else "without a time zone"
             raise ValueError(f"expected a datetime {expected}") from None
+        if first <= count <= last:
+            return count
+        raise ValueError("in UTC, the datetime is outside the years 1 to 9999")
 
     return write_timestamp
 
