@@ -4,6 +4,7 @@ use schema::avro::{FixedLogical, Logical};
 
 use super::classes::RecordCodec;
 use super::model::{Model, Record, Shape, Union};
+use super::source::literal;
 use crate::languages::description::Type;
 
 const MILLIS: &str = "1_000";
@@ -18,12 +19,18 @@ pub(super) fn variable(name: &str, depth: usize) -> String {
 /// `values` are the expressions for the fields of the record that is written.
 pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) -> RecordCodec {
     let shapes = record.fields.iter().map(|(_, shape)| shape);
+    let writes = record.fields.iter().zip(values).map(|((field, shape), value)| {
+        format!("fieldName = {};\n{}\n", literal(&field.name), write(model, shape, value, 0))
+    });
+    let writes: String = writes.collect();
     RecordCodec {
         constants: String::new(),
         before: "in.enter();".to_owned(),
-        values: shapes.clone().map(|shape| read(model, shape, 0)).collect(),
+        values: shapes.map(|shape| read(model, shape, 0)).collect(),
         after: "in.leave",
-        write: shapes.zip(values).map(|(shape, value)| write(model, shape, value, 0) + "\n").collect(),
+        write: format!(
+            "‹String› fieldName = \"\";\ntry {{\n{writes}}} catch (‹EncodeException› e) {{\nthrow e.in(fieldName);\n}}"
+        ),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::file::File;
 use crate::render::HEADER;
 
 /// The packages of the classes that the text may name without one.
-const KNOWN: [(&str, &str); 11] = [
+const KNOWN: [(&str, &str); 12] = [
     ("java.lang", "AutoCloseable Boolean Double Exception Float IllegalArgumentException Integer Long Object"),
     ("java.lang", "Override String Void FunctionalInterface"),
     ("java.math", "BigDecimal BigInteger"),
@@ -23,6 +23,7 @@ const KNOWN: [(&str, &str); 11] = [
     ("org.apache.kafka.clients.producer", "RecordMetadata"),
     ("org.apache.kafka.common.utils", "Bytes"),
     ("org.jspecify.annotations", "Nullable"),
+    ("topology.runtime.codec", "EncodeException"),
     (
         "topology.runtime.codec",
         "AvroDuration AvroReader AvroWriter Contract JsonNullable JsonReader JsonWriter ProtobufType SchemaType",

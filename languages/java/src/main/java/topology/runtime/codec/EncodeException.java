@@ -12,4 +12,11 @@ public final class EncodeException extends SerializationException {
     public EncodeException(String message) {
         super(message);
     }
+
+    /** The same error, with the name of the field that has the value. */
+    public EncodeException in(String field) {
+        EncodeException outer = new EncodeException("in `" + field + "`: " + getMessage());
+        outer.setStackTrace(getStackTrace());
+        return outer;
+    }
 }

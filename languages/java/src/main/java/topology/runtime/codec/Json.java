@@ -21,7 +21,7 @@ public final class Json {
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
     private static final JsonFactory PARSERS = JsonFactory.builder()
             .streamReadConstraints(
-                    StreamReadConstraints.builder().maxNestingDepth(128).build())
+                    StreamReadConstraints.builder().maxNestingDepth(512).build())
             .build();
 
     private Json() {}

@@ -44,7 +44,11 @@ public final class JsonWriter {
         }
         writeString(name);
         text.append(':');
-        encoder.accept(this, value);
+        try {
+            encoder.accept(this, value);
+        } catch (EncodeException e) {
+            throw e.in(name);
+        }
     }
 
     /** Writes a property, unless it is null. */

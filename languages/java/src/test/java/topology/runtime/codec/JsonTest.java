@@ -20,6 +20,14 @@ class JsonTest {
     }
 
     @Test
+    void anErrorNamesItsProperty() {
+        EncodeException error = assertThrows(
+                EncodeException.class,
+                () -> new JsonWriter().writeMap(Map.of("rate", Double.NaN), JsonWriter::writeDouble));
+        assertEquals("in `rate`: JSON has no number NaN", error.getMessage());
+    }
+
+    @Test
     void readsIntegersExactly() {
         JsonReader in = new JsonReader();
         assertEquals(9_007_199_254_740_993L, in.readLong(Json.parse("9007199254740993.0")));
