@@ -199,6 +199,7 @@ fn partial_aggregation_is_used_only_where_it_is_unobservable() {
         assert!(pre_aggregates("sum(event)", &format!("'{function}'")), "{function}");
     }
     assert!(pre_aggregates("aggregate:", "window: { tumbling: 1m, emit: final }, aggregate:"));
+    assert!(pre_aggregates("aggregate:", "window: { session: 1m, emit: final }, aggregate:"));
     let eager = ADDER.replace("aggregate:", "window: { tumbling: 1m }, aggregate:");
     assert!(!flow(&eager).contains(".combine("));
     assert!(flow(&eager.replace("totals:   {", "totals: { cleanup: compact,")).contains(".combine("));
@@ -210,7 +211,7 @@ fn partial_aggregation_is_used_only_where_it_is_unobservable() {
         ("then: stop", "then: skip"),
         ("then: stop", "retry_topics: [1m]"),
         ("aggregate: sum(event)", "window: { tumbling: 1m, emit: final }, aggregate: last(event)"),
-        ("aggregate:", "window: { session: 1m, emit: final }, aggregate:"),
+        ("aggregate:", "window: { session: 1m }, aggregate:"),
         ("into: long, map: event / 1000", "filter: event > 1000"),
         ("from: thousand, sink: totals", "from: thousand, sink: totals }\n      more: { from: by-unit, sink: totals"),
         ("consumers:", "      copy: { from: readings, sink: raw }\nconsumers:"),
