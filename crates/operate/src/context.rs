@@ -7,6 +7,7 @@ mod group;
 mod replayable;
 mod schemas;
 mod decoded;
+mod json_key;
 mod encoders;
 
 use std::collections::BTreeMap;

@@ -1,10 +1,12 @@
 //! Converts Avro to and from JSON with the lenient dialect of [`codec::dynamic`], and formats its errors.
 //!
 //! * `arena`: converts a parsed schema for the codec.
+//! * `canonical`: the encoding of keys.
 //! * `encoded`: navigates encoded values, for filters.
 //! * `sample`: generates random values.
 
 mod arena;
+mod canonical;
 mod encoded;
 mod sample;
 #[cfg(test)]
@@ -39,6 +41,12 @@ pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, Validat
             Segment::Item(index) => error.in_item(*index),
         })
     })
+}
+
+/// Encodes one value as generated types do.
+pub(crate) fn write_key(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, ValidationError> {
+    canonical::rewrite(&codec.arena, codec.root, &mut codec::Cursor::new(&write(codec, value)?))
+        .map_err(|error| ValidationError::new(format!("generated services cannot read it: {error}")))
 }
 
 /// Parses an RFC 3339 date or time. Returns `None` if it has more precision than the logical type.

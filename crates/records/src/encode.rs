@@ -1,5 +1,8 @@
 //! Serializes keys and values, with a registered schema or as a primitive type.
 
+#[cfg(test)]
+mod tests;
+
 use codec::dynamic::JsonCodec;
 use schema::{Document, json_schema as json, protobuf as protobuf_schema};
 use serde_json::Value;
@@ -60,6 +63,26 @@ impl Encoder {
     /// Whether it writes JSON, whose numbers have no limit on their precision.
     pub fn is_json(&self) -> bool {
         matches!(self.serializer, Serializer::Json { .. })
+    }
+
+    /// Whether it writes Protobuf, for which the order of the JSON does not determine the bytes.
+    pub fn is_protobuf(&self) -> bool {
+        matches!(self.serializer, Serializer::Protobuf { .. })
+    }
+
+    /// Serializes a key. Avro and Protobuf get the bytes that generated services write, so that equal keys have the
+    /// same partition. JSON is written as given, because its generated type depends on the manifest.
+    ///
+    /// # Errors
+    ///
+    /// If the key does not match the schema, or no generated service can write it.
+    pub fn write_key(&self, key: &Value) -> Result<Vec<u8>, ValidationError> {
+        let (schema, payload) = match &self.serializer {
+            Serializer::Avro { id, codec } => (*id, avro::write_key(codec, key)?),
+            Serializer::Protobuf { id, document, message } => (*id, protobuf::write_key(document, message, key)?),
+            Serializer::Plain(_) | Serializer::Json { .. } => return self.write(key),
+        };
+        Ok(Frame { schema, payload: &payload }.bytes())
     }
 
     /// Serializes a value.

@@ -104,10 +104,12 @@ impl<'a> Sampler<'a> {
     fn object(&mut self, schema: &'a Value, depth: usize) -> Value {
         let required = schema["required"].as_array().map_or(&[][..], Vec::as_slice);
         let properties = schema["properties"].as_object().into_iter().flatten();
-        let included = properties
-            .filter(|(name, _)| depth <= MAX_DEPTH || required.iter().any(|required| required == name.as_str()));
-        let members: Map<String, Value> =
+        let is_required = |name: &str| required.iter().any(|required| required == name);
+        let included = properties.filter(|(name, _)| depth <= MAX_DEPTH || is_required(name));
+        let mut members: Map<String, Value> =
             included.map(|(name, schema)| (name.clone(), self.value(schema, name, depth + 1))).collect();
+        // Rust services omit an optional property that is null, so a key must not have one.
+        members.retain(|name, value| !value.is_null() || is_required(name));
         Value::Object(members)
     }
 

@@ -1,7 +1,9 @@
 //! Converts between Protobuf messages and JSON, with schemas that are known only at run time.
 //!
 //! The JSON follows the Protobuf JSON mapping, with the field names of the schema, integers as numbers, and default
-//! values included.
+//! values included. `canonical` has the encoding of keys.
+
+mod canonical;
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -72,17 +74,28 @@ pub(crate) fn message_of(document: &Document, payload: &[u8]) -> Option<MessageD
 
 /// Encodes a JSON value as the message indexes, followed by the message.
 pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
+    let (indexes, message) = parse(document, message, value)?;
+    Ok([indexes, prost_reflect::prost::Message::encode_to_vec(&message)].concat())
+}
+
+/// Like [`write()`], with the bytes that generated types write.
+pub(crate) fn write_key(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
+    let (indexes, message) = parse(document, message, value)?;
+    Ok([indexes, canonical::encode(&message)?].concat())
+}
+
+/// Converts a JSON value to the encoded message indexes and the message.
+fn parse(document: &Document, message: &str, value: &Value) -> Result<(Vec<u8>, DynamicMessage), ValidationError> {
     let (descriptor, indexes) = find_message(document, message)?;
     let mut strict = value.clone();
     normalize_timestamps(&descriptor, &mut strict);
     let mut track = serde_path_to_error::Track::new();
     let tracked = serde_path_to_error::Deserializer::new(&strict, &mut track);
     let parsed = DynamicMessage::deserialize(descriptor, tracked);
-    let encoded = parsed.map_err(|error| mismatch(&track.path(), value, &error))?;
-    let mut payload = Vec::new();
-    write_indexes(&indexes, &mut payload);
-    payload.extend(prost_reflect::prost::Message::encode_to_vec(&encoded));
-    Ok(payload)
+    let parsed = parsed.map_err(|error| mismatch(&track.path(), value, &error))?;
+    let mut prefix = Vec::new();
+    write_indexes(&indexes, &mut prefix);
+    Ok((prefix, parsed))
 }
 
 /// Rewrites the timestamps in a message, or in a list of them, in the only notation that the JSON mapping accepts.

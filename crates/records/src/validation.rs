@@ -41,12 +41,12 @@ impl ValidationError {
     }
 
     /// Prepends a field name to the path.
-    pub(crate) fn in_field(self, name: &str) -> Self {
+    pub fn in_field(self, name: &str) -> Self {
         self.inside(name)
     }
 
     /// Prepends a list index to the path.
-    pub(crate) fn in_item(self, index: usize) -> Self {
+    pub fn in_item(self, index: usize) -> Self {
         self.inside(&format!("[{index}]"))
     }
 

@@ -1,4 +1,6 @@
 //! Encodes JSON as the keys or values of a topic, with the schemas that its services write.
+//!
+//! The bytes of a key decide its partition and its compaction, so a key also gets the encoding of generated services.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +15,7 @@ use serde_json::Value;
 use topology::Topology;
 use topology::ir::{SchemaId, SchemaKind, Side, Topic};
 
+use super::json_key::JsonKey;
 use super::{ClusterContext, payload, schemas};
 use crate::failure::Failure;
 
@@ -32,11 +35,39 @@ struct Choice {
     /// The record name, without its namespace.
     name: Option<String>,
     encoder: Encoder,
+    encoding: Encoding,
+}
+
+/// Which of the encodings that a format allows is written.
+#[derive(Debug)]
+enum Encoding {
+    /// Any: JSON properties and the entries of Avro maps keep the order of the input.
+    AsGiven,
+    /// That of generated services. For a JSON Schema, it depends on the generated type.
+    Canonical(Option<JsonKey>),
+}
+
+impl Encoding {
+    fn of(topology: &Topology, schema: SchemaId, side: Side) -> Self {
+        if side == Side::Key { Self::Canonical(JsonKey::of(topology, schema)) } else { Self::AsGiven }
+    }
 }
 
 impl Choice {
     fn plain(payload: Payload) -> Self {
-        Self { subject: String::new(), name: None, encoder: Encoder::plain(payload) }
+        Self { subject: String::new(), name: None, encoder: Encoder::plain(payload), encoding: Encoding::AsGiven }
+    }
+
+    fn write(&self, value: &Value) -> Result<Vec<u8>, ValidationError> {
+        match &self.encoding {
+            Encoding::AsGiven => self.encoder.write(value),
+            Encoding::Canonical(None) => self.encoder.write_key(value),
+            Encoding::Canonical(Some(json)) => {
+                // A violation of the schema is the more useful error.
+                self.encoder.write(value)?;
+                self.encoder.write_key(&json.rewrite(value)?)
+            }
+        }
     }
 }
 
@@ -48,7 +79,12 @@ impl Encoders {
         let Some(declared) = context.declared(topic) else {
             let (subject, desired) = (default_subject(), Desired::default());
             let found = registered(context, &desired, &subject, None)?;
-            let choice = found.map(|(encoder, _)| Choice { subject, name: None, encoder });
+            let choice = found.map(|(encoder, _)| {
+                // Its producers are unknown, so the input decides the bytes where it can.
+                let is_canonical = side == Side::Key && encoder.is_protobuf();
+                let encoding = if is_canonical { Encoding::Canonical(None) } else { Encoding::AsGiven };
+                Choice { subject, name: None, encoder, encoding }
+            });
             let choice = choice.unwrap_or_else(|| Choice::plain(Payload::Unknown));
             return Ok(Self::of(vec![choice]));
         };
@@ -58,7 +94,7 @@ impl Encoders {
         }
         let desired = context.topology().map(Desired::of).unwrap_or_default();
         let (mut choices, mut unapplied) = (Vec::new(), Vec::new());
-        for (subject, message, name) in subjects {
+        for (subject, message, name, encoding) in subjects {
             let unregistered = || {
                 Failure::findings(format!("the registry has no schema for the {}s of `{topic}`", side.as_str()))
                     .help(format!("run `topology apply` to register it under `{subject}`"))
@@ -67,7 +103,7 @@ impl Encoders {
             if !is_declared && desired.subjects.contains_key(subject.as_str()) {
                 unapplied.push(subject.clone());
             }
-            choices.push(Choice { subject, name, encoder });
+            choices.push(Choice { subject, name, encoder, encoding });
         }
         Ok(Self { choices, unapplied })
     }
@@ -93,7 +129,12 @@ impl Encoders {
             let document = Document::clone(&topology[schema].document);
             let encoder =
                 Encoder::of(document, ids.get(&subject).copied().unwrap_or_default(), message(topology, schema))?;
-            Ok(Choice { subject, name: simple_name(topology, schema), encoder })
+            Ok(Choice {
+                subject,
+                name: simple_name(topology, schema),
+                encoder,
+                encoding: Encoding::of(topology, schema, side),
+            })
         };
         let mut choices: Vec<_> = named.map(choice).collect::<Result<_, ValidationError>>()?;
         if choices.is_empty() {
@@ -141,32 +182,38 @@ impl Encoders {
     }
 
     /// Encodes a value with the schema that it names, or else the first schema that matches. Returns `None` for null.
+    /// A key that generated services cannot write is an error.
     pub fn write(&self, value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
         if value.is_null() {
             return Ok(None);
         }
-        self.first(value, Encoder::write).map(Some)
+        self.first(value, Choice::write).map(Some)
+    }
+
+    /// Like [`write`](Self::write), but accepts every key that matches its schema, and does not make it canonical.
+    pub(crate) fn write_as_given(&self, value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
+        (!value.is_null()).then(|| self.first(value, |choice, value| choice.encoder.write(value))).transpose()
     }
 
     /// Checks a partial value: its fields must exist and have the right types.
     pub fn check_part(&self, part: &Value) -> Result<(), ValidationError> {
-        self.first(part, Encoder::check_part)
+        self.first(part, |choice, part| choice.encoder.check_part(part))
     }
 
     /// Applies `fit` to the schema that the value names, or else to each schema until one succeeds.
     fn first<T>(
         &self,
         value: &Value,
-        fit: impl Fn(&Encoder, &Value) -> Result<T, ValidationError>,
+        fit: impl Fn(&Choice, &Value) -> Result<T, ValidationError>,
     ) -> Result<T, ValidationError> {
         if let Some((choice, value)) = self.chosen(value) {
-            return fit(&choice.encoder, value);
+            return fit(choice, value);
         }
         let mut errors = Vec::new();
-        for Choice { subject, encoder, .. } in &self.choices {
-            match fit(encoder, value) {
+        for choice in &self.choices {
+            match fit(choice, value) {
                 Ok(found) => return Ok(found),
-                Err(error) => errors.push((subject, error)),
+                Err(error) => errors.push((&choice.subject, error)),
             }
         }
         match errors.as_slice() {
@@ -199,12 +246,12 @@ pub(crate) fn simple_name(topology: &Topology, schema: SchemaId) -> Option<Strin
     Some(name.rsplit('.').next().unwrap_or(&name).to_owned())
 }
 
-/// The subject, the Protobuf message and the record name of each schema of a topic's keys or values.
-fn subjects(topology: &Topology, topic: &Topic, side: Side) -> Vec<(String, Option<String>, Option<String>)> {
+/// The subject, the Protobuf message, the record name and the encoding of each schema of a topic's keys or values.
+fn subjects(topology: &Topology, topic: &Topic, side: Side) -> Vec<(String, Option<String>, Option<String>, Encoding)> {
     let named = topology.named(topic, side).into_iter();
     let subject = |(schema, _): (SchemaId, _)| {
         let subject = topology.subject_name(topic, side, schema)?;
-        Some((subject, message(topology, schema), simple_name(topology, schema)))
+        Some((subject, message(topology, schema), simple_name(topology, schema), Encoding::of(topology, schema, side)))
     };
     named.filter_map(subject).collect()
 }

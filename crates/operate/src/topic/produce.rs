@@ -140,7 +140,7 @@ impl<'a> TopicProducer<'a> {
         let ProduceOptions { topic, partition, timestamp, headers, .. } = self.options;
         let header = |(name, value): (String, String)| Header { name: name.into(), value: Some(value.into()) };
         let [key, value] = draft.bytes.clone();
-        let key = key.map_or_else(|| self.keys.write(&draft.key), |bytes| Ok(Some(bytes)));
+        let key = key.map_or_else(|| self.encode_key(&draft.key), |bytes| Ok(Some(bytes)));
         Ok(NewRecord {
             topic: topic.to_owned(),
             partition,
@@ -148,6 +148,19 @@ impl<'a> TopicProducer<'a> {
             key: key.map_err(|error| ValidationError::new(format!("the key: {error}")))?,
             value: value.map_or_else(|| self.values.write(&draft.value), |bytes| Ok(Some(bytes)))?,
             headers: draft.headers.iter().cloned().chain(headers.iter().cloned().map(header)).collect(),
+        })
+    }
+
+    /// A key that generated services cannot write has no partition in common with theirs, so it needs an explicit one.
+    fn encode_key(&self, key: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
+        self.keys.write(key).or_else(|error| {
+            let bytes = self.keys.write_as_given(key)?;
+            self.options.partition.map(|_| bytes).ok_or_else(|| {
+                ValidationError::new(format!(
+                    "{error}, so its partition could differ from that of the services; change the key, or choose a \
+                     partition (`--partition`) to write it as given"
+                ))
+            })
         })
     }
 

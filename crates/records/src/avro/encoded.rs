@@ -99,7 +99,7 @@ pub(crate) fn is_optional(arena: &Arena, branches: &[NodeId]) -> bool {
     branches.len() == 2 && branches.iter().any(|branch| arena.is_null(*branch))
 }
 
-fn skip(arena: &Arena, node: NodeId, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
+pub(super) fn skip(arena: &Arena, node: NodeId, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
     match arena.node(node) {
         Node::Primitive { primitive, .. } => match primitive {
             Primitive::Null => Ok(()),
