@@ -102,7 +102,9 @@ def test_a_schema_is_looked_up_with_its_references_and_never_registered(server: 
     assert json.loads(body)["references"] == [{"name": "other", "subject": "dev.other", "version": 3}]
 
 
-@pytest.mark.parametrize("response", [(503, {}), (401, {}), (404, "a wrong URL"), (200, {}), (302, {})])
+@pytest.mark.parametrize(
+    "response", [(503, {}), (401, {}), (404, "a wrong URL"), (404, {"error_code": 404}), (200, {}), (302, {})]
+)
 def test_a_failure_of_the_registry_is_not_that_of_the_record(server: MockServer, response: tuple[int, Any]) -> None:
     bound, server.responses["/schemas/ids/1"] = binding(server.url), response
     with pytest.raises(RegistryError):

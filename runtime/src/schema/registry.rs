@@ -226,8 +226,10 @@ impl Registry {
         match status {
             200..300 if body.is_null() => Err(self.unexpected("JSON")),
             200..300 => Ok(body),
-            // A registry reports a missing resource with its own error code; a 404 without one means a wrong URL.
-            404 if body["error_code"].is_i64() => Err(RegistryError::NotFound { what: path.to_owned() }),
+            // A registry reports a missing resource with a code such as 40403; a plain 404 means a wrong URL.
+            404 if body["error_code"].as_i64().is_some_and(|code| code != 404) => {
+                Err(RegistryError::NotFound { what: path.to_owned() })
+            }
             _ => Err(RegistryError::Refused {
                 url: self.url(),
                 status,

@@ -107,8 +107,8 @@ class HttpRegistry:
             moved = f"status {status} redirects to {public_url(response_headers.get('Location', ''))}"
             remedy = "set TOPOLOGY_SCHEMA_REGISTRY_URL to the new address"
             raise RegistryError(f"{self._url} has moved: {moved}; {remedy}", is_permanent=True)
-        # A registry reports a missing resource with its own error code; a 404 without one means a wrong URL.
-        if status == 404 and isinstance(answer.get("error_code"), int):
+        # A registry reports a missing resource with a code such as 40403; a plain 404 means a wrong URL.
+        if status == 404 and answer.get("error_code", 404) != 404:
             raise NotFoundError(f"{path} was not found", is_permanent=True)
         message = str(answer.get("message", "no message"))
         raise RegistryError(

@@ -75,8 +75,10 @@ fn distinguishes_a_missing_schema_from_a_wrong_url() {
     let registry = Registry::new(None);
     let missing = registry.check_status(404, "/subjects/a", json!({ "error_code": 40401 })).unwrap_err();
     assert!(matches!(missing, RegistryError::NotFound { .. }));
-    let elsewhere = registry.check_status(404, "/subjects/a", Value::Null).unwrap_err();
-    assert!(matches!(elsewhere, RegistryError::Refused { status: 404, .. }));
+    for body in [Value::Null, json!({ "error_code": 404, "message": "HTTP 404 Not Found" })] {
+        let elsewhere = registry.check_status(404, "/subjects/a", body).unwrap_err();
+        assert!(matches!(elsewhere, RegistryError::Refused { status: 404, .. }));
+    }
 }
 
 #[test]

@@ -144,8 +144,8 @@ final class RegistryClient implements Registry {
         if (status / 100 == 2) {
             return response.body();
         }
-        // A 404 without the registry's own error code means a wrong URL.
-        if (status == 404 && response.body().path("error_code").isIntegralNumber()) {
+        // A registry reports a missing resource with a code such as 40403; a plain 404 means a wrong URL.
+        if (status == 404 && response.body().path("error_code").asInt(404) != 404) {
             throw new RegistryException(Reason.NOT_FOUND, path + " was not found");
         }
         String message = status / 100 == 3
