@@ -123,6 +123,19 @@ def test_keys_have_the_bytes_of_rust_services() -> None:
     assert struct(struct_pb2.Struct(fields=fields)) == b"\0\n\x04\x12\x02 \0\n\x03\n\x01a\n\x03\n\x01b"
 
 
+def test_a_json_key_omits_an_optional_null_and_has_no_number_that_rust_rounds() -> None:
+    def key(shape: shapes.Shape, value: Any) -> bytes:
+        return shapes.JsonSchema(Contract("", "{}"), shape).key_encoder(b"")(value)
+
+    assert key(shapes.Map(shapes.List(PET)), {"a": [Cat(1, None)]}) == b'{"a":[{"lives":1}]}'
+    # A required null stays, and so does an untyped one, which Rust writes for `Some(Value::Null)`.
+    nulls = shapes.Object(Cat, {"required": shapes.Nullable(shapes.SIGNED), "any": shapes.ANY})
+    assert key(nulls, Cat(None, None)) == b'{"required":null,"any":null}'  # type: ignore[arg-type]
+    assert key(shapes.ANY, [-(2**63), 2**64 - 1]) == b"[-9223372036854775808,18446744073709551615]"
+    with pytest.raises(ValueError, match="would round"):
+        key(shapes.ANY, {"a": [2**64]})
+
+
 def test_protobuf_messages_are_matched_by_name() -> None:
     schema = ProtobufSchema(Contract("google.protobuf.Timestamp", ""), timestamp_pb2.Timestamp, [0, 64])
     assert schema.encoder(b"")(timestamp_pb2.Timestamp(seconds=1)) == b"\x04\0\x80\x01\x08\x01"

@@ -17,7 +17,8 @@ pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) 
             (true, false) => ("required", "property"),
             (true, true) => ("requiredNullable", "property"),
             (false, false) => ("optional", "optional"),
-            (false, true) => ("optionalNullable", "optionalNullable"),
+            (false, true) if matches!(shape, Shape::Nullable(..)) => ("optionalNullable", "optionalNullable"),
+            (false, true) => ("optionalNullable", "optionalNull"),
         };
         let name = literal(&field.name);
         reads.push(format!("in.{reader}(node, {name}, {})", decoder(model, shape, 0)));

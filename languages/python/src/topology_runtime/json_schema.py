@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal
 from enum import StrEnum
 from types import NoneType
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from .schema import (
     FRAME_LENGTH,
@@ -33,6 +33,8 @@ from .values import ABSENT
 _EXACT = 2**53
 """From this magnitude on, a float cannot hold every integer."""
 
+Side = Literal["key", "value"]
+
 _dict, _mapping, _list, _str = instance_of(dict), instance_of(Mapping), instance_of(list, tuple), instance_of(str)
 
 
@@ -46,8 +48,8 @@ class Shape(ABC):
         """Converts parsed JSON. `choice` is the state of the enclosing `OneOf`."""
 
     @abstractmethod
-    def write(self, value: Any) -> Any:
-        """Converts a value to JSON types."""
+    def write(self, value: Any, side: Side) -> Any:
+        """Converts a value to JSON types. A key is restricted to what Rust services write."""
 
 
 class Choice(NamedTuple):
@@ -66,7 +68,7 @@ class _Scalar(Shape):
     def read(self, plain: Any, choice: Choice | None) -> Any:
         return self._read(plain)
 
-    def write(self, value: Any) -> Any:
+    def write(self, value: Any, side: Side) -> Any:
         return self._write(value)
 
 
@@ -83,11 +85,13 @@ def _finite(value: Any) -> float:
     return number
 
 
-def _any(value: Any) -> Any:
+def _any(value: Any, side: Side) -> Any:
     if isinstance(value, Mapping):
-        return {_str(name): _any(value[name]) for name in sorted(value)}
+        return {_str(name): _any(value[name], side) for name in sorted(value)}
     if isinstance(value, list | tuple):
-        return [_any(item) for item in value]
+        return [_any(item, side) for item in value]
+    if side == "key" and isinstance(value, int) and not -(2**63) <= value < 2**64:
+        raise ValueError(f"Rust services would round {value} in a key, and so change its partition; use a string")
     if isinstance(value, str | int | float | None):
         return value
     raise mistyped("JSON", value)
@@ -103,7 +107,15 @@ def _all_finite(plain: Any) -> Any:
     return plain
 
 
-ANY = _Scalar(_all_finite, _any)
+class _Any(Shape):
+    def read(self, plain: Any, choice: Choice | None) -> Any:
+        return _all_finite(plain)
+
+    def write(self, value: Any, side: Side) -> Any:
+        return _any(value, side)
+
+
+ANY: Shape = _Any()
 NULL = _Scalar(instance_of(NoneType))
 BOOLEAN = _Scalar(instance_of(bool))
 SIGNED = _whole(int64)
@@ -125,8 +137,8 @@ class Nullable(Shape):
     def read(self, plain: Any, choice: Choice | None) -> Any:
         return None if plain is None else self.inner.read(plain, choice)
 
-    def write(self, value: Any) -> Any:
-        return None if value is None else self.inner.write(value)
+    def write(self, value: Any, side: Side) -> Any:
+        return None if value is None else self.inner.write(value, side)
 
 
 @dataclasses.dataclass
@@ -136,8 +148,8 @@ class List(Shape):
     def read(self, plain: Any, choice: Choice | None) -> Any:
         return [self.item.read(item, choice) for item in _list(plain)]
 
-    def write(self, value: Any) -> Any:
-        return [self.item.write(item) for item in _list(value)]
+    def write(self, value: Any, side: Side) -> Any:
+        return [self.item.write(item, side) for item in _list(value)]
 
 
 @dataclasses.dataclass
@@ -147,8 +159,8 @@ class Map(Shape):
     def read(self, plain: Any, choice: Choice | None) -> Any:
         return {name: self.item.read(item, choice) for name, item in _dict(plain).items()}
 
-    def write(self, value: Any) -> Any:
-        return {_str(name): self.item.write(value[name]) for name in sorted(_mapping(value))}
+    def write(self, value: Any, side: Side) -> Any:
+        return {_str(name): self.item.write(value[name], side) for name in sorted(_mapping(value))}
 
 
 class Named(Shape):
@@ -164,8 +176,8 @@ class Named(Shape):
     def read(self, plain: Any, choice: Choice | None) -> Any:
         return self._shapes[self._name].read(plain, choice)
 
-    def write(self, value: Any) -> Any:
-        return self._shapes[self._name].write(value)
+    def write(self, value: Any, side: Side) -> Any:
+        return self._shapes[self._name].write(value, side)
 
 
 class Object(Shape):
@@ -210,19 +222,22 @@ class Object(Shape):
             setattr(record, self._rest[0], self._rest[1].read(others, choice))
         return record
 
-    def write(self, value: Any) -> Any:
+    def write(self, value: Any, side: Side) -> Any:
         if not isinstance(value, self._cls):
             raise mistyped(self._cls.__name__, value)
         plain = {}
         for name, shape, attribute, default in self._members:
             member = getattr(value, attribute)
+            # Rust has one `None` for an absent property and a null one, and omits it.
+            if side == "key" and member is None and default is ABSENT and isinstance(shape, Nullable):
+                continue
             if member is not default:
                 try:
-                    plain[name] = shape.write(member)
+                    plain[name] = shape.write(member, side)
                 except (TypeError, ValueError) as error:
                     raise located(error, attribute) from None
         if self._rest is not None:
-            others = self._rest[1].write(getattr(value, self._rest[0]))
+            others = self._rest[1].write(getattr(value, self._rest[0]), side)
             if declared := others.keys() & self._names:
                 raise ValueError(f"`{self._rest[0]}` has the declared property `{min(declared)}`")
             plain |= others
@@ -255,11 +270,11 @@ class OneOf(Shape):
                 continue
         return ABSENT
 
-    def write(self, value: Any) -> Any:
+    def write(self, value: Any, side: Side) -> Any:
         errors: list[Exception] = []
         for branch in self._branches:
             try:
-                return branch.write(value)
+                return branch.write(value, side)
             except (TypeError, ValueError) as error:
                 errors.append(error)
         # A `ValueError` comes from the branch that has the value's class.
@@ -300,11 +315,11 @@ class JsonSchema(Schema):
 
     def encoder(self, frame: bytes) -> Callable[[Any], bytes]:
         write = self._shape.write
-        return lambda value: frame + _PRINT(write(value)).encode()
+        return lambda value: frame + _PRINT(write(value, "value")).encode()
 
     def key_encoder(self, frame: bytes) -> Callable[[Any], bytes]:
-        encode = self.encoder(b"")
-        return lambda value: frame + _SMALL_NUMBER.sub(_as_in_rust, encode(value))
+        write = self._shape.write
+        return lambda value: frame + _SMALL_NUMBER.sub(_as_in_rust, _PRINT(write(value, "key")).encode())
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
         read = self._shape.read

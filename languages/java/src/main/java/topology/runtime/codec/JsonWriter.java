@@ -17,8 +17,16 @@ import org.jspecify.annotations.Nullable;
 /** A buffer for one JSON document. A method throws {@link EncodeException} if JSON cannot hold the value. */
 public final class JsonWriter {
     private final StringBuilder text = new StringBuilder(128);
+    /** Whether the document is a key, which is restricted to what Rust services write. */
+    private final boolean isKey;
 
-    JsonWriter() {}
+    JsonWriter() {
+        this(false);
+    }
+
+    JsonWriter(boolean isKey) {
+        this.isKey = isKey;
+    }
 
     /** The compact text of a value. */
     public static String toText(JsonNode value) {
@@ -58,8 +66,15 @@ public final class JsonWriter {
         }
     }
 
-    /** Writes a property, unless it is absent. */
+    /** Writes a property, unless it is absent. A key also omits null, because Rust has one {@code None} for both. */
     public <T> void optionalNullable(String name, JsonNullable<T> value, BiConsumer<JsonWriter, T> encoder) {
+        if (!isKey || value.value() != null) {
+            optionalNull(name, value, encoder);
+        }
+    }
+
+    /** Writes a property whose null Rust services write too, unless it is absent. */
+    public <T> void optionalNull(String name, JsonNullable<T> value, BiConsumer<JsonWriter, T> encoder) {
         if (value.isPresent()) {
             property(name, value.value(), encoder);
         }
@@ -195,11 +210,19 @@ public final class JsonWriter {
         double nearest = value.doubleValue();
         boolean hasMoreDigits = value.isBigDecimal()
                 && (Double.isInfinite(nearest) || shortest(nearest).compareTo(value.decimalValue()) != 0);
+        if (isKey && (hasMoreDigits || (value.isBigInteger() && !has64Bits(value.bigIntegerValue())))) {
+            throw new EncodeException("Rust services would round " + value.asText()
+                    + " in a key, and so change its partition; use a string");
+        }
         if (value.isIntegralNumber() || hasMoreDigits) {
             text.append(value.asText());
         } else {
             writeDouble(nearest);
         }
+    }
+
+    private static boolean has64Bits(BigInteger value) {
+        return value.bitLength() <= (value.signum() < 0 ? Long.SIZE - 1 : Long.SIZE);
     }
 
     @Override

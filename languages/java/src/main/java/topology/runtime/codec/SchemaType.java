@@ -49,7 +49,17 @@ public interface SchemaType<T> {
 
     /** The type of a JSON Schema. */
     static <T> SchemaType<T> json(Contract contract, JsonReader.Decoder<T> read, BiConsumer<JsonWriter, T> write) {
+        return json(contract, read, write, false);
+    }
+
+    private static <T> SchemaType<T> json(
+            Contract contract, JsonReader.Decoder<T> read, BiConsumer<JsonWriter, T> write, boolean isKey) {
         return new SchemaType<>() {
+            @Override
+            public SchemaType<T> forKeys() {
+                return json(contract, read, write, true);
+            }
+
             @Override
             public Contract contract() {
                 return contract;
@@ -62,7 +72,7 @@ public interface SchemaType<T> {
 
             @Override
             public byte[] write(byte[] prefix, T value) {
-                JsonWriter out = new JsonWriter();
+                JsonWriter out = new JsonWriter(isKey);
                 write.accept(out, value);
                 byte[] body = Utf8.encode(out.toString());
                 return ByteBuffer.allocate(prefix.length + body.length)

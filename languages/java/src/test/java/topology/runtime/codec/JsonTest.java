@@ -20,6 +20,22 @@ class JsonTest {
     }
 
     @Test
+    void aKeyOmitsAnOptionalNullAndHasNoNumberThatRustRounds() {
+        for (boolean isKey : List.of(true, false)) {
+            JsonWriter out = new JsonWriter(isKey);
+            out.beginObject();
+            out.optionalNullable("a", JsonNullable.<Void>of(null), JsonWriter::writeNull);
+            out.optionalNull("b", JsonNullable.<Void>of(null), JsonWriter::writeNull);
+            out.endObject();
+            assertEquals(isKey ? "{\"b\":null}" : "{\"a\":null,\"b\":null}", out.toString());
+        }
+        new JsonWriter(true).writeAny(Json.parse("[-9223372036854775808,18446744073709551615,0.1]"));
+        for (String number : List.of("-9223372036854775809", "18446744073709551616", "0.12345678901234567890123")) {
+            assertThrows(EncodeException.class, () -> new JsonWriter(true).writeAny(Json.parse(number)), number);
+        }
+    }
+
+    @Test
     void anErrorNamesItsProperty() {
         EncodeException error = assertThrows(
                 EncodeException.class,
