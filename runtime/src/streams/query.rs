@@ -42,8 +42,8 @@ pub(crate) struct QueryFilter {
 #[derive(Clone, Debug)]
 pub(crate) enum Keys {
     One(Vec<u8>),
-    /// For keys with a schema: the keys whose JSON form equals this value.
-    Like(Value, Arc<JsonPrinter>),
+    /// For keys with a schema: the keys whose JSON form equals this value, and its [stored forms](Shape::stored_keys).
+    Like(Value, Vec<Vec<u8>>, Arc<JsonPrinter>),
     /// The first keys with this prefix, in byte order.
     First {
         prefix: Vec<u8>,
@@ -155,7 +155,7 @@ impl Keys {
     fn has(&self, key: &[u8]) -> bool {
         match self {
             Self::One(one) => one == key,
-            Self::Like(wanted, printer) => printer.is(key, wanted),
+            Self::Like(wanted, stored, printer) => stored.iter().any(|stored| stored == key) || printer.is(key, wanted),
             Self::First { prefix, .. } => key.starts_with(prefix),
         }
     }

@@ -1,6 +1,8 @@
 //! Converts the keys and values of state stores to JSON, and commands from JSON, in the format of
 //! `topology topic tail`.
 
+use std::borrow::Borrow as _;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::Value;
@@ -32,6 +34,8 @@ pub enum Kind {
 pub(crate) struct Shape {
     kind: Kind,
     contracts: &'static [Contract],
+    /// Decodes bytes with the type and encodes them again, which gives the bytes that a store has.
+    rewrite: fn(&[u8]) -> Option<Vec<u8>>,
 }
 
 /// The name of a Protobuf message, and the `FileDescriptorSet` that defines it and its dependencies.
@@ -39,7 +43,12 @@ pub(crate) type Described = (&'static str, &'static [u8]);
 
 impl Shape {
     pub(crate) fn of<K: Key>() -> Self {
-        Self { kind: K::KIND, contracts: K::CONTRACTS }
+        let rewrite = |bytes: &[u8]| {
+            let mut out = Vec::new();
+            K::write(K::read(bytes)?.borrow(), &mut out);
+            Some(out)
+        };
+        Self { kind: K::KIND, contracts: K::CONTRACTS, rewrite }
     }
 
     pub(crate) fn contracts(self) -> &'static [Contract] {
@@ -64,6 +73,19 @@ impl Shape {
             Kind::Int => text.parse().map(|key: i32| key.to_be_bytes().to_vec()).map_err(|_| "a 32-bit integer"),
             Kind::Long => text.parse().map(|key: i64| key.to_be_bytes().to_vec()).map_err(|_| "a 64-bit integer"),
         }
+    }
+
+    /// The stored bytes of a key, for each schema that it matches. They do not depend on the notation of its numbers,
+    /// or on whether it omits defaults.
+    pub(crate) fn stored_keys(self, printer: &JsonPrinter, key: &Value) -> Vec<Vec<u8>> {
+        let stored = |(reader, contract): (&JsonReader, u8)| {
+            let stored = (self.rewrite)(&[vec![contract], reader.bytes(key).ok()?].concat())?;
+            // The type of a JSON Schema drops unknown properties, so a misspelt name would select another key.
+            let is_complete = !matches!(reader, JsonReader::Json)
+                || serde_json::from_slice(stored.get(1..)?).is_ok_and(|kept| has_properties(&kept, key));
+            is_complete.then_some(stored)
+        };
+        printer.readers.iter().zip(0..=u8::MAX).filter_map(stored).collect()
     }
 
     /// Parses a key prefix. The error explains why keys of this type cannot be queried by prefix.
@@ -185,6 +207,20 @@ impl JsonReader {
     }
 }
 
+/// Whether `kept` has every property of `given` that is not null, at any depth.
+fn has_properties(kept: &Value, given: &Value) -> bool {
+    match given {
+        Value::Null => true,
+        Value::Object(members) => {
+            members.iter().all(|(name, member)| has_properties(&kept[name], member)) && kept.is_object()
+        }
+        Value::Array(items) => {
+            items.iter().enumerate().all(|(index, item)| has_properties(&kept[index], item)) && kept.is_array()
+        }
+        _ => !kept.is_null(),
+    }
+}
+
 /// Describes a mismatch with its path, and with the offending value if that is a scalar.
 #[cfg(feature = "protobuf")]
 fn describe_mismatch(path: &serde_path_to_error::Path, written: &Value, error: &serde_json::Error) -> String {
@@ -204,11 +240,43 @@ fn describe_mismatch(path: &serde_path_to_error::Path, written: &Value, error: &
 
 #[cfg(all(test, feature = "protobuf"))]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     /// Encodes a length-delimited Protobuf field.
     fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
         [&[number << 3 | 2, u8::try_from(bytes.len()).expect("it is short")], bytes].concat()
+    }
+
+    /// Reads and writes as the generated type of a JSON Schema with one optional number.
+    struct Point(Option<f64>);
+
+    impl topology_codec::Event for Point {
+        const CONTRACTS: &'static [Contract] = &[Contract { format: SchemaFormat::Json, ..Contract::avro("", "") }];
+
+        fn write(&self, out: &mut Vec<u8>) {
+            out.extend(self.0.map_or_else(|| json!({}), |x| json!({ "x": x })).to_string().bytes());
+        }
+
+        fn read(_: usize, bytes: &[u8]) -> Result<Self, topology_codec::ReadError> {
+            Ok(Self(serde_json::from_slice::<Value>(bytes).expect("it is JSON")["x"].as_f64()))
+        }
+    }
+
+    #[test]
+    fn a_wanted_key_gets_the_bytes_of_its_type_unless_it_loses_a_property() {
+        let shape = Shape::of::<crate::schema::format::Json<Point>>();
+        let stored = |key: Value| shape.stored_keys(&shape.printer(&[]), &key);
+        assert_eq!(stored(json!({ "x": 1 })), [b"\0{\"x\":1.0}"]);
+        assert_eq!(stored(json!({ "x": null })), [b"\0{}"]);
+        assert!(stored(json!({ "y": 1 })).is_empty());
+
+        let schema = r#"{"type": "record", "name": "K", "fields": [{"name": "n", "type": "int", "default": 1}]}"#;
+        let contracts = vec![Contract { definition: schema, ..Contract::avro("", "") }].leak();
+        let shape = Shape { kind: Kind::Event, contracts, rewrite: |bytes| Some(bytes.to_vec()) };
+        assert_eq!(shape.stored_keys(&shape.printer(&[]), &json!({})), [[0, 2]]);
+        assert!(shape.stored_keys(&shape.printer(&[]), &json!({ "m": 1 })).is_empty());
     }
 
     #[test]
@@ -219,10 +287,10 @@ mod tests {
         let message = [field(1, b"Sale"), named("sold_pieces", 1, 3), named("sold_by", 2, 9)].concat();
         let files = field(1, &[field(1, b"sale.proto"), field(4, &message), field(12, b"proto3")].concat());
         let contract = Contract { format: SchemaFormat::Protobuf, name: "Sale", ..Contract::avro("", "") };
-        let shape = Shape { kind: Kind::Event, contracts: vec![contract].leak() };
+        let shape = Shape { kind: Kind::Event, contracts: vec![contract].leak(), rewrite: |_| None };
         let printer = shape.printer(&[("Sale", files.leak())]);
         assert_eq!(printer.json(&[0, 1 << 3, 7]), r#"{"sold_pieces":7,"sold_by":""}"#);
-        assert!(printer.is(&[0, 1 << 3, 7], &serde_json::json!({ "sold_by": "", "sold_pieces": 7 })));
+        assert!(printer.is(&[0, 1 << 3, 7], &json!({ "sold_by": "", "sold_pieces": 7 })));
         // A message without a descriptor is displayed as base64.
         assert_eq!(shape.printer(&[]).json(&[0, 1 << 3, 7]), "\"CAc=\"");
     }

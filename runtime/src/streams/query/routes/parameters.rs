@@ -83,7 +83,9 @@ impl Parameters {
                 } else {
                     let like = "JSON, because it has a schema; query without `key` to see examples";
                     let like = serde_json::from_str(key).map_err(|_| bad_request(like))?;
-                    Keys::Like(like, Arc::new(rows.key.printer(&catalog.described)))
+                    let printer = rows.key.printer(&catalog.described);
+                    let stored = rows.key.stored_keys(&printer, &like);
+                    Keys::Like(like, stored, Arc::new(printer))
                 }
             }
             (Some(_), ..) => {
