@@ -92,7 +92,8 @@ impl<'a> HistoryQuery<'a> {
         let topics = context.topology().zip(service.writes().next());
         let events = topics.map(|(topology, events)| topology[events.value].name.as_str());
         let encoders = Encoders::find(context, events.unwrap_or_default(), Side::Key)?;
-        let key = encoders.parse(id).and_then(|key| encoders.write(&key));
+        let key =
+            encoders.parse(id).and_then(|key| encoders.require_one_type(&key).and_then(|()| encoders.write(&key)));
         let key =
             key.map_err(|error| Failure::usage(format!("`{}` is not a valid key", harmless(id))).because(&error))?;
         let (version, time) = match until {

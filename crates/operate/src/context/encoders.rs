@@ -11,7 +11,7 @@ use records::encode::Encoder;
 use records::sample::Rng;
 use records::validation::ValidationError;
 use schema::Document;
-use serde_json::Value;
+use serde_json::{Value, json};
 use topology::Topology;
 use topology::ir::{SchemaId, SchemaKind, Side, Topic};
 
@@ -178,7 +178,32 @@ impl Encoders {
     fn chosen<'v>(&self, value: &'v Value) -> Option<(&Choice, &'v Value)> {
         let (name, inner) = value.as_object().filter(|fields| fields.len() == 1)?.iter().next()?;
         let choice = self.choices.iter().find(|choice| choice.name.as_ref() == Some(name))?;
-        (self.choices.len() > 1 && inner.is_object()).then_some((choice, inner))
+        // A key that is not an object can be named too, unless that wrapper is itself a key.
+        let is_named_key = || {
+            matches!(choice.encoding, Encoding::Canonical(_))
+                && self.choices.iter().all(|choice| choice.write(value).is_err())
+        };
+        (self.choices.len() > 1 && (inner.is_object() || is_named_key())).then_some((choice, inner))
+    }
+
+    /// Rejects a key that names no type, if several schemas would encode it differently.
+    pub(crate) fn require_one_type(&self, key: &Value) -> Result<(), ValidationError> {
+        if self.choices.len() == 1 || key.is_null() || self.chosen(key).is_some() {
+            return Ok(());
+        }
+        let mut matches: Vec<_> = self.choices.iter().filter_map(|it| Some((it, it.write(key).ok()?))).collect();
+        if matches.is_empty() {
+            matches.extend(self.choices.iter().filter_map(|it| Some((it, it.encoder.write(key).ok()?))));
+        }
+        if matches.windows(2).all(|pair| pair[0].1 == pair[1].1) {
+            return Ok(());
+        }
+        let names: Vec<_> = matches.iter().map(|(it, _)| it.name.as_deref().unwrap_or(&it.subject)).collect();
+        Err(ValidationError::new(format!(
+            "it matches several types (`{}`), whose keys have different bytes and partitions; name one, as in `{}`",
+            names.join("`, `"),
+            json!({ names[0]: key }),
+        )))
     }
 
     /// Encodes a value with the schema that it names, or else the first schema that matches. Returns `None` for null.

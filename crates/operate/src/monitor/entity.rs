@@ -54,7 +54,7 @@ pub fn entity_history(
     let service = service.ok_or_else(unknown)?;
     let topic = topology[service.writes().next().ok_or_else(unknown)?.value].name.as_str();
     let encoders = Encoders::find(context, topic, Side::Key)?;
-    let key = encoders.parse(id).and_then(|key| encoders.write(&key));
+    let key = encoders.parse(id).and_then(|key| encoders.require_one_type(&key).and_then(|()| encoders.write(&key)));
     let key = key.map_err(|error| Failure::usage(format!("`{id}` is not a key of `{topic}`")).because(&error))?;
     let entity = Entity { context, topology, service, topic, key: key.unwrap_or_default() };
     entity.replay(state).or_else(|why| Ok(EntityHistory { states_problem: Some(why.problem()), ..entity.scan()? }))

@@ -52,6 +52,9 @@ pub struct Draft {
     /// The exact bytes of the key and of the value, if they are copied to a topic without a type.
     #[serde(skip)]
     bytes: [Option<Vec<u8>>; 2],
+    /// Whether the key is random, so that any type that it matches is right.
+    #[serde(skip)]
+    has_random_key: bool,
 }
 
 /// The location of a record that the brokers have acknowledged.
@@ -115,7 +118,7 @@ impl<'a> TopicProducer<'a> {
         // Name the value's type. Otherwise it would be encoded as the first type that has the same fields.
         let named = record[VALUE_TYPE].as_str().map(|name| json!({ name: record["value"] }));
         let value = named.filter(|named| self.values.named(named).is_some()).unwrap_or_else(|| record["value"].clone());
-        Ok(Draft { key: record["key"].clone(), value, headers, timestamp, bytes })
+        Ok(Draft { key: record["key"].clone(), value, headers, timestamp, bytes, has_random_key: false })
     }
 
     /// Generates sample records. If keys are strings and the value has an id field, that id becomes the key.
@@ -128,7 +131,7 @@ impl<'a> TopicProducer<'a> {
                 (None, Some(id)) if self.keys.is_text() => id.clone(),
                 _ => self.keys.sample("key_id", &mut rng)?,
             };
-            Ok(Draft { key, value, ..Draft::default() })
+            Ok(Draft { key, value, has_random_key: self.options.key.is_none(), ..Draft::default() })
         };
         (0..count).map(sample).collect::<Result<_, ValidationError>>().map_err(|error| {
             Failure::findings(format!("cannot generate sample records for `{}`", self.options.topic)).because(&error)
@@ -140,7 +143,7 @@ impl<'a> TopicProducer<'a> {
         let ProduceOptions { topic, partition, timestamp, headers, .. } = self.options;
         let header = |(name, value): (String, String)| Header { name: name.into(), value: Some(value.into()) };
         let [key, value] = draft.bytes.clone();
-        let key = key.map_or_else(|| self.encode_key(&draft.key), |bytes| Ok(Some(bytes)));
+        let key = key.map_or_else(|| self.encode_key(draft), |bytes| Ok(Some(bytes)));
         Ok(NewRecord {
             topic: topic.to_owned(),
             partition,
@@ -152,7 +155,11 @@ impl<'a> TopicProducer<'a> {
     }
 
     /// A key that generated services cannot write has no partition in common with theirs, so it needs an explicit one.
-    fn encode_key(&self, key: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
+    fn encode_key(&self, draft: &Draft) -> Result<Option<Vec<u8>>, ValidationError> {
+        let key = &draft.key;
+        if !draft.has_random_key {
+            self.keys.require_one_type(key)?;
+        }
         self.keys.write(key).or_else(|error| {
             let bytes = self.keys.write_as_given(key)?;
             self.options.partition.map(|_| bytes).ok_or_else(|| {

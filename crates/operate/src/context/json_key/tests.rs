@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
 use topology::ir::Side;
 
 use crate::context::Encoders;
@@ -58,4 +59,28 @@ fn a_key_that_the_generated_type_would_change_is_refused() {
     }
     let sample = keys.sample("key", &mut records::sample::Rng::new(1)).expect("the schema has samples");
     assert!(keys.write(&sample).is_ok(), "{sample}");
+}
+
+#[test]
+fn a_key_that_matches_several_types_must_name_one() {
+    let manifest = "topology: lab
+version: 1
+schemas: { a: { file: A.json }, b: { file: B.json } }
+topics: { orders: { key: [a, b], value: string, partitions: 7, subject_name_strategy: { key: record } } }
+";
+    let schema = |title: &str| {
+        let properties = json!({ "id": { "type": "string" }, format!("only{title}"): { "type": "string" } });
+        json!({ "title": title, "type": "object", "properties": properties }).to_string()
+    };
+    let read = |path: &str| Ok(schema(if path.ends_with("A.json") { "A" } else { "B" }).into());
+    let topology = topology::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
+    let topic = topology.topics.first().expect("it has a topic");
+    let ids = [("A".to_owned(), 1), ("B".to_owned(), 2)].into();
+    let keys = Encoders::declared(&topology, topic, Side::Key, &ids).expect("the schemas are valid");
+    let error = keys.require_one_type(&json!({ "id": "x" })).expect_err("both types match").to_string();
+    assert!(error.contains("(`A`, `B`)") && error.ends_with(r#"`{"A":{"id":"x"}}`"#), "{error}");
+    for key in [json!({ "B": { "id": "x" } }), json!({ "id": "x", "onlyB": "y" })] {
+        assert!(keys.require_one_type(&key).is_ok(), "{key}");
+        assert_eq!(keys.write(&key).ok().flatten().map(|bytes| bytes[4]), Some(2), "{key}");
+    }
 }
