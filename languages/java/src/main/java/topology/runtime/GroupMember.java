@@ -45,6 +45,13 @@ final class GroupMember implements ConsumerRebalanceListener {
     /** A paused partition is resumed only between two polls. */
     private static final Duration POLL_WHILE_PAUSED = Duration.ofMillis(5);
 
+    /** A poll with this many records shows a backlog. */
+    private static final int BACKLOG_RECORDS = 1000;
+    /** The longest that slow handlers delay the next poll of a backlog. */
+    private static final Duration MAX_PACING = Duration.ofMillis(5);
+    /** The processors that the polling thread leaves to handlers. */
+    private static final int HANDLER_CPUS = Runtime.getRuntime().availableProcessors() - 1;
+
     private static final long COMMIT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(2);
 
@@ -66,6 +73,8 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final Readiness.Stall refused;
     private long tickAt = System.nanoTime();
     private long refusedAt;
+    /** The last segment of the previous poll of a backlog. */
+    private @Nullable Segment paced;
 
     GroupMember(
             Pipeline pipeline,
@@ -162,6 +171,7 @@ final class GroupMember implements ConsumerRebalanceListener {
     private void dispatch(ConsumerRecords<byte[], byte[]> polled) {
         Set<TopicPartition> advanced = new HashSet<>(polled.partitions());
         advanced.addAll(polled.nextOffsets().keySet());
+        Segment last = null;
         for (TopicPartition partition : advanced) {
             List<ConsumerRecord<byte[], byte[]>> records = polled.records(partition);
             OffsetAndMetadata next = polled.nextOffsets().get(partition);
@@ -170,9 +180,25 @@ final class GroupMember implements ConsumerRebalanceListener {
                     : records.get(records.size() - 1).offset() + 1;
             // A partition without a task is read again from the offset that `position` sets.
             if (tasks.containsKey(partition)) {
-                tasks.get(partition).add(new Segment(records, end));
+                Segment segment = tasks.get(partition).add(records, end);
+                last = records.isEmpty() ? last : segment;
             }
         }
+        if (polled.count() >= BACKLOG_RECORDS) {
+            pace(last);
+        }
+    }
+
+    /**
+     * Stays one poll ahead of the handlers while they can use all processors. Further records would only wait, be
+     * copied by the garbage collector, and start threads that take the processors from the producer's.
+     */
+    private void pace(@Nullable Segment latest) {
+        if (paced != null
+                && tasks.values().stream().filter(PartitionTask::hasWork).count() >= HANDLER_CPUS) {
+            paced.awaitHandled(MAX_PACING);
+        }
+        paced = latest;
     }
 
     private void position() {
@@ -250,7 +276,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         }
         warn(what + "; the results lack these records. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop");
         consumer.seek(partition, to);
-        task.add(new Segment(List.of(), to));
+        task.add(List.of(), to);
     }
 
     private void warn(String what) {

@@ -45,7 +45,7 @@ final class PartitionTask {
             @Nullable Executor byKey) {}
 
     /** A range of a segment. */
-    private record Work(Segment segment, int from, int to) {}
+    private record Work(Segment segment, List<ConsumerRecord<byte[], byte[]>> records, int from, int to) {}
 
     final TopicPartition partition;
     final Pipeline.Input input;
@@ -86,17 +86,20 @@ final class PartitionTask {
         committed = offset;
     }
 
-    void add(Segment segment) {
+    /** Queues the records of a poll. {@code end} is the offset after them. */
+    Segment add(List<ConsumerRecord<byte[], byte[]>> records, long end) {
+        Segment segment = new Segment(records, end);
         unsettled.add(segment);
         bytes += segment.bytes;
-        int size = segment.records.size();
+        int size = records.size();
         for (int at = 0; isByKey && at < size; at++) {
-            byte[] key = segment.records.get(at).key();
-            enqueue(key == null ? new Object() : new Bytes(key), new Work(segment, at, at + 1));
+            byte[] key = records.get(at).key();
+            enqueue(key == null ? new Object() : new Bytes(key), new Work(segment, records, at, at + 1));
         }
         if (!isByKey && size > 0) {
-            enqueue(IN_ORDER, new Work(segment, 0, size));
+            enqueue(IN_ORDER, new Work(segment, records, 0, size));
         }
+        return segment;
     }
 
     /** Advances {@code next} over the records that are complete. */
@@ -109,7 +112,7 @@ final class PartitionTask {
             input.metrics().consumed.add(complete - first.settled);
             first.settled = complete;
             next = first.nextOffset();
-            if (complete < first.records.size()) {
+            if (complete < first.size()) {
                 return;
             }
             bytes -= unsettled.remove().bytes;
@@ -144,9 +147,7 @@ final class PartitionTask {
     /** The age of the first unsettled record in milliseconds; 0 without one. */
     long age() {
         Segment first = unsettled.peek();
-        long timestamp = first == null || first.records.isEmpty()
-                ? -1
-                : first.records.get(first.settled).timestamp();
+        long timestamp = first == null ? -1 : first.nextTimestamp();
         return timestamp < 0 ? 0 : Math.max(0, System.currentTimeMillis() - timestamp);
     }
 
@@ -164,6 +165,10 @@ final class PartitionTask {
 
     synchronized boolean isIdle() {
         return threads.isEmpty();
+    }
+
+    synchronized boolean hasWork() {
+        return !queues.isEmpty();
     }
 
     private synchronized void enqueue(Object key, Work work) {
@@ -219,7 +224,7 @@ final class PartitionTask {
         }
 
         private void process(RecordProcessor processor, Work work) {
-            List<ConsumerRecord<byte[], byte[]>> records = work.segment().records;
+            List<ConsumerRecord<byte[], byte[]>> records = work.records();
             int batch = input.route() == null ? 1 : resources.pipeline().service.batch;
             for (int from = work.from(); from < work.to(); from += batch) {
                 int to = Math.min(from + batch, work.to());
@@ -232,13 +237,13 @@ final class PartitionTask {
                     continue;
                 }
                 for (int at = from; at < to; at++) {
-                    processOne(processor, work.segment(), at);
+                    processOne(processor, records.get(at), work.segment(), at);
                 }
             }
         }
 
-        private void processOne(RecordProcessor processor, Segment of, int index) {
-            ConsumerRecord<byte[], byte[]> record = of.records.get(index);
+        private void processOne(
+                RecordProcessor processor, ConsumerRecord<byte[], byte[]> record, Segment of, int index) {
             if (!input.delay().isZero()) {
                 // Clock skew must not extend the wait beyond the delay.
                 pause(input.delay().minusMillis(Math.max(0, System.currentTimeMillis() - record.timestamp())));

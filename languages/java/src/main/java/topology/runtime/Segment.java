@@ -1,8 +1,11 @@
-// The records of one partition from one poll, with the progress of their handlers and of their output.
+// The progress of the records of one partition from one poll, and of their output. It does not refer to the records, so
+// the garbage collector need not copy them while their output waits for the brokers.
 
 package topology.runtime;
 
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.header.Header;
@@ -12,7 +15,8 @@ final class Segment {
     /** About the memory of a record without its key, value and headers. */
     private static final int RECORD_OVERHEAD = 200;
 
-    final List<ConsumerRecord<byte[], byte[]>> records;
+    private final long[] offsets;
+    private final long[] timestamps;
     /** The offset after the segment, which may be beyond transaction markers and aborted records. */
     final long end;
 
@@ -23,15 +27,20 @@ final class Segment {
     /** The number of leading records whose handlers have returned and whose output has been sent. */
     private final AtomicInteger handled = new AtomicInteger();
 
+    private final CountDownLatch allHandled = new CountDownLatch(1);
     private final AtomicInteger unacknowledged = new AtomicInteger();
     private volatile boolean hasFailed;
     private boolean @Nullable [] finished;
 
     Segment(List<ConsumerRecord<byte[], byte[]>> records, long end) {
-        this.records = records;
+        offsets = new long[records.size()];
+        timestamps = new long[records.size()];
         this.end = end;
         long sum = RECORD_OVERHEAD;
-        for (ConsumerRecord<byte[], byte[]> record : records) {
+        for (int at = 0; at < offsets.length; at++) {
+            ConsumerRecord<byte[], byte[]> record = records.get(at);
+            offsets[at] = record.offset();
+            timestamps[at] = record.timestamp();
             sum += RECORD_OVERHEAD + record.serializedKeySize() + record.serializedValueSize();
             for (Header header : record.headers().toArray()) {
                 sum += RECORD_OVERHEAD + (header.value() == null ? 0 : header.value().length);
@@ -40,22 +49,34 @@ final class Segment {
         bytes = sum;
     }
 
+    int size() {
+        return offsets.length;
+    }
+
     /** Marks all records before an index as handled. */
     void handledBefore(int index) {
         handled.lazySet(index);
+        if (index == size()) {
+            allHandled.countDown();
+        }
     }
 
     /** Marks one record as handled, in any order. */
     synchronized void handled(int index) {
         if (finished == null) {
-            finished = new boolean[records.size()];
+            finished = new boolean[size()];
         }
         finished[index] = true;
         int count = handled.get();
         while (count < finished.length && finished[count]) {
             count++;
         }
-        handled.set(count);
+        handledBefore(count);
+    }
+
+    /** Waits until the last record is handled, or the time has passed. */
+    void awaitHandled(Duration time) {
+        Threads.await(allHandled, time);
     }
 
     void sent() {
@@ -86,6 +107,11 @@ final class Segment {
 
     /** The offset of the first record that is not settled. */
     long nextOffset() {
-        return settled < records.size() ? records.get(settled).offset() : end;
+        return settled < size() ? offsets[settled] : end;
+    }
+
+    /** The timestamp of the first record that is not settled, or -1. */
+    long nextTimestamp() {
+        return settled < size() ? timestamps[settled] : -1;
     }
 }
