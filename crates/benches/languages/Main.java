@@ -46,6 +46,12 @@ public final class Main {
     private static final int RECORDS = Integer.parseInt(System.getenv("RECORDS"));
     private static final Instant NOW = Instant.ofEpochMilli(System.currentTimeMillis());
     private static final AtomicInteger HANDLED = new AtomicInteger();
+    /** Records are added to the total in steps, so that the threads of a service do not contend for it. */
+    private static final int STEP = Math.max(1, RECORDS / 10_000);
+    /** The distance between the counts of two partitions, which keeps them in different cache lines. */
+    private static final int PADDING = 32;
+
+    private static final int[] UNCOUNTED = new int[8 * PADDING];
     /** Keeps the compiler from removing the deserialization. */
     static Object last;
 
@@ -62,21 +68,26 @@ public final class Main {
                 }
                 context.sleep(Duration.ofMinutes(10));
             });
-            case "generated consume" -> JavaConsumeService.run(message -> count(message.value()));
+            case "generated consume" -> JavaConsumeService.run(message -> count(message.partition(), message.value()));
             case "generated process" -> JavaProcessService.run((message, output) -> {
                 Order order = message.value();
                 Order total = order.toBuilder().amount(order.amount() * order.quantity()).build();
                 output.sendTotals(message.key(), total);
-                count(total);
+                count(message.partition(), total);
             });
             case "hand-written produce" -> new HandWritten().produce();
             default -> new HandWritten().consume(args[1]);
         }
     }
 
-    private static void count(Object order) {
-        int handled = HANDLED.incrementAndGet();
-        if (handled == WARM_UP || handled == WARM_UP + RECORDS) {
+    private static void count(int partition, Object order) {
+        int slot = (partition + 1) * PADDING;
+        if (++UNCOUNTED[slot] < STEP) {
+            return;
+        }
+        UNCOUNTED[slot] = 0;
+        int steps = HANDLED.incrementAndGet();
+        if (steps == WARM_UP / STEP || steps == (WARM_UP + RECORDS) / STEP) {
             last = order;
             System.out.println("mark");
         }
@@ -147,7 +158,7 @@ public final class Main {
                             order.put(4, (Double) order.get(4) * (Integer) order.get(3));
                             send(producer, "totals", record.key(), order);
                         }
-                        count(order);
+                        count(record.partition(), order);
                     }
                     if (System.nanoTime() > nextCommit) {
                         producer.flush();

@@ -33,11 +33,11 @@ impl Language {
         }
     }
 
-    /// The measured records of a run, which take about a second.
+    /// The measured records of a run. Half as many warm it up, and a JVM needs two million to compile its hot code.
     pub(crate) fn records(self) -> u32 {
         match self {
             Self::Python => 60_000,
-            Self::Java => 600_000,
+            Self::Java => 4_000_000,
         }
     }
 }
