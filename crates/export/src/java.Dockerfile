@@ -6,8 +6,8 @@ FROM maven:3.9-eclipse-temurin-17 AS build
 WORKDIR /build
 COPY . /build
 # This step builds all services, and is cached for the remaining images.
-RUN --mount=type=cache,sharing=locked,target=/root/.m2/repository \
-    mvn --batch-mode --quiet --file generated/java/reactor/pom.xml -Dmaven.test.skip=true package
+RUN --mount=type=cache,sharing=locked,target=/var/cache/maven \
+    mvn --batch-mode --quiet --file generated/java/reactor/pom.xml -Dmaven.test.skip=true package -Dmaven.repo.local=/var/cache/maven
 ARG SERVICE
 RUN cd "services/${SERVICE:?pass --build-arg SERVICE=NAME}/target" \
     && mkdir -p lib /service \
