@@ -1,7 +1,8 @@
-//! Turns the text of a class into a source file.
+//! Turns the template of a class into a source file.
 //!
-//! The text names a class as `‹List›` or `‹shop.events.Order›`, a nested one as `‹shop.Outer$Inner›`, and a nullable one
-//! as `‹?List›`. Each is imported, unless a schema has a type of the same name. Lines are indented by their brackets.
+//! The template names a class as `‹List›` or `‹shop.events.Order›`, a nested one as `‹shop.Outer$Inner›`, and a
+//! nullable one as `‹?List›`. Each is imported, unless a schema has a type of the same name. Lines are indented by
+//! their brackets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -11,7 +12,7 @@ use super::names::Packages;
 use crate::file::File;
 use crate::render::HEADER;
 
-/// The packages of the classes that the text may name without one.
+/// The packages of the classes that a template may name without one.
 const KNOWN: [(&str, &str); 12] = [
     ("java.lang", "AutoCloseable Boolean Double Exception Float IllegalArgumentException Integer Long Object"),
     ("java.lang", "Override String Void FunctionalInterface"),

@@ -55,7 +55,7 @@ pub(super) fn string(text: &str) -> String {
     format!("{quote}{}{quote}", escaped(text, quote))
 }
 
-/// A string literal with one part for each line of the text, for an expression at this indentation.
+/// A string literal with one part for each line of its value, for an expression at this indentation.
 pub(super) fn long_string(text: &str, depth: usize) -> String {
     let lines: Vec<String> = text.split_inclusive('\n').map(string).collect();
     if lines.len() < 2 {
