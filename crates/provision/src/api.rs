@@ -79,6 +79,13 @@ pub mod registry {
     };
 }
 
+/// A blocking client for the REST API of Kafka Connect.
+pub mod connect {
+    pub use crate::resource::connector::client::ConnectClient;
+    pub use crate::resource::connector::risk::reset_risk;
+    pub use crate::resource::connector::status::{ConnectorOffset, ConnectorState, ConnectorStatus, InstanceStatus};
+}
+
 /// Reads the current state of the cluster and the registry in bulk.
 pub mod observe {
     pub use crate::engine::observe::run::observe_run;

@@ -24,6 +24,7 @@ pub(crate) mod subject;
 pub(crate) mod acl;
 pub(crate) mod user;
 pub(crate) mod quota;
+pub(crate) mod connector;
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -6,6 +6,7 @@
 //! [`MANIFEST`] is the root. The submodules define one section each.
 
 pub(crate) mod access;
+pub(crate) mod connector;
 pub(crate) mod delegation;
 pub(crate) mod environment;
 pub(crate) mod internal;
@@ -109,6 +110,8 @@ pub enum Symbol {
     Stage,
     /// A policy.
     Policy,
+    /// A connector.
+    Connector,
 }
 
 impl Shape {
@@ -158,6 +161,7 @@ impl Symbol {
             Self::Service => "service",
             Self::Stage => "stage",
             Self::Policy => "policy",
+            Self::Connector => "connector",
         }
     }
 }
@@ -213,6 +217,11 @@ const PROCESSORS: Key = key(
 );
 const AGGREGATES: Key =
     key("aggregates", Type::Map(SERVICE, &Type::Mapping(&service::AGGREGATE)), "Event-sourced aggregates.");
+const CONNECTORS: Key = key(
+    "connectors",
+    Type::Map(MapKey::Declaration(Symbol::Connector), &Type::Mapping(&connector::CONNECTOR)),
+    "Kafka Connect connectors, each with the topics that it writes or reads.",
+);
 const ACCESS: Key = key(
     "access",
     Type::Mapping(&access::ACCESS),
@@ -246,6 +255,7 @@ pub const MANIFEST: Shape = Shape {
         CONSUMERS,
         PROCESSORS,
         AGGREGATES,
+        CONNECTORS,
         ACCESS,
         POLICIES,
         key("cost", Type::Mapping(&COST), "The monthly budget, which `lint` compares with the cost estimate."),
@@ -266,6 +276,7 @@ pub const INCLUDED: Shape = Shape {
         CONSUMERS,
         PROCESSORS,
         AGGREGATES,
+        CONNECTORS,
         ACCESS,
         POLICIES,
     ],

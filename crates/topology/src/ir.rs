@@ -18,6 +18,9 @@ mod contract;
 mod failure;
 mod internal;
 mod service;
+mod config_text;
+mod connector;
+mod connect;
 mod language;
 mod setting;
 mod workload;
@@ -62,6 +65,10 @@ pub use authentication::{
 };
 pub(crate) use boundary::{Action, Boundaries, DelegatedScope, Delegation};
 pub use changelog::{ChangelogMode, Deletion, RowKey, Updates};
+pub use config_text::{ConfigPart, ConfigText};
+pub use connect::{Connect, ConnectProvider};
+pub(crate) use connector::converter_key;
+pub use connector::{ConfigEntry, Connector, ConnectorKind, ConnectorSettings, MavenArtifact, Plugin};
 pub use context::RecordContext;
 pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
@@ -144,6 +151,8 @@ pub struct Topology {
     pub allowances: Vec<Allowance>,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.
     pub services: Vec<Service>,
+    /// The declarations under `connectors`; see [`Topology::connectors`].
+    pub connectors: Vec<Connector>,
     /// The overridable values as written; see [`Topology::select`].
     pub(crate) layers: Arc<Layers>,
     /// The declarations that errors in the manifest have affected.
@@ -196,6 +205,10 @@ id! {
 id! {
     /// The identity of a [`Service`].
     ServiceId, Service, services
+}
+id! {
+    /// The identity of a [`Connector`].
+    ConnectorId, Connector, connectors
 }
 
 /// A lint suppression: one entry of `allow`.

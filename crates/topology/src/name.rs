@@ -79,6 +79,11 @@ impl NamePrefix {
         TopicName(format!("{self}{name}").into())
     }
 
+    /// A connector's name with this prefix.
+    pub(crate) fn connector(&self, name: &ConnectorName) -> ConnectorName {
+        ConnectorName(format!("{self}{name}").into())
+    }
+
     /// A group id with this prefix.
     pub(crate) fn group(&self, id: &GroupId) -> GroupId {
         GroupId(format!("{self}{id}").into())
@@ -108,6 +113,10 @@ name! {
 name! {
     /// The name of a schema in the manifest: 1 to 249 characters from `[a-zA-Z0-9._-]`.
     SchemaName, kafka_name
+}
+name! {
+    /// The name of a connector: 1 to 249 characters from `[a-zA-Z0-9._-]`, because it is part of a group id and of URLs.
+    ConnectorName, kafka_name
 }
 name! {
     /// The name of a setting: a lower-case letter, then `[a-z0-9_]`; it names a field in Rust and a variable.

@@ -13,7 +13,7 @@
 //! * [`allowance`]: `allow` entries.
 //! * [`setting`]: settings of services; [`workload`]: their ports and resources; [`kubernetes`]: their pods.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
-//!   aggregates): the sections.
+//!   aggregates), [`connector`]: the sections.
 //! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
 //! * [`presence`]: topics and services that exist only in some environments.
 //! * [`internal`]: the retention of internal topics.
@@ -38,6 +38,7 @@ mod workload;
 mod kubernetes;
 mod service;
 mod flow;
+mod connector;
 mod implementation;
 mod language;
 mod overrides;
@@ -61,6 +62,7 @@ pub(crate) use include::included;
 pub(crate) use include::tests::project as test_project;
 pub(crate) use price::prices;
 
+use connector::Connectors;
 use fields::{Field, Fields};
 use include::Included;
 use section::Roots;
@@ -126,10 +128,11 @@ fn resolve_with(
         choices: &choices,
     };
     let services = Services::resolve(&roots, &scope, project, findings);
-    let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services };
+    let connectors = Connectors::resolve(&roots, (&declared, &services.declared), project.sources, findings);
+    let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
     let (mut environments, environment_names) =
         environment::resolve(&roots, &targets, name.location, project.sources, findings);
-    presence::resolve((&only_in, &services.only_in), &mut environments, &environment_names, findings);
+    presence::resolve((&only_in, &services.only_in, &connectors.only_in), &mut environments, &environment_names, findings);
     let names = policy::Names {
         environments: &environment_names,
         schemas: &contracts.declared,
@@ -161,7 +164,8 @@ fn resolve_with(
         boundaries: Arc::new(boundaries),
         allowances,
         services: services.list,
-        layers: Arc::new(Layers { defaults, internal_retention, topics: settings, services: services.settings }),
+        connectors: connectors.list,
+        layers: Arc::new(Layers { defaults, internal_retention, topics: settings, services: services.settings, connectors: connectors.settings }),
         selected: None,
         as_declared: None,
         damage: Arc::default(),

@@ -5,6 +5,7 @@
 //! see `cluster` and `registry`.
 
 mod authentication;
+pub(crate) mod connect;
 #[cfg(test)]
 mod tests;
 

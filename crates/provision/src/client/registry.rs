@@ -6,16 +6,15 @@
 //! [`auth::Route`] chooses the proxy. This module makes no decisions.
 
 pub(crate) mod wire;
-mod transport;
+pub(crate) mod transport;
 mod settings;
 #[cfg(test)]
 mod tests;
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tokio::task::{JoinError, JoinSet};
 
-use self::transport::{Retry, Transport};
+use self::transport::{Retry, Transport, joined};
 use self::wire::{Against, Listing, NewSchema, Refusal, Registration, SchemaVersion, Verdict};
 use super::connection::{Connection, RegistryEndpoint, Timeouts};
 use crate::model::error::{Error, Reason};
@@ -196,20 +195,11 @@ impl Client {
         limit: usize,
         requests: impl IntoIterator<Item = impl FnOnce(&Self) -> R + Send + 'static>,
     ) -> Vec<R> {
-        let mut running = JoinSet::new();
-        let mut responses = Vec::new();
-        for (index, request) in requests.into_iter().enumerate() {
-            if running.len() >= limit {
-                responses.extend(running.join_next().await.map(joined));
-            }
+        let bound = requests.into_iter().map(|request| {
             let client = self.clone();
-            running.spawn_blocking(move || (index, request(&client)));
-        }
-        while let Some(done) = running.join_next().await {
-            responses.push(joined(done));
-        }
-        responses.sort_by_key(|(index, _)| *index);
-        responses.into_iter().map(|(_, response)| response).collect()
+            move || request(&client)
+        });
+        Transport::concurrently(limit, Vec::from_iter(bound)).await
     }
 
     pub(crate) async fn blocking<R: Send + 'static>(&self, request: impl FnOnce(&Self) -> R + Send + 'static) -> R {
@@ -221,11 +211,6 @@ impl Client {
     pub fn error(&self, action: &str, refusal: Refusal) -> Error {
         Error::Registry { url: self.url().to_owned(), action: action.to_owned(), reason: refusal.reason }
     }
-}
-
-/// The result of a blocking task. Propagates the task's panic.
-fn joined<R>(done: Result<R, JoinError>) -> R {
-    done.unwrap_or_else(|stopped| std::panic::resume_unwind(stopped.into_panic()))
 }
 
 impl Listing<'_> {
@@ -260,7 +245,7 @@ fn absent<T>(response: Result<T, Refusal>) -> Result<Option<T>, Refusal> {
 }
 
 /// Percent-encodes a string as a path segment or a query value.
-fn encode(text: &str) -> String {
+pub(crate) fn encode(text: &str) -> String {
     text.bytes().fold(String::new(), |mut path, byte| {
         match byte {
             b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'.' | b'_' | b'-' | b'~' => path.push(char::from(byte)),

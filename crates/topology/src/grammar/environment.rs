@@ -1,5 +1,6 @@
 //! The keys of `environments`.
 
+use super::connector::CONNECTOR_OVERRIDE;
 use super::internal::INTERNAL_TOPICS_KEY;
 use super::kubernetes::KUBERNETES_KEY;
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
@@ -26,6 +27,11 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
             "The schema registry. Default: `local`, which `up` starts; `none` for an external cluster.",
         ),
         key(
+            "connect",
+            Type::Mapping(&CONNECT),
+            "The Kafka Connect cluster. Default: a worker that `up` starts; none for an external cluster.",
+        ),
+        key(
             "defaults",
             Type::Mapping(&topic::DEFAULTS),
             "Replaces the manifest's `defaults` here. A value on a topic still takes precedence.",
@@ -39,6 +45,11 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
             "services",
             Type::Map(MapKey::Reference(Symbol::Service), &Type::Mapping(&SERVICE_OVERRIDE)),
             "Instances, principals, images and settings that differ in this environment.",
+        ),
+        key(
+            "connectors",
+            Type::Map(MapKey::Reference(Symbol::Connector), &Type::Mapping(&CONNECTOR_OVERRIDE)),
+            "Tasks, principals and configuration of connectors that differ in this environment.",
         ),
         key(
             "settings",
@@ -63,7 +74,7 @@ const PREFIXED: Key = key(
     "Whether the topic has the environment's `prefix`. Default: `true`, or `false` for an external topic.",
 );
 
-/// The `environments` key of a topic or a service.
+/// The `environments` key of a topic, a service or a connector.
 pub(super) const ONLY_IN: Key = key(
     "environments",
     Type::List(&Type::Reference(Symbol::Environment)),
@@ -175,6 +186,27 @@ pub(crate) const REGISTRY: Shape = Shape {
         CERT_FILE,
         KEY_FILE,
         KEY_PASSWORD,
+    ],
+    later: &[],
+};
+
+pub(crate) const CONNECT: Shape = Shape {
+    noun: "the Connect cluster of environment",
+    keys: &[
+        key("url", Type::Text, "The base URL of workers that `up` does not start. It may contain `${VARIABLE}`."),
+        USERNAME,
+        PASSWORD,
+        TOKEN_KEY,
+        key("headers", TEXT_MAP, "HTTP headers to send with every request."),
+        CA_FILE,
+        CERT_FILE,
+        KEY_FILE,
+        KEY_PASSWORD,
+        key("principal", Type::Text, "The principal of the workers. Default: `User:<topology>-connect`."),
+        key("config", TEXT_MAP, "Worker properties, such as `value.converter`."),
+        key("version", Type::Text, "The Apache Kafka version of the workers, such as `\"4.3.1\"`."),
+        key("image", Type::Text, "The container image of the workers, if the exports are to deploy them."),
+        key("workers", Type::Integer, "The number of workers that the exports deploy. Default: 1."),
     ],
     later: &[],
 };

@@ -15,6 +15,8 @@ pub struct Authentication {
     pub cluster: ClientCredentials,
     /// For the schema registry.
     pub registry: ClientCredentials,
+    /// For the REST API of Kafka Connect. Only the CLI uses it, so it is not part of [`Authentication::variables`].
+    pub connect: ClientCredentials,
 }
 
 /// The certificates and the token for one kind of server. Paths are absolute, or relative to the manifest.
@@ -145,6 +147,11 @@ impl Authentication {
             headers.kind = AuthVariableKind::Secret;
         }
         variables.list
+    }
+
+    /// The variables for Kafka Connect. They have the names of the registry's, because both are read in the same way.
+    pub fn connect_variables(&self) -> Vec<AuthVariable> {
+        Self { registry: self.connect.clone(), ..Self::default() }.registry_variables()
     }
 
     /// The variable with the registry's headers, in which `<secret>` replaces each credential. `None` if no header has

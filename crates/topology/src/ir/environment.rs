@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use super::{Authentication, KubernetesSettings, Overrides, Setting, SettingKind};
+use super::{Authentication, Connect, KubernetesSettings, Overrides, Setting, SettingKind};
 use crate::kafka::SaslMechanism;
 use crate::name::EnvironmentName;
 use crate::platform::Platform;
@@ -24,6 +24,8 @@ pub struct Environment {
     pub cluster: Cluster,
     /// The schema registry.
     pub registry: Registry,
+    /// The Kafka Connect cluster.
+    pub connect: Connect,
     /// The client certificates and tokens for the cluster and the registry.
     pub authentication: Authentication,
     /// The defaults for the workloads of the Kubernetes export.

@@ -13,7 +13,7 @@ use indexmap::IndexMap;
 use serde::Serialize;
 
 use super::{
-    Environment, InternalRetention, Namespace, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload,
+    ConnectorId, ConnectorSettings, Environment, InternalRetention, Namespace, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload,
 };
 use crate::name::PrincipalName;
 use crate::source::Spanned;
@@ -75,6 +75,10 @@ pub struct Overrides {
     pub topics: BTreeMap<TopicId, Spanned<TopicSettings>>,
     /// The overrides of services.
     pub services: BTreeMap<ServiceId, Spanned<ServiceSettings>>,
+    /// The overrides of connectors.
+    pub connectors: BTreeMap<ConnectorId, Spanned<ConnectorSettings>>,
+    /// Whether the manifest has connectors and the environment has `connect`, on which their ACLs depend.
+    pub(crate) has_connect: bool,
     /// Its prefix, and the topics and services that it lacks.
     pub namespace: Namespace,
 }
@@ -88,12 +92,15 @@ pub(crate) struct Layers {
     pub(crate) topics: Vec<TopicSettings>,
     /// The declared values of each service, indexed by [`ServiceId`].
     pub(crate) services: Vec<ServiceSettings>,
+    /// The declared values of each connector, indexed by [`ConnectorId`].
+    pub(crate) connectors: Vec<ConnectorSettings>,
 }
 
 impl Overrides {
     /// Whether nothing is overridden.
     pub fn is_empty(&self) -> bool {
-        !self.has_defaults() && self.topics.is_empty() && self.services.is_empty() && self.namespace.is_empty()
+        let has_entries = !self.topics.is_empty() || !self.services.is_empty() || !self.connectors.is_empty();
+        !self.has_defaults() && !has_entries && !self.has_connect && self.namespace.is_empty()
     }
 
     /// Whether the environment has `defaults`.
@@ -151,6 +158,11 @@ impl Topology {
                 Some(overridden) => service.configure(&[own, &overridden.value]),
                 None => service.configure(&[own]),
             }
+        }
+        for (index, (connector, own)) in self.connectors.iter_mut().zip(&self.layers.connectors).enumerate() {
+            let overridden = overrides.connectors.get(&ConnectorId(index)).map(|entry| &entry.value);
+            connector.configure(&Vec::from_iter([own].into_iter().chain(overridden)));
+            connector.exists = !overrides.namespace.absent_connectors.contains_key(&ConnectorId(index));
         }
     }
 

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{Granted, Service, ServiceId, ServiceKind, Topic, TopicId, Topology};
+use super::{ConnectorId, Granted, Service, ServiceId, ServiceKind, Topic, TopicId, Topology};
 use crate::kafka::acl::{Acl, Pattern, Resource, Right};
 use crate::name::{NamePrefix, TopicName};
 use crate::source::{Location, Spanned};
@@ -25,6 +25,8 @@ pub struct Namespace {
     pub(crate) absent_topics: BTreeMap<TopicId, Location>,
     /// The services that do not exist in the environment, each with the location of its `environments` key.
     pub(crate) absent_services: BTreeMap<ServiceId, Location>,
+    /// The connectors that do not exist in the environment, each with the location of its `environments` key.
+    pub(crate) absent_connectors: BTreeMap<ConnectorId, Location>,
 }
 
 impl Namespace {
@@ -41,9 +43,9 @@ impl Namespace {
         self.prefix.is_none() && !self.is_partial()
     }
 
-    /// Whether the environment lacks a topic or a service of the manifest.
+    /// Whether the environment lacks a topic, a service or a connector of the manifest.
     pub fn is_partial(&self) -> bool {
-        !self.absent_topics.is_empty() || !self.absent_services.is_empty()
+        !self.absent_topics.is_empty() || !self.absent_services.is_empty() || !self.absent_connectors.is_empty()
     }
 
     /// The prefix; empty if there is none.
@@ -120,14 +122,17 @@ impl Topology {
         declared.services.iter().any(is_internal).then(|| format!("{}{name}", self.prefix()))
     }
 
-    /// The name on the cluster of a service's consumer group, or of the group of a producer's outbox.
+    /// The name on the cluster of the consumer group of a service or a sink, or of the group of a producer's outbox.
     fn known_group(&self, id: &str) -> Option<String> {
         let declared = self.as_declared();
         let has_it = |service: &Service| match service.group() {
             Some(group) => group.as_str() == id,
             None => declared.outbox_name(service) == id,
         };
-        declared.services.iter().any(has_it).then(|| format!("{}{id}", self.prefix()))
+        let mut sinks = declared.connectors.iter().zip(&self.connectors);
+        let sink = sinks.find(|(known, _)| known.consumer_group().is_some_and(|group| group.as_str() == id));
+        let of_sink = || Some(sink?.1.consumer_group()?.to_string());
+        declared.services.iter().any(has_it).then(|| format!("{}{id}", self.prefix())).or_else(of_sink)
     }
 
     /// The names of a service's retry, dead-letter and internal topics. Some may exceed the length limit of topic
@@ -184,6 +189,10 @@ impl Topology {
                 ServiceKind::Consumer(consumer) => &mut consumer.reading,
             };
             reading.group = prefix.group(&reading.group);
+        }
+        for connector in &mut self.connectors {
+            connector.name = prefix.connector(&connector.name);
+            connector.group.iter_mut().for_each(|group| group.value = prefix.group(&group.value));
         }
         self.prefix_access(prefix);
         let denials = self.lost_denials();

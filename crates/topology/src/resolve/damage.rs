@@ -69,6 +69,7 @@ pub(super) fn assess<'t>(
     assessor.schemas();
     assessor.topics();
     assessor.services();
+    assessor.connectors();
     assessor.others();
     assessor.damage
 }
@@ -77,7 +78,7 @@ impl<'t> Assessor<'_, 't> {
     /// Whether a whole section or included file could not be read, or the topology's name is broken. The name matters
     /// because consumer groups and internal topics are named after it.
     fn lacks_sections(&self) -> bool {
-        let keys = ["environments", "schemas", "topics"].into_iter().chain(SERVICES);
+        let keys = ["environments", "schemas", "topics", "connectors"].into_iter().chain(SERVICES);
         let mut sections = keys.flat_map(|key| self.at(&[key]));
         let mut own = self.at(&["topology"]).into_iter().chain(self.at(&["include"]));
         sections.any(|(_, value)| !matches!(value.kind(), Kind::Mapping(_) | Kind::Null))
@@ -107,7 +108,7 @@ impl<'t> Assessor<'_, 't> {
 
     fn environments(&mut self) {
         for entry in self.at(&["environments", "*"]) {
-            let is_own = |key: &&str| !["defaults", "topics", "services", "settings"].contains(key);
+            let is_own = |key: &&str| !["defaults", "topics", "services", "connectors", "settings"].contains(key);
             if starts_in(&self.errors, entry.0) || self.broken_keys(entry).iter().any(is_own) {
                 self.damage.has_broken_environment = true;
                 self.damage.add(extent(entry));
@@ -200,6 +201,22 @@ impl<'t> Assessor<'_, 't> {
             if may_lack_values || fields.iter().any(|(key, value)| keys.contains(key) || self.names_broken(*value)) {
                 self.damage.add(extent(entry));
             }
+        }
+    }
+
+    fn connectors(&mut self) {
+        let overrides = self.at(&["environments", "*", "connectors", "*"]);
+        let overridden: BTreeSet<&str> =
+            overrides.into_iter().filter(|entry| self.has_error(*entry)).map(|(name, _)| name.text()).collect();
+        for entry @ (name, value) in self.at(&["connectors", "*"]) {
+            let keys = self.broken_keys(entry);
+            let is_resolved = self.topology.connectors.iter().any(|connector| connector.declared == name.location());
+            self.damage.lacks_references |=
+                !is_resolved || keys.iter().any(|key| ["reads", "writes", "dead_letters"].contains(key));
+            if !keys.is_empty() || overridden.contains(name.text()) || self.names_broken(value) {
+                self.damage.add(extent(entry));
+            }
+            self.damage.broken_keys.insert(name.location(), owned(&keys));
         }
     }
 

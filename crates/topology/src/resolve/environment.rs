@@ -6,6 +6,7 @@
 mod cluster;
 mod security;
 mod registry;
+mod connect;
 mod credentials;
 
 use std::sync::Arc;
@@ -20,12 +21,12 @@ use super::section::{Roots, declared_twice};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::ENVIRONMENT;
-use crate::ir::{Authentication, Cluster, EmbeddedCluster, Environment, KubernetesSettings, Registry};
+use crate::ir::{Authentication, Cluster, Connect, EmbeddedCluster, Environment, KubernetesSettings, Registry};
 use crate::source::{Location, Sources, Spanned};
 use crate::template::Template;
 
 /// The keys that belong in the entry that has `cluster`.
-const DEFINING: [&str; 5] = ["profile", "registry", "defaults", "prefix", "kubernetes"];
+const DEFINING: [&str; 6] = ["profile", "registry", "connect", "defaults", "prefix", "kubernetes"];
 
 /// Reads the environments of all files. Returns them with their indexes by name. If none is declared, adds the default
 /// environment `local`, with `place` as its location.
@@ -65,6 +66,7 @@ pub(super) fn resolve<'t>(
         let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };
         let (mut overrides, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
         overrides.namespace.prefix = fields.get("prefix").and_then(|field| field.name("prefix", findings));
+        overrides.has_connect = !targets.connectors.list.is_empty() && fields.get("connect").is_some();
         if let Some(environment) = environment(entry, fields, sources, findings) {
             declared.declare(entry.key, Some(environments.len()));
             environments.push(Environment { settings, overrides: Arc::new(overrides), ..environment });
@@ -107,7 +109,7 @@ fn defining<'p, 't>(
                 Diagnostic::error("environment::misplaced-key", message)
                     .label(field.key.location(), "this applies to the whole environment")
                     .label(first.key.location(), "the environment is defined here")
-                    .note("Other files can add only `topics`, `services` and `settings` to an environment.")
+                    .note("Other files can add only `topics`, `services`, `connectors` and `settings` to an environment.")
                     .help("move the key to the file that defines the environment"),
             );
         }
@@ -123,6 +125,7 @@ fn default(place: Location) -> Environment {
         profile: None,
         cluster: Cluster::Embedded(EmbeddedCluster { brokers, ephemeral: false }),
         registry: Registry::Local,
+        connect: Connect::default(),
         authentication: Authentication::default(),
         kubernetes: KubernetesSettings::default(),
         settings: Vec::new(),
@@ -139,9 +142,10 @@ fn environment(
 ) -> Option<Environment> {
     let declared = entry.key.location();
     let name = name("environment", entry.key.text(), declared, findings);
-    let [mut of_cluster, mut of_registry] = [sources.get(declared.file).directory(); 2].map(CredentialsReader::new);
+    let [mut of_cluster, mut of_registry, mut of_connect] = [sources.get(declared.file).directory(); 3].map(CredentialsReader::new);
     let cluster = fields.get("cluster").and_then(|field| cluster::resolve(&field, &mut of_cluster, findings));
     let registry = fields.get("registry").map(|field| registry::resolve(&field, &mut of_registry, findings));
+    let connect = connect::resolve(fields.get("connect"), cluster.as_ref(), &mut of_connect, findings);
     let kubernetes = super::kubernetes::resolve(fields, findings);
     let (name, cluster) = (name?, cluster?);
     if let (Cluster::External(cluster), Some(Registry::Local), Some(field)) =
@@ -154,8 +158,8 @@ fn environment(
         Cluster::External(_) => Registry::Absent,
     });
     let profile = fields.get("profile").and_then(|field| field.word(findings));
-    let authentication = Authentication { cluster: of_cluster.credentials, registry: of_registry.credentials };
-    Some(Environment { name, profile, cluster, registry, authentication, kubernetes, ..default(declared) })
+    let authentication = Authentication { cluster: of_cluster.credentials, registry: of_registry.credentials, connect: of_connect.credentials };
+    Some(Environment { name, profile, cluster, registry, connect, authentication, kubernetes, ..default(declared) })
 }
 
 /// Reads a string that may contain `${VARIABLE}`s.

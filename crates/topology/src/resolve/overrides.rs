@@ -1,7 +1,8 @@
-//! Resolves the values that an environment overrides: `defaults`, `topics`, `services` and `settings`.
+//! Resolves the values that an environment overrides: `defaults`, `topics`, `services`, `connectors` and `settings`.
 
 use std::collections::BTreeMap;
 
+use super::connector::{self, Connectors};
 use super::declared::Declared;
 use super::environment::template;
 use super::fields::{Field, Fields};
@@ -10,6 +11,7 @@ use super::section::{Section, declared_twice};
 use super::service::{self, Services};
 use super::{internal, topic, workload};
 use crate::findings::Findings;
+use crate::grammar::connector::CONNECTOR_OVERRIDE;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
 use crate::ir::{EnvironmentSetting, Overrides, Topic, TopicId};
 use crate::source::{Location, Spanned};
@@ -19,6 +21,7 @@ pub(super) struct Targets<'s, 't> {
     pub(super) topics: &'s [Topic],
     pub(super) topic_names: &'s Declared<'t, TopicId>,
     pub(super) services: &'s Services<'t>,
+    pub(super) connectors: &'s Connectors<'t>,
 }
 
 /// Reads the overrides and the service settings in all entries of one environment.
@@ -62,6 +65,12 @@ pub(super) fn resolve<'t>(
         let own = service::own_settings(&fields, findings);
         workload::check(&service.workload.clone().overridden_by(&own.workload), findings);
         overrides.services.insert(id.value, Spanned::new(own, whole(&entry)));
+    }
+    for entry in Section::merge(&all("connectors"), ("connectors", CONNECTOR_OVERRIDE.noun), findings).entries {
+        let id = targets.connectors.declared.find_key(&entry, findings);
+        let fields = Fields::of_named(&CONNECTOR_OVERRIDE, entry.key, entry.value, findings);
+        let own = fields.map(|fields| Spanned::new(connector::own_settings(&fields, findings), whole(&entry)));
+        overrides.connectors.extend(id.map(|id| id.value).zip(own));
     }
     super::setting::conceal_secret_values(&values, &targets.services.list, findings);
     (overrides, settings(&values, findings))

@@ -1,4 +1,4 @@
-//! Resolves the key `environments` of topics and services, once the environments are known.
+//! Resolves the key `environments` of topics, services and connectors, once the environments are known.
 
 use std::sync::Arc;
 
@@ -7,14 +7,14 @@ use super::fields::Field;
 use super::policy::non_empty;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Environment, ServiceId, TopicId};
+use crate::ir::{ConnectorId, Environment, ServiceId, TopicId};
 
 /// The declarations that have `environments`, each with that field.
 pub(super) type OnlyIn<'t, Id> = Vec<(Id, Field<'t>)>;
 
-/// Records in each environment which topics and services it lacks.
+/// Records in each environment which declarations it lacks.
 pub(super) fn resolve<'t>(
-    (topics, services): (&OnlyIn<'t, TopicId>, &OnlyIn<'t, ServiceId>),
+    (topics, services, connectors): (&OnlyIn<'t, TopicId>, &OnlyIn<'t, ServiceId>, &OnlyIn<'t, ConnectorId>),
     environments: &mut [Environment],
     names: &Declared<'t, usize>,
     findings: &mut Findings,
@@ -37,19 +37,27 @@ pub(super) fn resolve<'t>(
             Arc::make_mut(&mut environments[index].overrides).namespace.absent_services.insert(*id, field.location());
         }
     }
+    for (id, field) in connectors {
+        for index in lacking(field) {
+            Arc::make_mut(&mut environments[index].overrides).namespace.absent_connectors.insert(*id, field.location());
+        }
+    }
     for environment in environments.iter() {
         unused_overrides(environment, findings);
     }
 }
 
-/// Reports the overrides of topics and services that an environment lacks.
+/// Reports the overrides of declarations that an environment lacks.
 fn unused_overrides(environment: &Environment, findings: &mut Findings) {
     let (name, overrides) = (&environment.name, &environment.overrides);
     let topics = overrides.namespace.absent_topics.iter();
     let topics = topics.filter_map(|(id, list)| Some(("topic", overrides.topics.get(id)?.location, *list)));
     let services = overrides.namespace.absent_services.iter();
     let services = services.filter_map(|(id, list)| Some(("service", overrides.services.get(id)?.location, *list)));
-    for (noun, entry, list) in topics.chain(services) {
+    let connectors = overrides.namespace.absent_connectors.iter();
+    let connectors =
+        connectors.filter_map(|(id, list)| Some(("connector", overrides.connectors.get(id)?.location, *list)));
+    for (noun, entry, list) in topics.chain(services).chain(connectors) {
         let message = format!("environment `{name}` overrides a {noun} that it does not have");
         findings.push(
             Diagnostic::warning("environment::unused-override", message)

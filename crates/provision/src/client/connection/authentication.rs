@@ -6,6 +6,7 @@ use std::path::Path;
 use auth::{Credentials, Server, Url, VariableError};
 use topology::ir::{AuthVariable, AuthVariableKind, Authentication, SaslMechanism};
 
+use super::connect::ConnectSettings;
 use super::{Connection, RegistryEndpoint, SaslLogin, Security, Tls};
 use crate::model::error::Error;
 
@@ -19,6 +20,8 @@ pub(crate) struct ConnectionCredentials {
     brokers: Credentials,
     /// The registry's credentials with its URL, so that they are never sent to another registry.
     registry: Option<(String, Credentials)>,
+    /// The Connect cluster, if there is one.
+    pub(crate) connect: Option<std::sync::Arc<ConnectSettings>>,
     /// The TLS tunnel, which is started on first need and shared by the clones of a connection.
     #[cfg(feature = "tls")]
     pub(crate) tunnel: std::sync::Arc<std::sync::OnceLock<crate::client::cluster::tunnel::Tunnel>>,
@@ -140,7 +143,7 @@ fn mechanism_name(mechanism: SaslMechanism) -> &'static str {
 }
 
 /// Substitutes `${VARIABLE}`s and makes paths absolute.
-fn fill(
+pub(super) fn fill(
     declared: &[AuthVariable],
     setting: &'static str,
     root: &Path,

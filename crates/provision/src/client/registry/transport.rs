@@ -1,4 +1,4 @@
-//! Sends one request, with authentication, timeouts, and a retry where that is safe.
+//! Sends one request to a registry or a Connect worker, with authentication, timeouts, and a retry where that is safe.
 
 use std::sync::Arc;
 use std::thread;
@@ -10,6 +10,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tokio::task::{JoinError, JoinSet};
 use ureq::Agent;
 use ureq::http::Response;
 
@@ -38,6 +39,8 @@ pub(crate) struct Transport {
     pub(crate) url: Arc<str>,
     authorization: Option<Arc<str>>,
     pub(crate) timeout: Duration,
+    /// The media type of request bodies.
+    pub(crate) content_type: &'static str,
 }
 
 impl std::fmt::Debug for Transport {
@@ -48,7 +51,7 @@ impl std::fmt::Debug for Transport {
 
 /// Whether a request may be retried when its outcome is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Retry {
+pub(crate) enum Retry {
     /// Sending the request twice has the same effect as sending it once.
     Idempotent,
     /// A repeated request would get a different response.
@@ -90,7 +93,28 @@ impl Transport {
             (None, Some((username, password))) => Some(basic(username, password).into()),
             (None, None) => None,
         };
-        Ok(Self { http, url: endpoint.url.as_str().into(), authorization, timeout: call })
+        let content_type = "application/vnd.schemaregistry.v1+json";
+        Ok(Self { http, url: endpoint.url.as_str().into(), authorization, timeout: call, content_type })
+    }
+
+    /// Runs blocking requests on `limit` threads at most, and returns their results in order.
+    pub(crate) async fn concurrently<R: Send + 'static>(
+        limit: usize,
+        requests: impl IntoIterator<Item = impl FnOnce() -> R + Send + 'static>,
+    ) -> Vec<R> {
+        let mut running = JoinSet::new();
+        let mut responses = Vec::new();
+        for (index, request) in requests.into_iter().enumerate() {
+            if running.len() >= limit {
+                responses.extend(running.join_next().await.map(joined));
+            }
+            running.spawn_blocking(move || (index, request()));
+        }
+        while let Some(done) = running.join_next().await {
+            responses.push(joined(done));
+        }
+        responses.sort_by_key(|(index, _)| *index);
+        responses.into_iter().map(|(_, response)| response).collect()
     }
 
     pub(super) fn send<T: DeserializeOwned>(
@@ -115,7 +139,7 @@ impl Transport {
 
     /// Returns the response body. Transient failures are retried with exponential backoff. Retries that the registry
     /// requests with a delay continue until the timeout.
-    pub(super) fn text(&self, method: &str, path: &str, body: Option<&Value>, retry: Retry) -> Result<String, Refusal> {
+    pub(crate) fn text(&self, method: &str, path: &str, body: Option<&Value>, retry: Retry) -> Result<String, Refusal> {
         let deadline = Instant::now() + self.timeout;
         let body = body.map(Value::to_string);
         let mut attempt = 1;
@@ -148,7 +172,7 @@ impl Transport {
             .uri(format!("{}{path}", self.url))
             .header("Accept", "application/vnd.schemaregistry.v1+json, application/json");
         if body.is_some() {
-            request = request.header("Content-Type", "application/vnd.schemaregistry.v1+json");
+            request = request.header("Content-Type", self.content_type);
         }
         let request = match request.body(body.unwrap_or_default().to_owned()) {
             Ok(request) => request,
@@ -170,6 +194,11 @@ impl Transport {
             }
         }
     }
+}
+
+/// The result of a blocking task. Propagates the task's panic.
+pub(crate) fn joined<R>(done: Result<R, JoinError>) -> R {
+    done.unwrap_or_else(|stopped| std::panic::resume_unwind(stopped.into_panic()))
 }
 
 /// The retry delay that a rate-limiting or unavailable registry requests.

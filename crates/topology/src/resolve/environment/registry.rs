@@ -44,7 +44,8 @@ pub(super) fn check_local(field: &Field<'_>, cluster: &ExternalCluster, findings
     );
 }
 
-fn external_registry(
+/// Reads a `url` with its login.
+pub(super) fn external_registry(
     fields: &Fields<'_>,
     reader: &mut CredentialsReader<'_>,
     findings: &mut Findings,

@@ -49,8 +49,8 @@ impl<'t> Field<'t> {
         findings.push(
             self.point(finding, "this would be used literally")
                 .note(
-                    "Variables are substituted only in the addresses, credentials and `settings` of an environment, and \
-                     in the `password` of a user.",
+                    "Variables are substituted only in the addresses, credentials and `settings` of an environment, in \
+                     the `config` of a connector, and in the `password` of a user.",
                 )
                 .help("write a literal value; if it differs by environment, override it under `environments`"),
         );
@@ -302,6 +302,7 @@ fn name_rule(noun: &str) -> &'static str {
              every client."
         }
         "prefix" => "A prefix has at most 64 letters, digits, `.`, `_` and `-`, and ends with `.`, `_` or `-`.",
+        "connector" => "A connector name has 1 to 249 letters, digits, `.`, `_` and `-`.",
         "schema" => "A schema name has 1 to 249 letters, digits, `.`, `_` and `-`.",
         "stage" => {
             "A stage name becomes a Rust function name: a lower-case letter, then lower-case letters, digits, `_` and \

@@ -1,0 +1,5 @@
+//! The connectors of Kafka Connect.
+
+pub(crate) mod status;
+pub(crate) mod client;
+pub(crate) mod risk;

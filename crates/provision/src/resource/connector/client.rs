@@ -1,0 +1,260 @@
+//! A client for the REST API of Kafka Connect, on the transport of the registry's client.
+//!
+//! Requests block the thread. One that a rebalance interrupts is repeated until the timeout, if repeating it is safe.
+//! Everything that a worker says is redacted, because its messages and traces quote the configuration. This module makes
+//! no decisions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use topology::ir::ConfigText;
+
+use super::status::{ConnectorOffset, ConnectorStatus};
+use crate::client::connection::Connection;
+use crate::client::connection::connect::Lookup;
+use crate::client::poll::Polling;
+use crate::client::registry::encode;
+use crate::client::registry::transport::{Retry, Transport};
+use crate::client::registry::wire::Refusal;
+use crate::model::error::{Error, Reason};
+
+/// A secret shorter than this is redacted only as a whole word, because it could match part of an ordinary word.
+const MIN_REDACTED_BYTES: usize = 8;
+
+/// The configuration of a connector as a worker has it, which may contain secrets.
+pub(super) type RawConfig = BTreeMap<String, String>;
+
+/// A client for a Connect cluster. Cheap to clone; clones share their connections.
+#[derive(Clone)]
+pub struct ConnectClient {
+    pub(super) transport: Transport,
+    /// Whether the manifest declares the URL.
+    pub(super) is_declared: bool,
+    pub(super) lookup: Lookup,
+    /// The value and the placeholder of each variable of the declared connectors, longest value first.
+    variables: Arc<[(String, String)]>,
+}
+
+/// An entry of an expanded list of connectors.
+#[derive(Deserialize)]
+struct Expanded {
+    info: Option<Info>,
+    status: Option<ConnectorStatus>,
+}
+
+/// The definition of a connector.
+#[derive(Deserialize)]
+pub(super) struct Info {
+    #[serde(deserialize_with = "without_nulls")]
+    pub(super) config: RawConfig,
+    #[serde(default, rename = "type")]
+    pub(super) kind: String,
+}
+
+impl ConnectClient {
+    /// A client for the Connect cluster of a connection; `None` if it has none. Sends no request.
+    ///
+    /// # Errors
+    ///
+    /// If a variable of the URL or the login is not set, or the certificates cannot be read.
+    pub fn of(connection: &Connection) -> Result<Option<Self>, Error> {
+        let Some(settings) = connection.connect_settings() else { return Ok(None) };
+        let (endpoint, credentials) = settings.resolve()?;
+        let mut transport = Transport::new(&endpoint, connection.timeouts, credentials.or_ca_file(connection.ca_file()))?;
+        transport.content_type = "application/json";
+        let value = |name: &String| Some(((settings.lookup)(name)?, format!("${{{name}}}")));
+        let mut variables: Vec<(String, String)> = settings.variables.iter().filter_map(value).collect();
+        variables.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
+        let (is_declared, lookup) = (settings.is_declared(), connection.connector_variables(settings));
+        Ok(Some(Self { transport, is_declared, lookup, variables: variables.into() }))
+    }
+
+    /// The base URL, without a login.
+    pub fn url(&self) -> &str {
+        &self.transport.url
+    }
+
+    /// The status of every connector, in one request. A connector that was just created has none yet.
+    pub fn statuses(&self) -> Result<BTreeMap<String, ConnectorStatus>, Error> {
+        let listed = self.request("GET", "/connectors?expand=status&expand=info", None);
+        let listed: BTreeMap<String, Expanded> = listed.map_err(|refusal| self.error("list its connectors", refusal))?;
+        let redacted = |(name, Expanded { info, status }): (String, Expanded)| {
+            Some((name, self.redacted_status(status?, &info.map(|info| info.config).unwrap_or_default())))
+        };
+        Ok(listed.into_iter().filter_map(redacted).collect())
+    }
+
+    /// The status of a connector; `None` if it does not exist, or has no status yet.
+    pub fn status(&self, name: &str) -> Result<Option<ConnectorStatus>, Error> {
+        let Some(status) = self.get::<ConnectorStatus>(name, "/status", "return the status of")? else { return Ok(None) };
+        if status.instances().all(|instance| instance.trace.is_none()) {
+            return Ok(Some(status));
+        }
+        Ok(self.info(name)?.map(|info| self.redacted_status(status, &info.config)))
+    }
+
+    /// Pauses a connector and its tasks. They pause after the call has returned.
+    pub fn pause(&self, name: &str) -> Result<(), Error> {
+        self.command(("PUT", name, "/pause"), None, "pause")
+    }
+
+    /// Resumes a paused or stopped connector. It runs after the call has returned.
+    pub fn resume(&self, name: &str) -> Result<(), Error> {
+        self.command(("PUT", name, "/resume"), None, "resume")
+    }
+
+    /// Stops a connector and removes its tasks. Needs Kafka 3.5.
+    pub fn stop(&self, name: &str) -> Result<(), Error> {
+        self.command(("PUT", name, "/stop"), None, "stop")
+    }
+
+    /// Restarts the connector and the tasks that have failed. They restart after the call has returned.
+    pub fn restart_failed(&self, name: &str) -> Result<(), Error> {
+        self.command(("POST", name, "/restart?includeTasks=true&onlyFailed=true"), None, "restart")
+    }
+
+    /// The offsets of a connector. Needs Kafka 3.5.
+    pub fn offsets(&self, name: &str) -> Result<Vec<ConnectorOffset>, Error> {
+        #[derive(Deserialize)]
+        struct Offsets {
+            offsets: Vec<ConnectorOffset>,
+        }
+        let response = self.request::<Offsets>("GET", &path(name, "/offsets"), None);
+        response.map(|response| response.offsets).map_err(|refusal| self.error_about(name, "return the offsets of", refusal))
+    }
+
+    /// Deletes all offsets of a stopped connector. Needs Kafka 3.6.
+    pub fn reset_offsets(&self, name: &str) -> Result<(), Error> {
+        self.command(("DELETE", name, "/offsets"), None, "reset the offsets of")
+    }
+
+    /// Sets offsets of a stopped connector. Needs Kafka 3.6.
+    pub fn set_offsets(&self, name: &str, offsets: &[ConnectorOffset]) -> Result<(), Error> {
+        self.command(("PATCH", name, "/offsets"), Some(&json!({ "offsets": offsets })), "set the offsets of")
+    }
+
+    /// The definition of every connector. Statuses are not requested with it, because a worker then omits the connectors
+    /// that have none.
+    pub(super) fn infos(&self) -> Result<BTreeMap<String, Info>, Error> {
+        let listed = self.request("GET", "/connectors?expand=info", None);
+        let listed: BTreeMap<String, Expanded> = listed.map_err(|refusal| self.error("list its connectors", refusal))?;
+        Ok(listed.into_iter().filter_map(|(name, entry)| Some((name, entry.info?))).collect())
+    }
+
+    /// The definition of a connector. A worker responds only after it has handled all earlier changes.
+    pub(super) fn info(&self, name: &str) -> Result<Option<Info>, Error> {
+        self.get(name, "", "return")
+    }
+
+    /// Reads a part of a connector; `None` if the connector does not exist.
+    pub(super) fn get<T: DeserializeOwned>(&self, name: &str, part: &str, action: &str) -> Result<Option<T>, Error> {
+        match self.request("GET", &path(name, part), None) {
+            Ok(response) => Ok(Some(response)),
+            Err(refusal) if refusal.is_absent() => Ok(None),
+            Err(refusal) => Err(self.error_about(name, action, refusal)),
+        }
+    }
+
+    fn command(&self, (method, name, part): (&str, &str, &str), body: Option<&Value>, action: &str) -> Result<(), Error> {
+        self.text(method, &path(name, part), body).map(drop).map_err(|refusal| self.error_about(name, action, refusal))
+    }
+
+    /// Sends a request that may be repeated, and parses its response.
+    pub(super) fn request<T: DeserializeOwned>(&self, method: &str, path: &str, body: Option<&Value>) -> Result<T, Refusal> {
+        // The parser's message is dropped, because it can quote a secret.
+        serde_json::from_str(&self.text(method, path, body)?).map_err(|_| Refusal {
+            status: 200,
+            code: 0,
+            message: String::new(),
+            reason: Reason::OtherProtocol("the REST API of Kafka Connect"),
+        })
+    }
+
+    fn text(&self, method: &str, path: &str, body: Option<&Value>) -> Result<String, Refusal> {
+        let mut polling = self.retries();
+        loop {
+            match self.transport.text(method, path, body, Retry::Idempotent) {
+                Err(refusal) if is_rebalancing(&refusal) && polling.wait_blocking() => {}
+                response => return response,
+            }
+        }
+    }
+
+    /// Paces the attempts of a request until its timeout.
+    pub(super) fn retries(&self) -> Polling {
+        Polling::backoff(Duration::from_millis(100), Duration::from_secs(1)).timeout(self.transport.timeout)
+    }
+
+    /// Converts a refusal to an error. `action` completes the phrase "did not ...".
+    pub(super) fn error(&self, action: &str, refusal: Refusal) -> Error {
+        let is_transient = is_rebalancing(&refusal);
+        let reason = match refusal.reason {
+            Reason::Other(text) if is_transient => Reason::NotReady(self.redact(&text, &RawConfig::new())),
+            Reason::Other(text) => Reason::Other(self.redact(&text, &RawConfig::new())),
+            other => other,
+        };
+        Error::Connect { url: self.url().to_owned(), action: action.to_owned(), reason }
+    }
+
+    /// Like [`Self::error`], for an action whose object is a connector.
+    pub(super) fn error_about(&self, name: &str, action: &str, refusal: Refusal) -> Error {
+        self.error(&format!("{action} connector `{name}`"), refusal)
+    }
+
+    fn redacted_status(&self, mut status: ConnectorStatus, config: &RawConfig) -> ConnectorStatus {
+        let instances = [&mut status.connector].into_iter().chain(&mut status.tasks);
+        for trace in instances.filter_map(|instance| instance.trace.as_mut()) {
+            *trace = self.redact(trace, config);
+        }
+        status
+    }
+
+    /// Removes from a worker's message the values of variables, the secrets of a configuration, and passwords in URLs.
+    pub(super) fn redact(&self, message: &str, config: &RawConfig) -> String {
+        let variables = self.variables.iter().map(|(value, placeholder)| (value.as_str(), placeholder.as_str()));
+        let secrets = config.iter().filter(|(key, value)| ConfigText::escaped(value).reveals_secret(key));
+        let secrets = secrets.map(|(_, value)| (value.as_str(), "<secret>")).chain(variables);
+        let known = secrets.filter(|(value, _)| !value.is_empty());
+        topology::mask_passwords(&known.fold(message.to_owned(), |text, (value, shown)| replaced(&text, value, shown)))
+    }
+}
+
+impl std::fmt::Debug for ConnectClient {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ConnectClient").field("url", &self.url()).finish_non_exhaustive()
+    }
+}
+
+/// Whether a worker has refused a request because it is rebalancing, or cannot reach the leader.
+pub(super) fn is_rebalancing(refusal: &Refusal) -> bool {
+    let message = refusal.message.to_ascii_lowercase();
+    let is_transient = ["rebalance", "request timed out", "forward"].iter().any(|words| message.contains(words));
+    refusal.status == 409 || (refusal.status == 500 && is_transient)
+}
+
+pub(super) fn path(name: &str, part: &str) -> String {
+    format!("/connectors/{}{part}", encode(name))
+}
+
+fn replaced(message: &str, secret: &str, shown: &str) -> String {
+    let (mut redacted, mut copied) = (String::new(), 0);
+    for (start, _) in message.match_indices(secret) {
+        let (before, after) = (&message[..start], &message[start + secret.len()..]);
+        let is_word = !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric);
+        if is_word || secret.len() >= MIN_REDACTED_BYTES {
+            redacted.extend([&message[copied..start], shown]);
+            copied = start + secret.len();
+        }
+    }
+    redacted + &message[copied..]
+}
+
+/// Reads a configuration. Old workers accept `null` values, which mean that a key is not set.
+fn without_nulls<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<RawConfig, D::Error> {
+    let config = BTreeMap::<String, Option<String>>::deserialize(deserializer)?;
+    Ok(config.into_iter().filter_map(|(key, value)| Some((key, value?))).collect())
+}

@@ -1,0 +1,176 @@
+//! The values in the configuration of a connector or a worker, which have three kinds of placeholder.
+//!
+//! `${NAME}` is an environment variable of the CLI. `${provider:...}` is resolved by a config provider of the worker,
+//! and passes through. `$${name}` becomes `${name}`, for classes that have placeholders of their own.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::secret::contains_password;
+use crate::template::MissingVariable;
+
+/// A configuration value as it is written.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct ConfigText(String);
+
+/// A part of a [`ConfigText`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConfigPart<'t> {
+    /// Text that the worker gets as it is.
+    Literal(&'t str),
+    /// The name of an environment variable of the CLI.
+    Variable(&'t str),
+    /// A reference to a config provider, with its `${` and `}`.
+    Reference(&'t str),
+}
+
+impl ConfigText {
+    /// The variable that stands for the bootstrap servers of the environment.
+    pub const BOOTSTRAP_SERVERS: &str = "TOPOLOGY_BOOTSTRAP_SERVERS";
+    /// The variable that stands for the URL of the environment's schema registry.
+    pub const REGISTRY_URL: &str = "TOPOLOGY_SCHEMA_REGISTRY_URL";
+
+    /// A value as it is written in a manifest.
+    pub fn new(written: impl Into<String>) -> Self {
+        Self(written.into())
+    }
+
+    /// The value that gives a worker exactly this text.
+    pub fn escaped(text: &str) -> Self {
+        let (mut written, mut rest) = (String::new(), text);
+        while let Some((before, after)) = rest.split_once("${") {
+            let reference = after.find('}').filter(|end| after[..*end].contains(':') && !before.ends_with('$'));
+            let (inner, remainder) = after.split_at(reference.map_or(0, |end| end + 1));
+            written.extend([before, if reference.is_some() { "${" } else { "$${" }, inner]);
+            rest = remainder;
+        }
+        Self(written + rest)
+    }
+
+    /// The value as it is written. In a manifest that passes `lint`, it contains no secret.
+    pub fn written(&self) -> &str {
+        &self.0
+    }
+
+    /// Its parts, in order.
+    pub fn parts(&self) -> Vec<ConfigPart<'_>> {
+        let (mut parts, mut rest) = (Vec::new(), self.0.as_str());
+        while let Some(start) = rest.find("${") {
+            let (before, placeholder) = rest.split_at(start);
+            let (before, part, length) = match (before.strip_suffix('$'), placeholder.find('}')) {
+                (Some(before), _) => (before, ConfigPart::Literal("${"), "${".len()),
+                (None, Some(end)) if placeholder[..end].contains(':') => {
+                    (before, ConfigPart::Reference(&placeholder[..=end]), end + 1)
+                }
+                (None, Some(end)) => (before, ConfigPart::Variable(&placeholder["${".len()..end]), end + 1),
+                (None, None) => break,
+            };
+            parts.extend([ConfigPart::Literal(before), part]);
+            rest = &placeholder[length..];
+        }
+        parts.push(ConfigPart::Literal(rest));
+        parts.retain(|part| *part != ConfigPart::Literal(""));
+        parts
+    }
+
+    /// The names of its environment variables, in order.
+    pub fn variables(&self) -> impl Iterator<Item = &str> {
+        self.parts().into_iter().filter_map(|part| if let ConfigPart::Variable(name) = part { Some(name) } else { None })
+    }
+
+    /// The value for a worker, with every variable replaced by the value that `lookup` returns.
+    pub fn fill(&self, lookup: impl Fn(&str) -> Option<String>) -> Result<String, MissingVariable> {
+        let fill = |part| match part {
+            ConfigPart::Literal(text) | ConfigPart::Reference(text) => Ok(text.to_owned()),
+            ConfigPart::Variable(name) => lookup(name).ok_or_else(|| MissingVariable { name: name.to_owned() }),
+        };
+        self.parts().into_iter().map(fill).collect()
+    }
+
+    /// Whether it is not empty, and has neither a variable nor a reference.
+    pub fn is_literal(&self) -> bool {
+        !self.0.is_empty() && self.parts().iter().all(|part| matches!(part, ConfigPart::Literal(_)))
+    }
+
+    /// Whether it reveals a secret as the value of `key`: the key is that of a secret, or a URL or a JAAS configuration
+    /// has a password.
+    pub fn reveals_secret(&self, key: &str) -> bool {
+        let mut options = self.0.split("password=").skip(1).map(|rest| rest.trim_start_matches(['"', '\'', '\\']));
+        let has_password = options.any(|rest| !rest.is_empty() && !rest.starts_with(['$', ';', '&', ' ']));
+        let is_flag = matches!(self.0.as_str(), "true" | "false");
+        // The colon of a reference would be taken for the one that precedes a password.
+        let plain = |part| if let ConfigPart::Literal(text) = part { text } else { "${X}" };
+        let url: String = self.parts().into_iter().map(plain).collect();
+        (Self::is_secret_key(key) && self.is_literal() && !is_flag) || has_password || contains_password(&url)
+    }
+
+    /// Whether the name of a configuration key says that its value is a secret.
+    pub fn is_secret_key(key: &str) -> bool {
+        const ENDINGS: [&str; 15] = [
+            "password",
+            "passwd",
+            ".pwd",
+            "passphrase",
+            "secret",
+            ".token",
+            "apikey",
+            ".api.key",
+            "secretkey",
+            ".secret.key",
+            ".secret.access.key",
+            ".private.key",
+            ".account.key",
+            ".keystore.key",
+            ".auth.user.info",
+        ];
+        let key = format!(".{}", key.to_ascii_lowercase().replace(['_', '-'], "."));
+        ENDINGS.iter().any(|ending| key.ends_with(ending))
+    }
+}
+
+/// Shows only the names of its variables, because a manifest that fails `lint` may contain a secret.
+impl fmt::Debug for ConfigText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.variables()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ConfigText;
+
+    #[test]
+    fn only_variables_are_substituted() {
+        let text = ConfigText::new("${HOST}/${env:A}/${file:/a:b}/$${topic}/$1/${");
+        let filled = text.fill(|name| Some(name.to_lowercase())).unwrap();
+        assert_eq!(filled, "host/${env:A}/${file:/a:b}/${topic}/$1/${");
+    }
+
+    #[test]
+    fn an_escaped_text_is_filled_to_itself() {
+        for text in ["a${topic}b${env:A}", "$${x}", "$${env:A}", "${", "${a${b}}", "${a:${b}}", "${a${b:c}}", "$", ""] {
+            assert_eq!(ConfigText::escaped(text).fill(|_| None).as_deref(), Ok(text));
+        }
+    }
+
+    #[test]
+    fn a_secret_is_found_by_its_key_or_its_form() {
+        for (key, value, expected) in [
+            ("database.password", "hunter2", true),
+            ("database.password", "${env:PASSWORD}", false),
+            ("database.password", "", false),
+            ("aws.secret.access.key", "abc", true),
+            ("message.key.columns", "id", false),
+            ("connection.url", "jdbc:postgresql://db/a?password=hunter2", true),
+            ("connection.url", "jdbc:postgresql://db/a?password=${env:PASSWORD}", false),
+            ("connection.uri", "mongodb://app:hunter2@db", true),
+            ("connection.uri", "mongodb://${env:USER}:${env:PASSWORD}@db", false),
+            ("sasl.jaas.config", r#"Plain required username="${USER}" password="hunter2";"#, true),
+            ("sasl.jaas.config", r#"Plain required username="app" password="${PASSWORD}";"#, false),
+        ] {
+            assert_eq!(ConfigText::new(value).reveals_secret(key), expected, "{key}: {value}");
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! The Kafka Connect cluster of an environment, and the names that its workers use on the Kafka cluster.
+
+use std::collections::BTreeSet;
+use std::num::NonZeroU32;
+
+use indexmap::IndexMap;
+
+use super::{ConfigEntry, Plugin, Topology};
+use crate::name::PrincipalName;
+use crate::source::{Location, Spanned};
+use crate::template::Template;
+
+/// The Connect cluster of an environment. It matters only if the environment has connectors.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Connect {
+    /// The location of the key `connect`, if the environment has it.
+    pub declared: Option<Location>,
+    /// What supplies the workers.
+    pub provider: ConnectProvider,
+    /// The version of Apache Kafka of the workers that `up` starts or an export deploys, if declared.
+    pub version: Option<Spanned<String>>,
+    /// The container image of the workers. If it is set, the exports deploy them, and their ACLs are derived.
+    pub image: Option<Spanned<String>>,
+    /// The number of workers that an export deploys, if declared.
+    pub workers: Option<Spanned<NonZeroU32>>,
+    /// The principal of the workers, if declared; see [`Topology::worker_principal`].
+    pub principal: Option<Spanned<PrincipalName>>,
+    /// Worker properties. For workers that run elsewhere, they only state the defaults, such as `value.converter`.
+    pub config: IndexMap<String, ConfigEntry>,
+}
+
+/// What supplies the workers of an environment.
+#[derive(Clone, Debug, Default)]
+pub enum ConnectProvider {
+    /// One worker that `up` starts. The default on a local cluster.
+    #[default]
+    Local,
+    /// Workers that run elsewhere. Their certificates and tokens are in [`Authentication`](super::Authentication).
+    External {
+        /// The base URL of their REST API, which may contain `${VARIABLE}`s.
+        url: Spanned<String>,
+        /// Basic authentication.
+        credentials: Option<(Template, Template)>,
+    },
+    /// No workers. The default on an external cluster, and valid only without connectors.
+    Absent,
+}
+
+impl Connect {
+    /// The name of the local worker's process. No service of a manifest with connectors has this name.
+    pub const PROCESS: &str = "connect";
+}
+
+impl Topology {
+    /// The plugins of the connectors that exist in the selected environment.
+    pub fn plugins(&self) -> BTreeSet<&Plugin> {
+        self.existing_connectors().flat_map(|connector| &connector.plugins).map(|plugin| &plugin.value).collect()
+    }
+
+    /// The `group.id` of the workers that `up` starts or an export deploys.
+    pub fn worker_group(&self) -> String {
+        format!("{}-{}", self.prefixed_name(), Connect::PROCESS)
+    }
+
+    /// The topics in which those workers store configurations, offsets and statuses, in this order. The workers create them.
+    pub fn worker_topics(&self) -> [String; 3] {
+        ["configs", "offsets", "status"].map(|content| format!("{}-{content}", self.worker_group()))
+    }
+
+    /// The principal of the workers of the selected environment. Default: `User:<topology>-connect`.
+    ///
+    /// # Panics
+    ///
+    /// Never: the name of a topology always forms a valid principal.
+    pub fn worker_principal(&self) -> PrincipalName {
+        let by_default = || format!("User:{}-{}", self.name.value, Connect::PROCESS).parse();
+        let named = self.selected_connect().and_then(|connect| Some(connect.principal.as_ref()?.value.clone()));
+        named.unwrap_or_else(|| by_default().expect("letters, digits and `-` are allowed"))
+    }
+
+    /// The `connect` of the selected environment, if it has one and the manifest has connectors.
+    pub(crate) fn selected_connect(&self) -> Option<&Connect> {
+        Some(&self.environments[self.selected?].connect)
+    }
+}

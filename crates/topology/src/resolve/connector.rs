@@ -1,0 +1,245 @@
+//! Resolves `connectors`.
+
+use std::num::NonZeroU32;
+
+use indexmap::IndexMap;
+
+use super::declared::Declared;
+use super::fields::{Field, Fields, Shortened, name};
+use super::presence::OnlyIn;
+use super::section::Roots;
+use super::service::list;
+use super::topic::owner;
+use crate::diagnostic::Diagnostic;
+use crate::findings::Findings;
+use crate::grammar::connector::CONNECTOR;
+use crate::ir::{
+    ConfigEntry, ConfigPart, ConfigText, Connect, Connector, ConnectorId, ConnectorKind, ConnectorSettings,
+    MavenArtifact, Plugin, ServiceId, TopicId,
+};
+use crate::source::{Sources, Spanned};
+
+/// The limit for `tasks`, which is far more than any connector needs.
+const MAX_TASKS: u32 = 10_000;
+
+pub(super) struct Connectors<'t> {
+    pub(super) list: Vec<Connector>,
+    /// The overridable values that each connector declares itself.
+    pub(super) settings: Vec<ConnectorSettings>,
+    pub(super) declared: Declared<'t, ConnectorId>,
+    pub(super) only_in: OnlyIn<'t, ConnectorId>,
+}
+
+impl<'t> Connectors<'t> {
+    pub(super) fn resolve(
+        roots: &Roots<'t>,
+        (topics, services): (&Declared<'t, TopicId>, &Declared<'t, ServiceId>),
+        sources: &Sources,
+        findings: &mut Findings,
+    ) -> Self {
+        let section = roots.section("connectors", "connector", findings);
+        let declared = section.declarations();
+        let mut found = Self { list: Vec::new(), settings: Vec::new(), declared, only_in: Vec::new() };
+        for entry in &section.entries {
+            let fields = Fields::of_named(&CONNECTOR, entry.key, entry.value, findings);
+            let resolved = fields.and_then(|fields| connector(entry, &fields, (topics, sources), findings));
+            let id = ConnectorId(found.list.len());
+            found.declared.declare(entry.key, resolved.is_some().then_some(id));
+            if let Some((connector, own)) = resolved {
+                found.only_in.extend(fields.and_then(|fields| fields.get("environments")).map(|field| (id, field)));
+                found.list.push(connector);
+                found.settings.push(own);
+            }
+        }
+        check_names(&found.list, services, findings);
+        found
+    }
+}
+
+/// Reports the names that would be ambiguous in diagrams, lag reports and logs.
+fn check_names(connectors: &[Connector], services: &Declared<'_, ServiceId>, findings: &mut Findings) {
+    for connector in connectors {
+        let Some(place) = services.place(connector.name.as_str()) else { continue };
+        findings.push(
+            Diagnostic::error("name::taken", format!("connector `{}` has the name of a service", connector.name))
+                .label(connector.declared, "this name")
+                .label(place, "the service is declared here")
+                .note("Diagrams and lag reports show both by their names.")
+                .help("rename one of the two"),
+        );
+    }
+    if let Some((place, connector)) = services.place(Connect::PROCESS).zip(connectors.first()) {
+        findings.push(
+            Diagnostic::error("name::reserved", format!("a service cannot be named `{}`", Connect::PROCESS))
+                .label(place, "this name")
+                .label(connector.declared, "the manifest has connectors")
+                .note("The Connect worker has a process, a group and a principal with this name.")
+                .help("choose another name"),
+        );
+    }
+}
+
+fn connector<'t>(
+    entry: &Field<'t>,
+    fields: &Fields<'t>,
+    (topics, sources): (&Declared<'t, TopicId>, &Sources),
+    findings: &mut Findings,
+) -> Option<(Connector, ConnectorSettings)> {
+    let declared = entry.key.location();
+    let name = name("connector", entry.key.text(), declared, findings);
+    let class = fields.require("class", "CLASS", findings).and_then(|field| class(&field, findings));
+    let direction = direction(fields, topics, findings);
+    let plugins = fields.get("plugins").map(|field| field.one_or_many()).unwrap_or_default();
+    let plugins = plugins.iter().filter_map(|field| plugin(field, sources, findings)).collect();
+    let own = own_settings(fields, findings);
+    let doc = fields.get("doc").and_then(|field| field.prose(findings));
+    let owner = fields.get("owner").and_then(|field| owner(&field, findings));
+    let dead_letters = fields.get("dead_letters").and_then(|field| topics.find(&field, findings));
+    let group = fields.get("group").and_then(|field| field.name("group", findings));
+    let (kind, topics) = direction?;
+    let is_sink = kind == ConnectorKind::Sink;
+    let mut connector = Connector {
+        name: name?,
+        declared,
+        exists: true,
+        doc,
+        owner,
+        class: class?,
+        kind,
+        topics,
+        dead_letters: dead_letters.filter(|_| is_sink),
+        group: group.filter(|_| is_sink),
+        plugins,
+        tasks: Spanned::new(NonZeroU32::MIN, declared),
+        principal: None,
+        config: IndexMap::new(),
+    };
+    connector.configure(&[&own]);
+    Some((connector, own))
+}
+
+fn class(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
+    const EXPECTED: &str = "the name of a Java class";
+    let text = field.text(EXPECTED, findings)?;
+    if text.value.is_empty() || !text.value.chars().all(|c| c.is_alphanumeric() || "._$".contains(c)) {
+        return field.mismatch(EXPECTED, findings);
+    }
+    Some(Spanned::new(text.value.to_owned(), text.location))
+}
+
+/// Reads `writes` or `reads`, which decides whether the connector is a source or a sink.
+fn direction<'t>(
+    fields: &Fields<'t>,
+    topics: &Declared<'t, TopicId>,
+    findings: &mut Findings,
+) -> Option<(ConnectorKind, Vec<Spanned<TopicId>>)> {
+    let (kind, field) = match fields.get("writes") {
+        Some(writes) => (ConnectorKind::Source, writes),
+        None if fields.get("reads").is_some() => (ConnectorKind::Sink, fields.get("reads")?),
+        None => {
+            findings.push_absence(
+                Diagnostic::error("manifest::missing-key", format!("{} has neither `writes` nor `reads`", fields.subject))
+                    .label(fields.place, "its topics are missing here")
+                    .help("add `writes: [TOPIC]` to a source, or `reads: [TOPIC]` to a sink"),
+            );
+            return None;
+        }
+    };
+    let of_sinks = ["reads", "dead_letters", "group"].into_iter().filter_map(|key| fields.get(key));
+    for other in of_sinks.filter(|_| kind == ConnectorKind::Source) {
+        let message = format!("{} has both `writes` and `{}`", fields.subject, other.key_name());
+        findings.push(
+            Diagnostic::error("connector::misplaced-key", message)
+                .label(other.key.location(), "only a sink has this key")
+                .label(field.key.location(), "this makes it a source")
+                .help("remove one of the two"),
+        );
+    }
+    let found = list(&field, topics, findings)?;
+    (!found.is_empty()).then_some((kind, found))
+}
+
+fn plugin(field: &Field<'_>, sources: &Sources, findings: &mut Findings) -> Option<Spanned<Plugin>> {
+    const EXPECTED: &str = "a path, or `GROUP:ARTIFACT:VERSION[:EXTENSION[:CLASSIFIER]]`";
+    let Spanned { value: text, location } = field.text(EXPECTED, findings)?;
+    let directory = sources.get(location.file).directory();
+    let plugin = match MavenArtifact::parse(text) {
+        Some(artifact) => Plugin::Maven(artifact),
+        None if text.is_empty() || text.contains(':') => return field.mismatch(EXPECTED, findings),
+        None if directory.is_empty() || text.starts_with('/') => Plugin::Path(text.to_owned()),
+        None => Plugin::Path(format!("{directory}/{text}")),
+    };
+    Some(Spanned::new(plugin, location))
+}
+
+/// Reads the values that can differ by environment, from a connector or from its override.
+pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> ConnectorSettings {
+    let mut config = config(fields, findings);
+    for (key, instead) in Connector::DERIVED_KEYS.into_iter().chain([("name", "")]) {
+        let Some(entry) = config.shift_remove(key) else { continue };
+        let help = match instead {
+            "" => "remove it: the name is the key under `connectors`".to_owned(),
+            _ => format!("remove it, and use the connector's key `{instead}`"),
+        };
+        findings.push(
+            Diagnostic::error("connector::misplaced-key", format!("`config` of {} sets `{key}`", fields.subject))
+                .label(entry.key, "derived from the manifest")
+                .note("ACLs, prefixes and checks follow the keys of the connector, and would not see this value.")
+                .help(help),
+        );
+    }
+    ConnectorSettings {
+        tasks: fields.get("tasks").and_then(|field| field.count(MAX_TASKS, findings)),
+        principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
+        config,
+    }
+}
+
+/// Reads the `config` of a connector or a worker.
+pub(super) fn config(fields: &Fields<'_>, findings: &mut Findings) -> IndexMap<String, ConfigEntry> {
+    let entries = fields.get("config").and_then(|field| field.named_entries(findings)).unwrap_or_default();
+    let read = |entry: &Field<'_>| {
+        let written = entry.verbatim("a string, a number or a boolean", findings)?;
+        let text = ConfigText::new(written.value);
+        if text.reveals_secret(entry.key_name()) {
+            findings.conceal(written.location);
+            findings.push(written_secret(entry));
+        } else if let Some(finding) = ambiguous_placeholder(entry, &text) {
+            findings.push(finding);
+        }
+        let value = Spanned::new(text, written.location);
+        Some((entry.key_name().to_owned(), ConfigEntry { key: entry.key.location(), value }))
+    };
+    entries.iter().filter_map(read).collect()
+}
+
+fn written_secret(entry: &Field<'_>) -> Diagnostic {
+    let message = format!("`{}` of {} contains a secret in plain text", Shortened(entry.key_name()), entry.subject);
+    entry
+        .point(Diagnostic::error("connector::written-secret", message), "visible to anyone who can read this file")
+        .note("Plans, ownership records and exports contain the configuration as it is written.")
+        .help("write `${env:NAME}` for a variable of the worker, or `${NAME}` for a variable of the CLI")
+}
+
+/// The error for a placeholder that is probably meant for the connector or for a shell.
+fn ambiguous_placeholder(entry: &Field<'_>, text: &ConfigText) -> Option<Diagnostic> {
+    let is_variable = |name: &str| {
+        !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
+    };
+    let help = text.parts().into_iter().find_map(|part| match part {
+        ConfigPart::Variable(name) if !is_variable(name) => Some(format!(
+            "write `$${{{0}}}` to pass `${{{0}}}` to the connector, or name an environment variable in upper case",
+            Shortened(name)
+        )),
+        ConfigPart::Reference(reference) if reference.contains(":-") => {
+            Some("remove the default: write `${NAME}`, and override the value under `environments`".to_owned())
+        }
+        ConfigPart::Literal(rest) if rest != "${" && rest.contains("${") => {
+            Some("close it with `}`, or write `$${` for a literal `${`".to_owned())
+        }
+        _ => None,
+    })?;
+    let message = format!("`{}` of {} has an ambiguous `${{`", Shortened(entry.key_name()), entry.subject);
+    let finding = Diagnostic::error("connector::placeholder", message);
+    Some(entry.point(finding, "neither a variable nor a reference to a config provider").help(help))
+}
