@@ -30,6 +30,9 @@ pub(crate) struct ImportProjectArgs {
     /// Format of the report of skipped items.
     #[arg(long, value_enum, default_value_t = Format::Human, requires = "from")]
     pub(crate) format: Format,
+    /// Kafka Connect cluster whose connectors to import, instead of the environment's.
+    #[arg(long, value_name = "URL", conflicts_with = "from")]
+    pub(crate) connect_url: Option<provision::connection::Url>,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }
@@ -44,7 +47,7 @@ pub(crate) enum SourceTool {
     Jikkou,
     /// Terraform: .tf files or the output of "terraform show -json", for the providers Mongey/kafka and confluentinc/confluent.
     Terraform,
-    /// Strimzi: topics and users.
+    /// Strimzi: topics, users and connectors.
     Strimzi,
     /// AsyncAPI 2 and 3 with Kafka bindings.
     Asyncapi,

@@ -48,11 +48,16 @@ fn topic(topology: &Topology, name: &str) -> Result<TopicId, Failure> {
     found.map(|(id, _)| id).ok_or_else(|| unknown("topic", name, names))
 }
 
-/// The topic, schema or service with a name such as `orders`, or `topic:orders` if the name is ambiguous.
+/// The topic, schema, service or connector with a name such as `orders`, or `topic:orders` if the name is ambiguous.
 fn entry(topology: &Topology, name: &str) -> Result<Entry, Failure> {
     let (noun, plain) = name.split_once(':').map_or((None, name), |(noun, plain)| (Some(noun), plain));
     let topic = topology.topic_on_cluster(plain);
-    let wanted = |entry: &Entry| if matches!(entry, Entry::Topic(_)) { topic.as_str() } else { plain };
+    let connector = topology.connector(plain).map_or(plain, |connector| connector.name.as_str());
+    let wanted = |entry: &Entry| match entry {
+        Entry::Topic(_) => topic.as_str(),
+        Entry::Connector(_) => connector,
+        Entry::Schema(_) | Entry::Service(_) => plain,
+    };
     let is_selected =
         |entry: &Entry| entry.name(topology) == wanted(entry) && noun.is_none_or(|noun| noun == entry.noun());
     let found: Vec<Entry> = Entry::all(topology).filter(is_selected).collect();

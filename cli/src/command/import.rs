@@ -6,6 +6,7 @@ mod files;
 mod siblings;
 
 mod access;
+mod connectors;
 
 use std::path::Path;
 
@@ -33,7 +34,11 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     };
     let terminal = scope.terminal;
     let name = scaffold::name_for(folder)?;
-    let (connection, written) = connection(&args.endpoints, scope)?;
+    let (mut connection, mut written) = connection(&args.endpoints, scope)?;
+    if let Some(url) = &args.connect_url {
+        // A copy of the environment would name other workers, or none.
+        (connection, written) = (connection.with_connect_at(url.clone(), connect::lookup), None);
+    }
     let mut observed = interrupt::block_on(async { provision::everything(&connection).await.map_err(Failure::from) })?;
     let archive = match &connection.registry {
         Some(endpoint) => {
@@ -47,6 +52,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     let (access, acls) = access::found(observed.access.take(), std::mem::take(&mut observed.clients), terminal);
     let mut details = Details::default();
     (details.acls, details.unreadable) = (acls, import::withheld(&observed).collect());
+    connectors::read(&connection, &mut details)?;
     let (topics, own) = import::topics(observed);
     let mut subjects = import::subjects(archive);
     subjects.retain(|subject, _| {
@@ -64,6 +70,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     for (who, why) in &imported.unnamed {
         terminal.info(&format!("skipped: {who}, because {why}"));
     }
+    let connection = connectors::with_secrets(connection, &details, terminal);
     if !details.unreadable.is_empty() {
         terminal.report(&format!(
             "unresolved: the settings of these topics, because this principal lacks DescribeConfigs on them: {}\n    \
@@ -121,7 +128,10 @@ fn compare(
     let request = planning::request(&project, topology, environment);
     let PlanReport { plan: found, desired, observed, .. } =
         interrupt::block_on(plan::compare(&request, plan::declared(&request), connection))?;
-    let counts = format!("{} topics, {} schemas", topology.topics.len(), topology.schemas.len());
+    let mut counts = format!("{} topics, {} schemas", topology.topics.len(), topology.schemas.len());
+    if !topology.connectors.is_empty() {
+        counts += &format!(", {} connectors", topology.connectors.len());
+    }
     if found.is_empty() {
         scope
             .terminal

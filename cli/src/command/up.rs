@@ -162,6 +162,7 @@ impl Job<'_> {
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
         let external = connect::external(self.project, self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local_with_login(self.environment, endpoints));
+        let connection = connect::with_workers(connection, self.project, self.environment, None);
         let request = planning::request(self.project, self.topology, self.environment);
         let mut desired = plan::goal(&request);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));

@@ -19,6 +19,7 @@ pub mod desired {
 
     pub use crate::api::aliases::desired::*;
     pub use crate::resource::acl::model::DesiredAcl;
+    pub use crate::resource::connector::model::DesiredConnector;
     pub use crate::resource::external::{External, ExternalSubject, ExternalTopic};
     pub use crate::resource::ownership::origin::DesiredEnvironment;
     pub use crate::resource::state::{Desired, DesiredAccess};
@@ -39,6 +40,7 @@ pub mod observed {
     pub use crate::monitor::settings::{EffectiveSetting, SettingSource};
     pub use crate::monitor::sizes::TopicLog;
     pub use crate::resource::acl::model::{Decision, ObservedAccess, ObservedAcl, ObservedAuthorizer, decision};
+    pub use crate::resource::connector::model::{ObservedConnect, ObservedConnector};
     pub use crate::resource::replica::model::{PlacedBroker, PlacedPartition, Placement};
     pub use crate::resource::state::{Observed, ObservedClients};
     pub use crate::resource::subject::model::{
@@ -81,6 +83,7 @@ pub mod registry {
 
 /// A blocking client for the REST API of Kafka Connect.
 pub mod connect {
+    pub use crate::engine::order::connector_owner as owner;
     pub use crate::resource::connector::client::ConnectClient;
     pub use crate::resource::connector::risk::reset_risk;
     pub use crate::resource::connector::status::{ConnectorOffset, ConnectorState, ConnectorStatus, InstanceStatus};
@@ -114,7 +117,7 @@ pub mod contracts {
 ///   that nothing is written unless everything can be.
 /// * **Order**: topics, partitions, configs; then for each subject, modes that allow writes, looser compatibility
 ///   levels, other settings, schemas, stricter levels, and modes that forbid writes. A schema follows its references.
-///   ACLs are created after topics, and deleted last.
+///   ACLs are created after topics, and deleted last. Connectors follow everything that is created.
 pub mod plan {
     pub use crate::api::aliases::plan::*;
     pub use crate::engine::ownership::handover::{Adoption, adopt, release, release_external};

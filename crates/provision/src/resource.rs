@@ -33,6 +33,7 @@ use serde::{Deserialize, Serialize};
 use topology::access::Acl;
 use topology::ir::{Clients, Credentials, Limits};
 
+use self::connector::model::ConnectorDefinition;
 use self::notice::Notice;
 use self::ownership::Claim;
 use self::state::{Desired, Observed};
@@ -53,6 +54,8 @@ pub enum Claimed {
     User(String),
     /// A client quota.
     Quota(Clients),
+    /// A Kafka Connect connector, by its name.
+    Connector(String),
 }
 
 /// The settings of a resource as last applied. Topics store theirs in [`Claim::topic`]; subjects and ACLs have none.
@@ -72,6 +75,8 @@ pub enum Applied {
         /// The limits.
         limits: Limits,
     },
+    /// A connector.
+    Connector(ConnectorDefinition),
 }
 
 impl Claimed {
@@ -80,10 +85,10 @@ impl Claimed {
         serde_json::to_vec(self).expect("strings serialize")
     }
 
-    /// The name of a topic or a subject.
+    /// The name of a topic, a subject or a connector.
     pub(crate) fn name(&self) -> Option<&String> {
         match self {
-            Self::Topic(name) | Self::Subject(name) => Some(name),
+            Self::Topic(name) | Self::Subject(name) | Self::Connector(name) => Some(name),
             Self::Right(_) | Self::User(_) | Self::Quota(_) => None,
         }
     }
@@ -95,15 +100,32 @@ impl Claimed {
                 desired.subjects.contains_key(name.as_str()) || desired.partitioning.pins.contains_key(name.as_str())
             }
             Self::Right(acl) => desired.access.as_ref().is_some_and(|access| access.declares(acl)),
-            Self::User(_) | Self::Quota(_) => Applied::declared(self, desired).is_some(),
+            Self::User(_) | Self::Quota(_) => Applied::of_client(self, desired).is_some(),
+            Self::Connector(name) => desired.connectors.contains_key(name),
         }
+    }
+
+    /// Whether an ownership record belongs to the current resource of this name, and not to an earlier one.
+    pub(crate) fn is_recorded_in(&self, claim: &Claim, observed: &Observed) -> bool {
+        match self {
+            Self::Topic(name) => observed.topics.get(name).is_some_and(|topic| claim.is_about(topic)),
+            Self::Connector(name) => observed.connect.is_recorded_in(name, claim),
+            Self::Subject(_) | Self::Right(_) | Self::User(_) | Self::Quota(_) => true,
+        }
+    }
+
+    /// What has failed, if the resource is a kind that runs.
+    pub(crate) fn failure<'o>(&self, observed: &'o Observed) -> Option<&'o String> {
+        let Self::Connector(name) = self else { return None };
+        observed.connect.get(name)?.failure.as_ref()
     }
 
     /// The declared resources whose ownership records store an [`Applied`] state.
     pub(crate) fn with_applied_state(desired: &Desired) -> impl Iterator<Item = Self> {
         let access = || desired.access.iter();
         let users = access().flat_map(|access| access.users.keys()).map(|name| Self::User(name.to_string()));
-        users.chain(access().flat_map(|access| &access.quotas).map(|quota| Self::Quota(quota.clients.clone())))
+        let quotas = access().flat_map(|access| &access.quotas).map(|quota| Self::Quota(quota.clients.clone()));
+        users.chain(quotas).chain(desired.connectors.keys().cloned().map(Self::Connector))
     }
 
     /// Whether the resources of this kind could be listed. The engine has separate rules for topics, subjects and ACLs,
@@ -113,6 +135,7 @@ impl Claimed {
             Self::Topic(_) | Self::Subject(_) | Self::Right(_) => Reply::Unasked,
             Self::User(_) => observed.clients.users.status(),
             Self::Quota(_) => observed.clients.quotas.status(),
+            Self::Connector(_) => observed.connect.connectors.status(),
         }
     }
 
@@ -122,6 +145,7 @@ impl Claimed {
             Self::Topic(_) | Self::Subject(_) | Self::Right(_) => None,
             Self::User(_) => Some(Notice::UsersNotCompared { why }),
             Self::Quota(_) => Some(Notice::QuotasNotCompared { why }),
+            Self::Connector(_) => Some(Notice::ConnectorsNotCompared { why }),
         }
     }
 
@@ -131,6 +155,7 @@ impl Claimed {
             Self::Topic(_) | Self::Subject(_) | Self::Right(_) => None,
             Self::User(name) => user::diff::removal(name, observed),
             Self::Quota(clients) => quota::diff::removal(clients, observed),
+            Self::Connector(name) => connector::diff::removal(name, observed),
         }
     }
 }
@@ -143,6 +168,7 @@ impl fmt::Display for Claimed {
             Self::Right(acl) => write!(f, "{acl}"),
             Self::User(name) => write!(f, "user {name}"),
             Self::Quota(clients) => write!(f, "quota of {clients}"),
+            Self::Connector(name) => write!(f, "connector {name}"),
         }
     }
 }
@@ -156,7 +182,15 @@ impl Applied {
         }
     }
 
-    pub(crate) fn declared(claimed: &Claimed, desired: &Desired) -> Option<Self> {
+    /// The declared state of a resource. That of a connector depends on variables, which are read with the cluster.
+    pub(crate) fn declared(claimed: &Claimed, desired: &Desired, observed: &Observed) -> Option<Self> {
+        match claimed {
+            Claimed::Connector(name) => observed.connect.target(name).cloned().map(Self::Connector),
+            _ => Self::of_client(claimed, desired),
+        }
+    }
+
+    fn of_client(claimed: &Claimed, desired: &Desired) -> Option<Self> {
         let access = desired.access.as_ref()?;
         match claimed {
             Claimed::User(name) => {
@@ -183,6 +217,7 @@ impl Applied {
                 let quota = clients.quotas.available()?.iter().find(|quota| quota.clients == *wanted)?;
                 Some(Self::Quota { limits: quota.limits.clone() })
             }
+            Claimed::Connector(name) => Some(Self::Connector(observed.connect.get(name)?.definition.clone())),
             _ => None,
         }
     }
@@ -197,6 +232,7 @@ impl Applied {
             Self::Quota { limits } => {
                 limits.iter().map(|(usage, limit)| (usage.as_str().to_owned(), limit.to_string())).collect()
             }
+            Self::Connector(definition) => definition.settings(),
         }
     }
 }
@@ -209,6 +245,7 @@ pub(crate) fn about(claimed: &Claimed) -> String {
         Claimed::Right(acl) => format!("access/{acl}"),
         Claimed::User(name) => format!("user/{name}"),
         Claimed::Quota(clients) => format!("quota/{clients}"),
+        Claimed::Connector(name) => format!("connector/{name}"),
     }
 }
 
@@ -220,5 +257,6 @@ pub(crate) fn quoted(claimed: &Claimed) -> String {
         Claimed::Right(acl) => format!("`{acl}`"),
         Claimed::User(name) => format!("user `{name}`"),
         Claimed::Quota(clients) => format!("the quota of {clients}"),
+        Claimed::Connector(name) => format!("connector `{name}`"),
     }
 }

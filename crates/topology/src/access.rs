@@ -11,6 +11,7 @@ use crate::ir::{FailureRole, Granted, Guarantee, Processor, Producer, Reading, S
 use crate::name::{PrincipalName, ServiceName};
 use crate::source::Location;
 
+mod connectors;
 #[cfg(test)]
 mod tests;
 
@@ -23,8 +24,10 @@ pub struct Need {
     pub principal: PrincipalName,
     /// The operation and the resource.
     pub right: Right,
-    /// The service that needs the ACL; `None` if the ACL comes from a grant.
+    /// The service that needs the ACL; `None` if the ACL comes from a grant or from Kafka Connect.
     pub service: Option<ServiceName>,
+    /// Whether the ACL comes from a grant.
+    pub is_grant: bool,
     /// Why the ACL is needed, as a phrase for messages.
     pub reason: String,
     /// The location in the manifest that causes the ACL.
@@ -60,17 +63,18 @@ pub fn listed(topology: &Topology) -> impl Iterator<Item = DeclaredAcl> {
     })
 }
 
-/// The ACLs that the services and grants of a topology need, in manifest order. An ACL appears once for each location
+/// The ACLs that the services, connectors and grants of a topology need, in manifest order. An ACL appears once for each location
 /// that causes it.
 pub fn needs(topology: &Topology) -> Vec<Need> {
     let mut needs = Vec::new();
     for service in &topology.services {
         add_service(&mut Collector { topology, service, principal: topology.principal(service), needs: &mut needs });
     }
+    connectors::add(topology, &mut needs);
     for grant in topology.access.iter().flat_map(|access| &access.grants) {
         let mut grants = |right, place| {
             let principal = grant.principal.value.clone();
-            needs.push(Need { principal, right, service: None, reason: "declared in the manifest".to_owned(), place });
+            needs.push(Need { principal, right, service: None, is_grant: true, reason: "declared in the manifest".to_owned(), place });
         };
         for (topics, operation) in [(&grant.read, Operation::Read), (&grant.write, Operation::Write)] {
             for topic in topics {
@@ -105,7 +109,7 @@ impl Collector<'_, '_> {
         let Self { service, principal, .. } = self;
         let reason = format!("{} `{}` {activity}", service.noun(), service.name);
         let (principal, service) = (principal.clone(), Some(service.name.clone()));
-        self.needs.push(Need { principal, right, service, reason, place });
+        self.needs.push(Need { principal, right, service, is_grant: false, reason, place });
     }
 }
 

@@ -82,7 +82,7 @@ struct Scopes<'t> {
     by_code: BTreeMap<&'t str, Vec<(usize, &'t Allowance)>>,
     /// Each schema file, with the locations of the entries that name it.
     schemas: BTreeMap<FileId, Vec<Location>>,
-    /// Maps each override in an environment to the declaration of its topic or service.
+    /// Maps each override in an environment to the declaration that it overrides.
     overrides: BTreeMap<Location, Location>,
 }
 
@@ -99,8 +99,9 @@ impl<'t> Scopes<'t> {
         }
         let mut overrides = BTreeMap::new();
         for environment in &topology.environments {
-            let Overrides { topics, services, .. } = &*environment.overrides;
+            let Overrides { topics, services, connectors, .. } = &*environment.overrides;
             overrides.extend(topics.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
+            overrides.extend(connectors.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
             overrides.extend(services.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
         }
         Self { topology, by_code, schemas, overrides }

@@ -6,7 +6,7 @@
 //!
 //! * `node`: reads a file key by key, so that no key is silently ignored; `number`: parses numbers.
 //! * `draft`: the result, and what a manifest cannot express.
-//! * `acls`, `quotas`, `subjects`: parts that several tools share.
+//! * `acls`, `quotas`, `subjects`, `connectors`: parts that several tools share.
 //! * `paths`: referenced files.
 
 mod node;
@@ -15,6 +15,7 @@ mod draft;
 mod acls;
 mod quotas;
 mod subjects;
+mod connectors;
 mod paths;
 mod strimzi;
 mod julie;
@@ -31,7 +32,7 @@ use self::node::{Kind, Node};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::encoding;
 use crate::findings::Findings;
-use crate::import::{self, Gaps, Place};
+use crate::import::{self, Details, Gaps, Place};
 use crate::name::TopologyName;
 use crate::source::{FileId, Location, Sources};
 use crate::syntax;
@@ -47,7 +48,7 @@ pub enum Tool {
     Jikkou,
     /// Terraform, with the Mongey or the Confluent provider.
     Terraform,
-    /// Strimzi's topics and users.
+    /// Strimzi's topics, users and connectors.
     Strimzi,
     /// AsyncAPI 2 and 3.
     Asyncapi,
@@ -66,6 +67,8 @@ pub struct Converted {
     pub users: usize,
     /// The number of quotas.
     pub quotas: usize,
+    /// The number of connectors.
+    pub connectors: usize,
     /// The skipped items, in source order.
     pub left_out: Vec<LeftOut>,
     /// The values that could not be read, in source order. Lint reports each of them as an error in the manifest.
@@ -119,8 +122,9 @@ pub fn convert(
     let places = subjects::read_schemas(&mut draft, &sources, read);
     let most = draft.found.topics.values().map(|topic| topic.replication_factor).max();
     let (gaps, unresolved) = gaps(std::mem::take(&mut draft.unresolved), &sources);
+    let details = Details { acls, connectors: std::mem::take(&mut draft.connectors), ..Details::default() };
     let imported =
-        import::import_with_gaps(name, &Place::Here { brokers: most.unwrap_or(0) }, (&draft.found, &acls), &gaps);
+        import::import_with_gaps(name, &Place::Here { brokers: most.unwrap_or(0) }, (&draft.found, &details), &gaps);
     for (subject, why) in imported.left_out {
         if let Some(place) = places.get(&subject) {
             draft.skip(*place, &format!("subject `{subject}`"), "", &why);
@@ -134,9 +138,10 @@ pub fn convert(
     Ok(Converted {
         files: imported.files,
         topics: draft.found.topics.len(),
-        acls: acls.len(),
+        acls: details.acls.len(),
         users: access.users.len(),
         quotas: access.quotas.len(),
+        connectors: details.connectors.len(),
         left_out: draft.omissions.into_iter().map(|omission| to_skipped(omission, &sources)).collect(),
         unresolved,
     })

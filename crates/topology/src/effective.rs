@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 
 use crate::ir::{
-    Cluster, Environment, Layer, Registry, Service, ServiceId, ServiceSettings, Topic, TopicId, TopicSettings, Topology,
+    Cluster, ConnectProvider, Connector, ConnectorId, Environment, Layer, Registry, Service, ServiceId, ServiceSettings, Topic, TopicId, TopicSettings, Topology,
 };
 use crate::source::{Location, Sources, Spanned};
 
@@ -25,9 +25,12 @@ pub struct Effective {
     pub internal_topics: Vec<Entry>,
     /// The services.
     pub services: Vec<Entry>,
+    /// The connectors, with the configuration that a worker gets.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub connectors: Vec<Entry>,
 }
 
-/// A topic or a service.
+/// A topic, a service or a connector.
 #[derive(Clone, Debug, Serialize)]
 pub struct Entry {
     /// Its name.
@@ -68,6 +71,7 @@ impl Effective {
             topics: topology.topics().map(|(id, topic)| builder.topic(id, topic)).collect(),
             internal_topics: topology.services.iter().flat_map(|service| builder.internal_topics(service)).collect(),
             services: ids.zip(&topology.services).map(|(id, service)| builder.service(id, service)).collect(),
+            connectors: topology.connectors().map(|(id, connector)| builder.connector(id, connector)).collect(),
         }
     }
 
@@ -76,7 +80,7 @@ impl Effective {
         let mut text = format!("environment: {}\ncluster:\n", self.environment);
         write_values(&mut text, "  ", &self.cluster);
         let sections =
-            [("topics", &self.topics), ("internal_topics", &self.internal_topics), ("services", &self.services)];
+            [("topics", &self.topics), ("internal_topics", &self.internal_topics), ("services", &self.services), ("connectors", &self.connectors)];
         for (key, entries) in sections.into_iter().filter(|(_, entries)| !entries.is_empty()) {
             text += &format!("{key}:\n");
             for entry in entries {
@@ -158,7 +162,28 @@ impl Builder<'_> {
                 self.setting("registry", without_credentials(&url.value), at(url.location))
             }
         });
+        if let ConnectProvider::External { url, .. } = &self.environment.connect.provider {
+            values.push(self.setting("connect", without_credentials(&url.value), at(url.location)));
+        }
         values
+    }
+
+    fn connector(&self, id: ConnectorId, connector: &Connector) -> Entry {
+        let overridden = self.environment.overrides.connectors.get(&id);
+        let origin = |at: Location| {
+            let is_overridden = overridden.is_some_and(|entry| entry.location.contains(at));
+            (if is_overridden { Layer::Environment } else { Layer::Declaration }, at)
+        };
+        let principal = connector.principal.as_ref().or(self.environment.connect.principal.as_ref());
+        let name = self.topology.connector_principal(connector).to_string();
+        let mut values = vec![self.setting("principal", name, location(principal).map(origin))];
+        for (key, text) in self.topology.connector_config(connector, self.environment) {
+            let written = connector.config.get(&key).map(|entry| entry.key);
+            let value = if text.reveals_secret(&key) { "<secret>" } else { text.written() };
+            let setting = self.setting(&format!("config.{key}"), value, Some(origin(written.unwrap_or(connector.declared))));
+            values.push(Setting { layer: written.and(setting.layer), ..setting });
+        }
+        Entry { name: connector.name.to_string(), values }
     }
 
     fn topic(&self, id: TopicId, topic: &Topic) -> Entry {

@@ -5,6 +5,7 @@
 
 mod compiler;
 mod composition;
+mod connectors;
 mod environments;
 mod flows;
 mod import;
@@ -41,6 +42,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .chain(composition::RULES)
         .chain(environments::RULES)
         .chain(topics::RULES)
+        .chain(connectors::RULES)
         .chain(revisions::RULES)
         .chain(flows::RULES)
         .chain(service_tests::RULES)

@@ -4,7 +4,7 @@
 //! * [`graph()`] has everything, and [`data_flow()`] only services and topics. Nodes are in manifest order, so that a
 //!   diagram changes only where the manifest did.
 //! * `environment`: brokers, controllers and the registry.
-//! * `grants`: the clients that grants name.
+//! * `connectors`: sources and sinks; `grants`: the clients that grants name.
 //! * [`system()`]: the deployment of an environment.
 //! * `trace`: lineage and impact analysis.
 //! * [`flow()`]: the stages of one processor.
@@ -13,6 +13,7 @@
 //! * `layers`, `text_width`: layout and text measurement for `svg`.
 
 mod environment;
+mod connectors;
 mod grants;
 mod system;
 mod trace;
@@ -109,9 +110,9 @@ pub enum NodeKind {
     Schema,
     /// A topic.
     Topic,
-    /// A producer.
+    /// A producer, or a source connector.
     Producer,
-    /// A consumer.
+    /// A consumer, or a sink connector.
     Consumer,
     /// A processor.
     Processor,
@@ -153,6 +154,7 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
     groups.extend(registry(environment));
     groups.push(boxed("topics", "topics", topology.topics().map(topic).collect()));
     groups.push(boxed("services", "services", services(topology)));
+    groups.push(boxed("connectors", "Kafka Connect", connectors::nodes(topology)));
     groups.push(boxed("clients", "other clients", grants::nodes(topology)));
     groups.retain(|group| !group.nodes.is_empty());
     let mut edges = control(environment);
@@ -162,7 +164,8 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
 
 /// The diagram of services and topics only, without infrastructure.
 pub fn data_flow(topology: &Topology) -> Graph {
-    let nodes = topology.topics().map(topic).chain(services(topology)).chain(grants::nodes(topology)).collect();
+    let clients = [services(topology), connectors::nodes(topology), grants::nodes(topology)].concat();
+    let nodes = topology.topics().map(topic).chain(clients).collect();
     let groups = vec![Group { id: "flow", title: None, nodes }];
     Graph { title: format!("{}: producers and consumers", topology.name), groups, edges: records(topology) }
 }
@@ -308,6 +311,7 @@ fn records(topology: &Topology) -> Vec<Edge> {
             ..flow(&id, &topic_id(topic), topic)
         }));
     }
+    edges.extend(connectors::edges(topology));
     edges.extend(grants::edges(topology));
     edges
 }

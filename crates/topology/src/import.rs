@@ -5,7 +5,7 @@
 //!
 //! * `schemas`: converts subjects to schemas and their files.
 //! * `settings`: converts topic configs to manifest keys.
-//! * `services`: the known producers and consumers.
+//! * `services`: the known producers and consumers; `connectors`: sources and sinks.
 //! * `clients`: users and quotas; `acls`: grants and ACLs.
 //! * `unresolved`: values that could not be read.
 
@@ -15,6 +15,7 @@ mod unresolved;
 mod schemas;
 mod settings;
 mod services;
+mod connectors;
 #[cfg(test)]
 mod tests;
 
@@ -24,6 +25,7 @@ use std::fmt::Write as _;
 use ::schema::Format;
 
 pub use self::clients::FoundAccess;
+pub use self::connectors::FoundConnector;
 pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS};
 
 use self::schemas::Schemas;
@@ -121,7 +123,7 @@ pub struct Imported {
     pub files: BTreeMap<String, String>,
     /// The skipped subjects, each with the reason.
     pub left_out: Vec<(String, String)>,
-    /// The skipped principals, users and quotas, each with the reason.
+    /// The skipped principals, users, quotas and connectors, each with the reason.
     pub unnamed: Vec<(String, String)>,
 }
 
@@ -133,6 +135,10 @@ pub struct Details {
     pub acls: Vec<Acl>,
     /// The topics whose settings could not be read. Each gets an `!unresolved` entry, which lint reports as an error.
     pub unreadable: Vec<String>,
+    /// The connectors by name.
+    pub connectors: BTreeMap<String, FoundConnector>,
+    /// The URL of their Connect cluster, and whether it requires basic authentication. Used with [`Place::At`].
+    pub connect: Option<(String, bool)>,
 }
 
 /// Generates a project from the contents of a cluster.
@@ -147,20 +153,20 @@ pub fn import_detailed(name: &TopologyName, place: &Place, found: &Found, detail
         let why = "the import needs DescribeConfigs on this topic to read its settings".to_owned();
         gaps.topics.entry(topic.clone()).or_default().settings.insert(OTHER_SETTINGS.to_owned(), why);
     }
-    import_with_gaps(name, place, (found, &details.acls), &gaps)
+    import_with_gaps(name, place, (found, details), &gaps)
 }
 
 /// Writes a project in which some values are unresolved.
 pub(crate) fn import_with_gaps(
     name: &TopologyName,
     place: &Place,
-    (found, acls): (&Found, &[Acl]),
+    (found, details): (&Found, &Details),
     gaps: &Gaps,
 ) -> Imported {
     let mut schemas = Schemas::new(&found.subjects);
     let mut left_out = Vec::new();
     let defaults = Defaults::of(found, gaps);
-    let topics: Vec<(String, Yaml)> = found
+    let mut topics: Vec<(String, Yaml)> = found
         .topics
         .iter()
         .map(|(name, topic)| {
@@ -177,14 +183,16 @@ pub(crate) fn import_with_gaps(
     left_out.extend(unused);
     let names: BTreeSet<&str> = found.topics.keys().map(String::as_str).collect();
     let mut unnamed = Vec::new();
-    let access = clients::section((&found.access, acls), &names, &gaps.acls, &mut unnamed);
+    let access = clients::section((&found.access, &details.acls), &names, &gaps.acls, &mut unnamed);
+    let [connectors, external] = connectors::sections(&details.connectors, &names, &mut unnamed);
+    topics.extend(external);
     let mut text = format!("topology: {name}\nversion: 1\n");
-    let allowances = services::allowances(found);
+    let allowances = services::allowances(found, details.connectors.values().map(|it| it.uses(&names)));
     if !allowances.is_empty() {
         text += "\n# Remove these once the services are declared.\nallow:\n";
         text.extend(allowances.iter().map(|(code, why)| format!("  {code}: {why}\n")));
     }
-    let environments = gaps.cluster.as_deref().map_or_else(|| place.text(), unknown_cluster);
+    let environments = gaps.cluster.as_deref().map_or_else(|| place.text(details.connect.as_ref()), unknown_cluster);
     if !environments.is_empty() {
         text += "\n";
         text += &environments;
@@ -196,6 +204,7 @@ pub(crate) fn import_with_gaps(
         ("topics", topics),
         ("producers", producers),
         ("consumers", consumers),
+        ("connectors", connectors),
         ("access", access),
     ];
     for (key, section) in sections.iter().filter(|(_, section)| !section.is_empty()) {
@@ -339,7 +348,7 @@ fn most_frequent(numbers: impl Iterator<Item = u32>) -> Option<u32> {
 }
 
 impl Place {
-    fn text(&self) -> String {
+    fn text(&self, connect: Option<&(String, bool)>) -> String {
         match self {
             Self::Written(text) => text.clone(),
             Self::At { bootstrap_servers, brokers, registry } => {
@@ -351,13 +360,15 @@ impl Place {
                     text("brokers", &brokers.to_string()),
                 ];
                 let mut environment = vec![("cluster".to_owned(), Yaml::Map(cluster))];
-                if let Some((url, has_password)) = registry {
+                let servers = [("registry", "SCHEMA_REGISTRY", registry.as_ref()), ("connect", "CONNECT", connect)];
+                for (key, variable, server) in servers {
+                    let Some((url, has_password)) = server else { continue };
                     let mut fields = vec![text("url", url)];
                     if *has_password {
-                        fields.push(text("username", "${TOPOLOGY_SCHEMA_REGISTRY_USERNAME}"));
-                        fields.push(text("password", "${TOPOLOGY_SCHEMA_REGISTRY_PASSWORD}"));
+                        fields.push(text("username", &format!("${{TOPOLOGY_{variable}_USERNAME}}")));
+                        fields.push(text("password", &format!("${{TOPOLOGY_{variable}_PASSWORD}}")));
                     }
-                    environment.push(("registry".to_owned(), Yaml::Map(fields)));
+                    environment.push((key.to_owned(), Yaml::Map(fields)));
                 }
                 format!("environments:\n{}", Yaml::section(&[("live".to_owned(), Yaml::Map(environment))]))
             }

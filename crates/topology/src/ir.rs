@@ -21,6 +21,7 @@ mod service;
 mod config_text;
 mod connector;
 mod connect;
+mod source_topics;
 mod language;
 mod setting;
 mod workload;
@@ -100,6 +101,7 @@ pub use service::{
     Service, ServiceKind, Start, Then,
 };
 pub use setting::Setting;
+pub(crate) use source_topics::implied_topics;
 pub use stored::{StoredAccumulator, StoredRows};
 pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
 #[doc(hidden)]

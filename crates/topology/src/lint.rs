@@ -14,6 +14,7 @@ mod internal;
 mod replication;
 mod config;
 mod services;
+mod connectors;
 mod settings;
 mod renames;
 mod cycle;
@@ -80,6 +81,8 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         replication::check(existing, &mut findings);
         config::check(existing, &mut findings);
         services::check(view, &mut findings);
+        let has_prefix = view.current_environments().any(|(_, it)| it.overrides.namespace.prefix.is_some());
+        connectors::check(existing, has_prefix, &mut findings);
         time::check(existing, &mut findings);
         ordering::check(existing, &mut findings);
         sources::check(existing, &mut findings);
@@ -124,6 +127,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         replication::RULES,
         config::RULES,
         services::RULES,
+        connectors::RULES,
         settings::RULES,
         renames::RULES,
         cycle::RULES,

@@ -138,6 +138,7 @@ fn resolve_with(
         schemas: &contracts.declared,
         topics: &declared,
         services: &services.declared,
+        connectors: &connectors.declared,
         principals: RefCell::default(),
     };
     let policies = policy::resolve(&roots.section("policies", "policy", findings), &names, findings);

@@ -159,9 +159,9 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
     let (mut found, mut start, mut has_credentials) = (Vec::new(), 0, false);
     for line in text.split_inclusive('\n') {
         if line.starts_with(char::is_alphabetic) {
-            // Only `environments` and `access` have credentials. Elsewhere, a key such as `password` names a field, a
-            // stage or a topic.
-            has_credentials = line.starts_with("env") || line.starts_with("acc");
+            // Only `environments`, `access` and `connectors` have credentials. Elsewhere, a key such as `password` names
+            // a field, a stage or a topic.
+            has_credentials = ["env", "acc", "conn"].iter().any(|section| line.starts_with(section));
         }
         let indent = line.len() - line.trim_start().len();
         doubtful_indent.take_if(|outer| indent <= *outer && !line.trim_start().starts_with('#') && indent < line.len());

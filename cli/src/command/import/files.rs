@@ -35,8 +35,8 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
         terminal.findings(&sources, &diagnostics);
         Failure::findings("the files have errors; nothing was written")
     })?;
-    let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = &converted;
-    let is_empty = topics + acls + users + quotas + unresolved.len() == 0;
+    let Converted { topics, acls, users, quotas, connectors, left_out, unresolved, .. } = &converted;
+    let is_empty = topics + acls + users + quotas + connectors + unresolved.len() == 0;
     let written = if is_empty {
         Err(Failure::findings("these files declare no topics, ACLs, users or quotas; nothing was written"))
     } else {
@@ -53,8 +53,9 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     let files: Vec<File> = converted.files.iter().map(|(path, text)| File::scaffold(path, text.clone())).collect();
     scaffold::write(&folder, &files, terminal)?;
     let has_errors = check(&converted, terminal);
+    let connectors = if *connectors > 0 { format!(", {connectors} connectors") } else { String::new() };
     let counts =
-        format!("{topics} topics, {acls} ACLs, {users} users, {quotas} quotas; {} items skipped", left_out.len());
+        format!("{topics} topics, {acls} ACLs, {users} users, {quotas} quotas{connectors}; {} items skipped", left_out.len());
     let next = if has_errors {
         "fix the errors above before you apply the manifest"
     } else {
@@ -151,12 +152,12 @@ fn report_skipped(left_out: &[LeftOut], terminal: Terminal) {
 
 fn document(converted: &Converted, files: &[&String]) -> serde_json::Value {
     let entry = |LeftOut { file, line, what, of, why }: &LeftOut| json!({ "file": file, "line": line, "what": what, "of": of, "why": why });
-    let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = converted;
+    let Converted { topics, acls, users, quotas, connectors, left_out, unresolved, .. } = converted;
     let skipped: Vec<_> = left_out.iter().map(entry).collect();
     json!({
         "format_version": 1,
         "files": files,
-        "imported": { "topics": topics, "acls": acls, "users": users, "quotas": quotas },
+        "imported": { "topics": topics, "acls": acls, "users": users, "quotas": quotas, "connectors": connectors },
         "skipped": skipped,
         // The released name of `skipped`.
         "left_out": skipped,

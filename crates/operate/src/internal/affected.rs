@@ -30,6 +30,14 @@ pub fn list(topology: &Topology, plan: &Plan) -> Affected {
             affected.entry(format!("Service `{}`", service.name)).or_default().insert(format!("{verb} `{topic}`"));
         }
     }
+    for connector in topology.existing_connectors() {
+        let uses = connector.reads().map(|topic| ("reads", topic)).chain(connector.writes().map(|topic| ("writes", topic)));
+        for (verb, topic) in uses.map(|(verb, topic)| (verb, topology[topic.value].name.as_str())) {
+            if topics.contains(topic) {
+                affected.entry(format!("Connector `{}`", connector.name)).or_default().insert(format!("{verb} `{topic}`"));
+            }
+        }
+    }
     let services = phrases(std::mem::take(&mut affected));
     for (principal, topic) in granted(topology, &topics) {
         affected.entry(format!("Principal `{principal}`")).or_default().insert(format!("has access to `{topic}`"));

@@ -65,7 +65,20 @@ pub fn connection(
     if let Some(url) = overrides.registry_url {
         connection = connection.with_registry_at(url.clone(), lookup)?;
     }
-    Ok(connection)
+    Ok(with_workers(connection, project, environment, None))
+}
+
+/// Adds the Connect cluster of the environment. `local_url` is the URL of the worker that `up` runs.
+pub fn with_workers(
+    connection: Connection,
+    project: &Project,
+    environment: &Environment,
+    local_url: Option<&str>,
+) -> Connection {
+    match &project.topology {
+        Some(topology) => connection.with_connect((topology, environment), (&project.root, local_url), lookup),
+        None => connection,
+    }
 }
 
 /// The connection to a cluster that the command line names, without a manifest.

@@ -130,7 +130,7 @@ async fn run(
     (journal.recorder, journal.not_recorded) = (recorder.as_ref().map(Recorder::sender), not_recorded);
     let servers = (&cluster, registry.as_ref());
     tokio::select! {
-        () = order::apply(servers, plan, (options.parallelism, &connection.passwords), &mut journal) => {}
+        () = order::apply(servers, plan, (options.parallelism, connection), &mut journal) => {}
         () = Recorder::lease_lost(recorder.as_ref()) => journal.abandon(),
     }
     if let Some(recorder) = recorder {

@@ -131,7 +131,7 @@ fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &C
             }
             Claimed::Right(acl) => acls.as_ref().is_some_and(|acls| !acls.contains(acl)).then_some(Fate::Gone),
             _ => {
-                let declared = Applied::declared(claimed, desired);
+                let declared = Applied::declared(claimed, desired, observed);
                 applied_state_drift(claimed, claim.applied.as_ref(), declared.as_ref(), observed)
             }
         };
@@ -144,7 +144,7 @@ fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &C
     drift
 }
 
-/// `None` if the resource matches its last applied state or the current manifest, or could not be read.
+/// `None` if the resource matches its last applied state or the current manifest and has not failed, or could not be read.
 fn applied_state_drift(
     claimed: &Claimed,
     applied: Option<&Applied>,
@@ -153,9 +153,13 @@ fn applied_state_drift(
 ) -> Option<Fate> {
     let is_listed = claimed.listing(observed).available().is_some();
     let Some(seen) = Applied::seen(claimed, observed) else { return is_listed.then_some(Fate::Gone) };
-    let seen = seen.settings();
-    let applied = applied?.settings();
-    if applied == seen || declared.is_some_and(|declared| declared.settings() == seen) {
+    let mut seen = seen.settings();
+    let mut applied = if declared.is_some_and(|declared| declared.settings() == seen) { seen.clone() } else { applied?.settings() };
+    if let Some(failure) = claimed.failure(observed) {
+        applied.insert("status".to_owned(), "running".to_owned());
+        seen.insert("status".to_owned(), failure.clone());
+    }
+    if applied == seen {
         return None;
     }
     let keys = applied.keys().chain(seen.keys()).filter(|key| applied.get(*key) != seen.get(*key));

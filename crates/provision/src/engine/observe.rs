@@ -45,6 +45,7 @@ fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observat
             Client::of(endpoint, connection)?.inherit_versions(desired, &mut observed).await?;
         }
         observe_removed_subjects(connection, desired, &mut claims).await?;
+        order::observe_servers(connection, desired, (&mut observed, &mut claims)).await?;
         Ok((observed, claims))
     })
 }

@@ -12,17 +12,19 @@ use super::apply::recheck::admit;
 use super::plan::Plan;
 use crate::client::cluster::Cluster;
 use crate::client::cluster::batch::batches;
-use crate::client::connection::Passwords;
+use crate::client::connection::{Connection, Passwords};
 use crate::client::registry::Client;
 use crate::model::error::Error;
 use crate::model::reply::Reply;
 use crate::resource::acl::model::ObservedAccess;
 use crate::resource::change::Change;
+use crate::resource::connector::model::SetConnector;
 use crate::resource::journal::Journal;
 use crate::resource::ownership::Claims;
 use crate::resource::quota::model::SetQuota;
 use crate::resource::replica::model::ReplicaChange;
 use crate::resource::replica::throttle::Throttler;
+use crate::resource::run::Run;
 use crate::resource::state::{Desired, Observed, ObservedClients};
 use crate::resource::step::{Findings, Step};
 use crate::resource::subject::apply::{Parallelism, SubjectChange, SubjectDeletion};
@@ -30,7 +32,7 @@ use crate::resource::topic::apply::Controller;
 use crate::resource::topic::model::{AddPartitions, AlterConfig, CreateTopic, DeleteTopic};
 use crate::resource::topic::rename::CopyRecords;
 use crate::resource::user::model::SetUser;
-use crate::resource::{Claimed, acl, quota, replica, subject, topic, user};
+use crate::resource::{Claimed, acl, connector, quota, replica, subject, topic, user};
 
 const NO_REGISTRY: &str = "the environment has no schema registry";
 const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant to replace this resource";
@@ -76,6 +78,47 @@ pub(super) async fn observe_before(cluster: &Cluster, steps: &[&Step], observed:
     Ok(())
 }
 
+/// Reads the kinds that live on other servers. Their ownership records say what to read, so this comes last.
+pub(super) async fn observe_servers(
+    connection: &Connection,
+    desired: &Desired,
+    state: (&mut Observed, &mut Claims),
+) -> Result<(), Error> {
+    connector::observe::declared(connection, desired, state).await
+}
+
+/// Like [`observe_servers`], for the resources that a run has changed.
+pub(super) async fn observe_servers_of_run(
+    connection: &Connection,
+    run: &Run,
+    state: (&mut Observed, &mut Claims),
+) -> Result<(), Error> {
+    connector::observe::of_run(connection, run, state).await
+}
+
+/// The manifest that owns a connector.
+///
+/// # Errors
+///
+/// If the cluster or a worker cannot be reached, or the ownership records cannot be read.
+pub async fn connector_owner(connection: &Connection, name: &str) -> Result<Option<String>, Error> {
+    let claims = Cluster::connect(connection).await?.claims("").await?;
+    if let Some(why) = claims.log.why_unknown() {
+        return Err(Error::ClaimsNotKnown { why: why.to_owned() });
+    }
+    connector::observe::owner(connection, name, claims).await
+}
+
+/// Has the servers other than the brokers validate the steps of a plan.
+pub(super) async fn validate(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
+    let count = plan.steps.len();
+    plan.problems.extend(connector::validate::validate(connection, &plan.cluster_id, &mut plan.steps).await?);
+    if plan.steps.len() < count {
+        plan.claims.retain(|claim| plan.steps.iter().any(|step| step.id == claim.step));
+    }
+    Ok(())
+}
+
 async fn observe_clients(cluster: &Cluster, observed: &mut Observed) -> Result<(), Error> {
     observed.clients = ObservedClients { users: cluster.users().await?, quotas: cluster.quotas().await? };
     Ok(())
@@ -92,6 +135,7 @@ pub(crate) fn diff(desired: &Desired, observed: &Observed, claims: &Claims, find
     acl::diff::compare(desired, observed, &claims.log, findings);
     user::diff::compare(desired, observed, claims, findings);
     quota::diff::compare(desired, observed, findings);
+    connector::diff::compare(desired, observed, claims, findings);
     topic::abandoned::compare(desired, observed, findings);
 }
 
@@ -99,11 +143,11 @@ pub(crate) fn diff(desired: &Desired, observed: &Observed, claims: &Claims, find
 pub(super) async fn apply<'a>(
     (cluster, registry): (&Cluster, Option<&Client>),
     plan: &'a Plan,
-    (parallelism, passwords): (Parallelism, &Passwords),
+    (parallelism, connection): (Parallelism, &Connection),
     journal: &mut Journal<'a>,
 ) {
-    let work = Work::of(plan);
-    let preexisting = Box::pin(preexisting(cluster, registry, plan)).await;
+    let (work, passwords) = (Work::of(plan), &connection.passwords);
+    let preexisting = Box::pin(preexisting((cluster, registry), connection, plan)).await;
     let mut claims = ClaimWriter::begin(cluster, plan, &preexisting).await;
     // Reassignments start first, because added partitions get as many replicas as partition 0 has at that time.
     let mut throttler = Throttler::new(cluster);
@@ -131,10 +175,15 @@ pub(super) async fn apply<'a>(
             Box::pin(topic::rename::apply::apply(cluster, step, change, journal)).await;
         }
     }
+    // A connector may need what the one that it replaces holds, such as a replication slot.
+    for connectors in [work.removed_connectors, work.connectors] {
+        Box::pin(connector::apply::apply((connection, &plan.cluster_id), connectors, journal)).await;
+    }
     if journal.all_succeeded() {
         Box::pin(delete((cluster, registry), (plan, passwords), work.deletions, journal)).await;
     } else {
-        journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
+        let deletions: Vec<&Step> = plan.steps.iter().filter(|step| step.change.destroys() && journal.is_open(step)).collect();
+        journal.skip(deletions, STILL_NEEDED);
     }
     // External uses are written before the ownership records, because releasing a topic deletes its list of dependents,
     // and the external uses replace that list.
@@ -175,7 +224,7 @@ async fn delete<'a>(
 /// Their steps succeed, because the cluster has what the manifest declares. But the manifest must not own them, or it
 /// would delete them later. A resource that cannot be read counts as absent, and the step that creates it reports the
 /// error. Users are checked in `recheck`.
-async fn preexisting(cluster: &Cluster, registry: Option<&Client>, plan: &Plan) -> BTreeSet<Claimed> {
+async fn preexisting((cluster, registry): (&Cluster, Option<&Client>), connection: &Connection, plan: &Plan) -> BTreeSet<Claimed> {
     let adding = plan.steps.iter().filter(|step| step.change.adds());
     let added: BTreeSet<Claimed> = adding.map(|step| step.change.resource()).collect();
     if added.is_empty() || plan.claims.is_empty() {
@@ -195,6 +244,9 @@ async fn preexisting(cluster: &Cluster, registry: Option<&Client>, plan: &Plan) 
     if let Some(registry) = registry.filter(|_| added.iter().any(|claimed| matches!(claimed, Claimed::Subject(_)))) {
         existing.extend(registry.existing().await.unwrap_or_default().into_iter().map(Claimed::Subject));
     }
+    if added.iter().any(|claimed| matches!(claimed, Claimed::Connector(_))) {
+        existing.extend(connector::observe::names(connection).await.into_iter().map(Claimed::Connector));
+    }
     &added & &existing
 }
 
@@ -213,6 +265,8 @@ struct Work<'a> {
     acls: Vec<(&'a Step, &'a Acl)>,
     users: Vec<(&'a Step, &'a SetUser)>,
     quotas: Vec<(&'a Step, &'a SetQuota)>,
+    removed_connectors: Vec<(&'a Step, &'a SetConnector)>,
+    connectors: Vec<(&'a Step, &'a SetConnector)>,
     deletions: Deletions<'a>,
     /// The steps that change only ownership records.
     ownership: Vec<&'a Step>,
@@ -248,6 +302,8 @@ impl<'a> Work<'a> {
                 Change::SetUser(change) => work.users.push((step, change)),
                 Change::SetQuota(change) if change.destroys() => work.deletions.quotas.push((step, change)),
                 Change::SetQuota(change) => work.quotas.push((step, change)),
+                Change::SetConnector(change) if change.destroys() => work.removed_connectors.push((step, change)),
+                Change::SetConnector(change) => work.connectors.push((step, change)),
                 Change::DeleteTopic(change) => work.deletions.topics.push((step, change)),
                 Change::DeleteSubject(change) => {
                     work.deletions.subjects.push((step, SubjectDeletion::Subject(&change.subject)));

@@ -103,11 +103,7 @@ impl Ownership<'_> {
     /// The manifest that owns a resource. A topic that was deleted or recreated has no owner.
     pub(super) fn owner(&self, claimed: &Claimed) -> Option<&str> {
         let claim = self.records.get(claimed)?;
-        let is_same = match claimed {
-            Claimed::Topic(name) => self.observed.topics.get(name).is_some_and(|topic| claim.is_about(topic)),
-            _ => true,
-        };
-        is_same.then_some(claim.manifest.as_str())
+        claimed.is_recorded_in(claim, self.observed).then_some(claim.manifest.as_str())
     }
 
     /// The ownership record of a resource, if this manifest owns it.

@@ -12,11 +12,12 @@ use super::revert::{Reversal, RevertState};
 use super::risk::Assessor;
 use super::state::Observed;
 use super::step::{EXTERNAL, Step};
-use super::{Claimed, acl, quota, replica, subject, topic, user};
+use super::{Claimed, acl, connector, quota, replica, subject, topic, user};
 use crate::model::config::Override;
 use crate::model::risk::Risk;
 use crate::text::{Paint, arrow, attributes, line, sign};
 
+pub use super::connector::model::{ConnectorDefinition, ConnectorValue, SetConnector};
 pub use super::quota::model::{LimitChange, SetQuota};
 pub use super::replica::model::{
     CancelReassignment, ElectLeaders, ElectedLeader, LiftThrottle, Reassign, ReassignedPartition, ReplicaChange,
@@ -61,6 +62,8 @@ pub enum Change {
     SetUser(SetUser),
     /// Sets and removes the limits of a client quota, together.
     SetQuota(SetQuota),
+    /// Creates, updates, restarts or deletes a Kafka Connect connector.
+    SetConnector(SetConnector),
     /// Enables or disables the deletion protection of a topic.
     ProtectTopic(ProtectTopic),
     /// Changes the owner of a resource.
@@ -101,6 +104,8 @@ pub(crate) enum Phase {
     TightenCompatibility,
     CloseSubjects,
     CopyRecords,
+    DeleteConnectors,
+    SetConnectors,
     DeleteUsers,
     DeleteAcls,
     DeleteQuotas,
@@ -117,6 +122,7 @@ impl Change {
             Self::RegisterSchema(change) => change.before.is_none(),
             Self::SetUser(change) => change.adds(),
             Self::SetQuota(change) => change.adds(),
+            Self::SetConnector(change) => change.adds(),
             _ => false,
         }
     }
@@ -137,6 +143,7 @@ impl Change {
             Self::RevokeRight(_) | Self::DeleteTopic(_) | Self::DeleteSubject(_) | Self::DeleteVersion(_) => true,
             Self::SetUser(change) => change.destroys(),
             Self::SetQuota(change) => change.destroys(),
+            Self::SetConnector(change) => change.destroys(),
             _ => false,
         }
     }
@@ -196,6 +203,8 @@ impl Change {
                     Phase::SetQuotas
                 }
             }
+            Self::SetConnector(change) if change.destroys() => Phase::DeleteConnectors,
+            Self::SetConnector(_) => Phase::SetConnectors,
             Self::ProtectTopic(_) | Self::HandOver(_) => Phase::UpdateOwnership,
             Self::DeleteTopic(_) => Phase::DeleteTopics,
             Self::DeleteSubject(_) | Self::DeleteVersion(_) => Phase::DeleteSubjects,
@@ -220,6 +229,7 @@ impl Change {
             Self::GrantRight(right) | Self::RevokeRight(right) => Claimed::Right(right.clone()),
             Self::SetUser(SetUser { user, .. }) => Claimed::User(user.clone()),
             Self::SetQuota(SetQuota { clients, .. }) => Claimed::Quota(clients.clone()),
+            Self::SetConnector(change) => Claimed::Connector(change.connector.clone()),
             Self::HandOver(HandOver { claimed, .. }) => claimed.clone(),
         }
     }
@@ -234,6 +244,7 @@ impl Change {
             Self::CopyRecords(change) => assessor.copy(change),
             Self::DeleteTopic(change) => assessor.deletion(&change.topic),
             Self::SetUser(change) => Vec::from_iter(user::risk::lockout(change, assessor.observed)),
+            Self::SetConnector(change) => connector::risk::risks(change),
             Self::SetMode(change) => Vec::from_iter(subject::risk::mode(change)),
             Self::CreateTopic(_)
             | Self::Replicas(ReplicaChange::LiftThrottle(_) | ReplicaChange::ElectLeaders(_))
@@ -269,6 +280,7 @@ impl Change {
             Self::RevokeRight(acl) => acl::revert::deletion(acl),
             Self::SetUser(change) => user::revert::reversal(change),
             Self::SetQuota(change) => quota::revert::reversal(change),
+            Self::SetConnector(change) => connector::revert::reversal(change),
             Self::HandOver(HandOver { claimed, before, after }) => {
                 let (claimed, before, after) = (claimed.clone(), after.clone(), before.clone());
                 Reversal::by(Self::HandOver(HandOver { claimed, before, after }))
@@ -292,6 +304,7 @@ impl Change {
             Self::RevokeRight(acl) => acl::revert::check_deletion(acl, observed),
             Self::SetUser(change) => user::revert::check(&change, observed),
             Self::SetQuota(change) => quota::revert::check(&change, observed),
+            Self::SetConnector(change) => connector::revert::check(&change, observed),
             // The engine checks the first three against the ownership records. The others are never a reversal.
             Self::DeleteTopic(_)
             | Self::ProtectTopic(_)
@@ -321,6 +334,7 @@ impl Step {
             Change::DeleteVersion(change) => subject::render::version_deletion(text, self, change, paint),
             Change::SetUser(change) => user::render::write(text, self, change, paint),
             Change::SetQuota(change) => quota::render::write(text, self, change, paint),
+            Change::SetConnector(change) => connector::render::write(text, self, change, paint),
             // These changes have no attributes, so the resource and the reason describe them.
             change @ (Change::GrantRight(_)
             | Change::RevokeRight(_)

@@ -1,5 +1,20 @@
 //! The connectors of Kafka Connect.
+//!
+//! A worker returns a configuration with its secrets, or with masks in their place. `value` translates it back into the
+//! terms of the manifest while it is read, so that nothing after `observe` holds a secret. `validate` has a worker check
+//! the steps of a plan, `startup` waits for tasks, and `import` reads connectors for a new manifest.
 
+pub(crate) mod model;
+mod value;
 pub(crate) mod status;
 pub(crate) mod client;
+mod plugins;
+pub(crate) mod observe;
+pub(crate) mod diff;
 pub(crate) mod risk;
+pub(crate) mod validate;
+pub(crate) mod apply;
+mod startup;
+pub(super) mod revert;
+pub(super) mod render;
+mod import;

@@ -102,6 +102,8 @@ pub(crate) struct Journal<'a> {
     started: HashSet<&'a str>,
     /// The failed steps that may have taken effect nevertheless.
     in_doubt: HashSet<&'a str>,
+    /// The steps whose change was made, even if they fail afterwards.
+    effective: HashSet<&'a str>,
     progress: &'a (dyn Fn(Event<'_>) + Send + Sync),
     /// The channel to the task that stores the run record, if the run is recorded.
     pub(crate) recorder: Option<mpsc::UnboundedSender<Progress>>,
@@ -119,6 +121,7 @@ impl<'a> Journal<'a> {
             outcomes: HashMap::new(),
             started: HashSet::new(),
             in_doubt: HashSet::new(),
+            effective: HashSet::new(),
             progress,
             recorder: None,
             not_recorded: None,
@@ -169,6 +172,16 @@ impl<'a> Journal<'a> {
 
     pub(super) fn mark_in_doubt(&mut self, step: &'a Step) {
         self.in_doubt.insert(&step.id);
+    }
+
+    /// Records that the change of a step was made. The step can still fail, if the resource does not become ready.
+    pub(super) fn mark_effective(&mut self, step: &'a Step) {
+        self.effective.insert(&step.id);
+    }
+
+    /// Whether the change of a step is known to be made.
+    pub(crate) fn has_taken_effect(&self, step: &Step) -> bool {
+        self.is_done(step) || self.effective.contains(step.id.as_str())
     }
 
     pub(crate) fn is_in_doubt(&self, step: &Step) -> bool {

@@ -15,6 +15,7 @@ use topology::platform::Platform;
 use topology::source::{Location, Sources};
 
 use super::acl::model::{DesiredAcl, ObservedAccess, ObservedAuthorizer};
+use super::connector::model::{DesiredConnector, ObservedConnect};
 use super::external::External;
 use super::ownership::origin::{DesiredEnvironment, Origin};
 use super::ownership::{Claimant, Deletion};
@@ -39,6 +40,9 @@ pub struct Desired {
     /// The previous name of each renamed topic.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub renamed: BTreeMap<TopicName, TopicName>,
+    /// The connectors by name. They depend on an environment, so only [`Desired::for_environment`] has them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub connectors: BTreeMap<String, DesiredConnector>,
     /// The services whose consumer group is derived from their name. Nothing is applied for them, so they are not part
     /// of the digest.
     #[serde(skip)]
@@ -128,6 +132,9 @@ pub struct Observed {
     /// The renamed topics whose old topic still exists.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub renames: BTreeMap<String, ObservedRename>,
+    /// The Connect cluster, if the manifest declares or owns a connector.
+    #[serde(default, skip_serializing_if = "ObservedConnect::is_unasked")]
+    pub connect: ObservedConnect,
 }
 
 /// The SCRAM users and client quotas of a cluster.
@@ -183,6 +190,7 @@ impl Desired {
         let topology = &*topology.with_environment(Some(environment.name.as_str()));
         let mut desired =
             Self { platform: environment.profile.as_ref().map(|profile| profile.value), ..Self::of(topology) };
+        desired.connectors = DesiredConnector::all(topology, environment);
         if !matches!(environment.cluster, Cluster::Embedded(_)) {
             return desired;
         }

@@ -81,6 +81,14 @@ impl Users {
                 users.readers.entry(topic.value).or_default().push(service.name.to_string());
             }
         }
+        for connector in topology.existing_connectors() {
+            for topic in connector.writes() {
+                users.writers.entry(topic.value).or_default().push(connector.name.to_string());
+            }
+            for topic in connector.reads() {
+                users.readers.entry(topic.value).or_default().push(connector.name.to_string());
+            }
+        }
         users
     }
 }

@@ -10,7 +10,7 @@ use schema::Format;
 use super::acls::Rule;
 use super::node::{Kind, Node, Settings};
 use super::number::whole;
-use crate::import::{Found, FoundService, FoundTopic};
+use crate::import::{Found, FoundConnector, FoundService, FoundTopic};
 use crate::kafka::topic_config;
 use crate::lint;
 use crate::name::{GroupId, ServiceName, TopicName};
@@ -48,6 +48,7 @@ pub(super) enum Slot {
 pub(super) struct Draft {
     pub(super) found: Found,
     pub(super) acls: Vec<Rule>,
+    pub(super) connectors: BTreeMap<String, FoundConnector>,
     pub(super) omissions: Vec<Omission>,
     pub(super) unresolved: Vec<(Slot, Omission)>,
     pub(super) schemas: Vec<DeclaredSubject>,

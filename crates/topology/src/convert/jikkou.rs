@@ -1,5 +1,5 @@
-//! Converts Jikkou resources: topics with their ConfigMaps, authorizations with their roles, users, quotas, and
-//! subjects.
+//! Converts Jikkou resources: topics with their ConfigMaps, authorizations with their roles, users, quotas,
+//! subjects and connectors.
 //!
 //! Jikkou's files can be templates, which are not evaluated here: `jikkou prepare` renders them.
 
@@ -9,13 +9,14 @@ use super::acls::{self, Rule};
 use super::draft::{Declared, DeclaredSubject, Draft, Slot, Text};
 use super::node::{Kind, Node, Section, Settings, unknown_settings};
 use super::number::whole;
-use super::{quotas, subjects};
+use super::{connectors, quotas, subjects};
 use crate::ir::{Credentials, ScramMechanism, Trait};
 
 const UNKNOWN: &str = "Jikkou has no such key";
 /// The SCRAM iteration count that Jikkou uses by default.
 const ITERATIONS: &str = "8192";
 const AUTHORIZATION: &str = "KafkaPrincipalAuthorization";
+const CONNECT_CLUSTER: &str = "kafka.jikkou.io/connect-cluster";
 const NO_EQUIVALENT: &str = "the manifest has no equivalent";
 
 pub(super) fn recognizes(document: &Node) -> bool {
@@ -74,6 +75,11 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             "SchemaRegistrySubject" => subject(resource, draft),
             "KafkaUser" | "User" => user(resource, draft),
             "KafkaClientQuota" => quota(resource, draft),
+            "KafkaConnector" => {
+                let (name, mut spec) = resource.spec(draft);
+                connectors::take(name, "connectorClass", &mut spec, draft);
+                spec.end(UNKNOWN, draft);
+            }
             _ => draft.skip(resource.section.place, &resource.section.of, "", NO_EQUIVALENT),
         }
     }
@@ -152,9 +158,12 @@ fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
         _ => vec![Some(name.clone())],
     };
     if let Some(provider) =
-        text(&["metadata", "annotations", "jikkou.io/provider"]).filter(|_| kind.starts_with("Kafka"))
+        text(&["metadata", "annotations", "jikkou.io/provider"]).filter(|_| kind.starts_with("Kafka") && kind != "KafkaConnector")
     {
         draft.cluster(document.place, "jikkou.io/provider", &provider);
+    }
+    if let Some(cluster) = text(&["metadata", "labels", CONNECT_CLUSTER]) {
+        draft.cluster(document.place, CONNECT_CLUSTER, &cluster);
     }
     let mut section = Section::of(of, document, draft);
     drop((section.take("apiVersion"), section.take("kind")));

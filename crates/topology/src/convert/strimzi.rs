@@ -1,10 +1,10 @@
-//! Converts Strimzi's `KafkaTopic` and `KafkaUser` resources, as written by hand or as `kubectl get -o yaml` prints
-//! them.
+//! Converts Strimzi's `KafkaTopic`, `KafkaUser` and `KafkaConnector` resources, as written by hand or as `kubectl get -o
+//! yaml` prints them.
 
 use super::acls::{self, Rule};
 use super::draft::{Declared, Draft};
 use super::node::{Kind, Node, Part, Section};
-use super::quotas;
+use super::{connectors, quotas};
 use crate::access;
 use crate::ir::{ScramMechanism, Trait};
 
@@ -49,7 +49,8 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             }
             "KafkaTopic" => topic(Resource::of(of, name, document, draft), draft),
             "KafkaUser" => user(Resource::of(of, name, document, draft), draft),
-            _ => draft.skip(place, &of, "", "only topics and users are imported; clusters belong in `environments`"),
+            "KafkaConnector" => connector(Resource::of(of, name, document, draft), draft),
+            _ => draft.skip(place, &of, "", "only topics, users and connectors are imported; clusters belong in `environments`"),
         }
     }
 }
@@ -62,15 +63,19 @@ struct Resource {
 
 impl Resource {
     fn of(of: String, name: String, document: Node, draft: &mut Draft) -> Self {
+        // The label of a connector names its Connect cluster.
+        let (label_key, namespace_key) = match document.get("kind").and_then(Node::as_text) {
+            Some("KafkaConnector") => ("KafkaConnector.metadata.labels", "KafkaConnector.metadata.namespace"),
+            Some("KafkaUser") => ("strimzi.io/cluster", "KafkaUser.metadata.namespace"),
+            _ => ("strimzi.io/cluster", "KafkaTopic.metadata.namespace"),
+        };
         if let Some(label) = document.at(&["metadata", "labels", "strimzi.io/cluster"]) {
-            draft.cluster(label.place, "strimzi.io/cluster", label.as_text().unwrap_or_default());
+            draft.cluster(label.place, label_key, label.as_text().unwrap_or_default());
         }
         // The namespace identifies the cluster too, because each Strimzi operator watches one namespace. Topics and
         // users are checked separately, because their operators may watch different namespaces.
         if let Some(namespace) = document.at(&["metadata", "namespace"]) {
-            let is_user = document.get("kind").and_then(Node::as_text) == Some("KafkaUser");
-            let key = if is_user { "KafkaUser.metadata.namespace" } else { "KafkaTopic.metadata.namespace" };
-            draft.cluster(namespace.place, key, namespace.as_text().unwrap_or_default());
+            draft.cluster(namespace.place, namespace_key, namespace.as_text().unwrap_or_default());
         }
         let mut resource = Section::of(of, document, draft);
         let mut metadata = resource.inner("metadata", draft);
@@ -98,6 +103,14 @@ fn topic(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     };
     spec.end(UNKNOWN, draft);
     draft.topic(&topic);
+}
+
+fn connector(Resource { name, mut spec }: Resource, draft: &mut Draft) {
+    connectors::take(name, "class", &mut spec, draft);
+    for key in ["autoRestart", "listOffsets", "alterOffsets"] {
+        spec.skip(key, "it configures Strimzi's operator", draft);
+    }
+    spec.end(UNKNOWN, draft);
 }
 
 fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {

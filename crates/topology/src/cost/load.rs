@@ -1,13 +1,13 @@
 //! The throughput, storage and partitions of the topics of a system.
 //!
-//! The figures come from each topic's `traffic` and configs, and the consumers from the services. Internal topics are
+//! The figures come from each topic's `traffic` and configs, and the consumers from the services and sinks. Internal topics are
 //! estimated from the records that flow into them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexMap;
 
-use crate::ir::{Processor, Service, Topic, TopicId, Topology, Traffic};
+use crate::ir::{Connector, Processor, Service, Topic, TopicId, Topology, Traffic};
 
 /// The input of an estimate.
 #[derive(Clone, Debug, Default)]
@@ -244,6 +244,10 @@ fn readers(topology: &Topology) -> BTreeMap<TopicId, u32> {
             let count = readers.entry(topic).or_default();
             *count = count.saturating_add(times);
         }
+    }
+    for topic in topology.existing_connectors().flat_map(Connector::reads) {
+        let count = readers.entry(topic.value).or_default();
+        *count = count.saturating_add(1);
     }
     readers
 }

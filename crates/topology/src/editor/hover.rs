@@ -8,7 +8,7 @@ use super::index::{Index, Name};
 use crate::effective::Entry;
 use crate::explain;
 use crate::grammar::{MapKey, Symbol, Type};
-use crate::ir::{Payload, Service, TopicId, Topology};
+use crate::ir::{Connector, Payload, Service, TopicId, Topology};
 use crate::source::{FileId, Sources};
 
 /// The maximum number of readers or writers that are listed.
@@ -36,6 +36,13 @@ impl Project {
                 let reads = names(service.reads().map(|topic| topology[topic.value].name.as_str()));
                 let writes = names(service.writes().map(|topic| topology[topic.value].name.as_str()));
                 (service.noun(), service.doc.as_deref(), format!("- reads: {reads}\n- writes: {writes}"))
+            }
+            Symbol::Connector => {
+                let connector = topology.connector(name.text)?;
+                let reads = names(connector.reads().map(|topic| topology[topic.value].name.as_str()));
+                let writes = names(connector.writes().map(|topic| topology[topic.value].name.as_str()));
+                let facts = format!("- class: `{}`\n- reads: {reads}\n- writes: {writes}", connector.class);
+                (connector.noun(), connector.doc.as_deref(), facts)
             }
             Symbol::Stage => {
                 let flow = &service(name.scope)?.processor()?.flow;
@@ -66,14 +73,15 @@ fn key(cursor: &Cursor<'_>) -> Option<String> {
 }
 
 fn topic(topology: &Topology, id: TopicId, sources: &Sources) -> String {
-    let services = |uses: &dyn Fn(&Service) -> bool| {
-        names(topology.services.iter().filter(|service| uses(service)).map(|service| service.name.as_str()))
+    let users = |of_service: &dyn Fn(&Service) -> bool, of_connector: &dyn Fn(&Connector) -> bool| {
+        let services = topology.services.iter().filter(|it| of_service(it)).map(|it| it.name.as_str());
+        names(services.chain(topology.connectors.iter().filter(|it| of_connector(it)).map(|it| it.name.as_str())))
     };
     let mut text = format!(
         "{}\n- written by: {}\n- read by: {}\n",
         types(topology, topology[id].key.value, topology[id].value.value),
-        services(&|service| service.writes().any(|topic| topic.value == id)),
-        services(&|service| service.reads().any(|topic| topic.value == id)),
+        users(&|it| it.writes().any(|topic| topic.value == id), &|it| it.writes().any(|topic| topic.value == id)),
+        users(&|it| it.reads().any(|topic| topic.value == id), &|it| it.reads().any(|topic| topic.value == id)),
     );
     for environment in &topology.environments {
         text += &format!("\nIn environment `{}`:\n\n", environment.name);

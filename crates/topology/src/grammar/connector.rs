@@ -35,6 +35,11 @@ pub(crate) const CONNECTOR: Shape = Shape {
         TASKS,
         PRINCIPAL,
         CONFIG,
+        key(
+            "unchecked_keys",
+            super::TEXTS,
+            "Keys of `config` that `plan` accepts although the class does not declare them. `*` at the end matches any rest.",
+        ),
         ONLY_IN,
         ALLOW,
     ],

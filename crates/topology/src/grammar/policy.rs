@@ -39,6 +39,7 @@ pub(crate) const POLICY: Shape = Shape {
         ),
         key("topics", Type::Mapping(&TOPICS), "Rules for topics, except external ones."),
         key("services", Type::Mapping(&SERVICES), "Rules for services, except external ones."),
+        key("connectors", Type::Mapping(&CONNECTORS), "Rules for connectors."),
         key("schemas", Type::Mapping(&SCHEMAS), "Rules for schemas, except those that only external topics have."),
         key("acls", Type::Mapping(&ACLS), "Rules for the ACLs that allow something."),
         key("boundaries", Type::Flag, "Whether an included file that affects what it does not declare is a violation."),
@@ -83,6 +84,20 @@ pub(crate) const SERVICES: Shape = Shape {
         key("principal", VALUES, "The allowed principals."),
         key("image", VALUES, "The allowed images of services with `command`."),
         key("settings", Type::Map(MapKey::Text, &VALUES), "The allowed values of the services' own settings, by name."),
+    ],
+    later: &[],
+};
+
+pub(crate) const CONNECTORS: Shape = Shape {
+    noun: "`connectors` of policy",
+    keys: &[
+        MATCHING,
+        NAME,
+        key("require", Type::List(&Type::Word(|| vec!["owner", "doc"])), "The keys that must be present."),
+        key("class", VALUES, "The allowed classes, as they are written."),
+        key("tasks", VALUES, "The allowed numbers of tasks."),
+        key("principal", VALUES, "The allowed principals."),
+        key("config", Type::Map(MapKey::Text, &VALUES), "The allowed values of configuration keys, as they are written."),
     ],
     later: &[],
 };
@@ -140,6 +155,7 @@ pub(crate) const EXEMPTION: Shape = Shape {
     keys: &[
         key("topic", Type::Reference(Symbol::Topic), "The exempt topic."),
         key("service", Type::Reference(Symbol::Service), "The exempt service."),
+        key("connector", Type::Reference(Symbol::Connector), "The exempt connector."),
         key("schema", Type::Reference(Symbol::Schema), "The exempt schema."),
         key("principal", Type::Text, "The principal whose ACLs are exempt."),
         key("reason", Type::Text, "Why it is exempt. Required."),

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use super::environment::{cluster, registry};
-use super::{Edge, EdgeKind, Graph, Group, NodeKind, boxed, edge, kind, node, services};
-use crate::ir::{Cluster, Coordination, Environment, Registry, Service, TopicId, Topology};
+use super::{Edge, EdgeKind, Graph, Group, NodeKind, boxed, connectors, edge, kind, node, services};
+use crate::ir::{Cluster, Connector, Coordination, Environment, Registry, Service, TopicId, Topology};
 
 /// The deployment diagram: brokers, controllers, the registry, monitoring, and every service.
 pub fn system(topology: &Topology, environment: &Environment) -> Graph {
@@ -28,6 +28,7 @@ pub fn system(topology: &Topology, environment: &Environment) -> Graph {
     groups.push(monitoring());
     groups.push(boxed("processors", "processors", of(NodeKind::Processor)));
     groups.push(boxed("consumers", "consumers", of(NodeKind::Consumer)));
+    groups.push(boxed("connectors", "Kafka Connect", connectors::nodes(topology)));
     groups.retain(|group| !group.nodes.is_empty());
     let mut edges = control(environment);
     edges.extend(records(topology));
@@ -52,15 +53,20 @@ fn control(environment: &Environment) -> Vec<Edge> {
     zookeeper.into_iter().chain(registry).chain([edge("monitoring", "offsets and configuration")]).collect()
 }
 
-/// The edges for the topics that each kind of service reads and writes.
+/// The edges for the topics that each kind of service, and Kafka Connect, reads and writes.
 fn records(topology: &Topology) -> Vec<Edge> {
     let kinds =
         [("producers", NodeKind::Producer), ("processors", NodeKind::Processor), ("consumers", NodeKind::Consumer)];
-    let mut edges = Vec::new();
-    for (group, of) in kinds {
+    let services = kinds.map(|(group, of)| {
         let members = || topology.services.iter().filter(|service| kind(service) == of);
         let read: BTreeSet<TopicId> = members().flat_map(Service::reads).map(|topic| topic.value).collect();
         let written: BTreeSet<TopicId> = members().flat_map(Service::writes).map(|topic| topic.value).collect();
+        (group, read, written)
+    });
+    let read = topology.existing_connectors().flat_map(Connector::reads).map(|topic| topic.value).collect();
+    let written = topology.existing_connectors().flat_map(Connector::writes).map(|topic| topic.value).collect();
+    let mut edges = Vec::new();
+    for (group, read, written) in services.into_iter().chain([("connectors", read, written)]) {
         for (from, to, topics) in [("cluster", group, read), (group, "cluster", written)] {
             let amount = match topics.len() {
                 0 => continue,

@@ -1,12 +1,12 @@
-//! Lineage and impact analysis: what is upstream and downstream of a topic, schema or service.
+//! Lineage and impact analysis: what is upstream and downstream of a topic, schema, service or connector.
 //!
 //! A processor can have several disconnected flows. Records are therefore traced from edge to edge rather than from
 //! node to node, so that unrelated flows are not shown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Edge, EdgeKind, Graph, Mark, NodeKind, data_flow, edge, node, service_ids, topic_id};
-use crate::ir::{Payload, Schema, SchemaId, Service, ServiceId, TopicId, Topology};
+use super::{Edge, EdgeKind, Graph, Mark, NodeKind, connectors, data_flow, edge, node, service_ids, topic_id};
+use crate::ir::{ConnectorId, Payload, Schema, SchemaId, Service, ServiceId, TopicId, Topology};
 
 /// A declaration whose impact can be analyzed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,14 +17,17 @@ pub enum Entry {
     Schema(SchemaId),
     /// A service.
     Service(ServiceId),
+    /// A connector.
+    Connector(ConnectorId),
 }
 
 impl Entry {
-    /// All topics, schemas and services.
+    /// All topics, schemas, services and connectors.
     pub fn all(topology: &Topology) -> impl Iterator<Item = Self> {
         let topics = topology.topics().map(|(id, _)| Self::Topic(id));
         let schemas = topology.schemas().map(|(id, _)| Self::Schema(id));
-        topics.chain(schemas).chain(topology.services().map(|(id, _)| Self::Service(id)))
+        let services = topology.services().map(|(id, _)| Self::Service(id));
+        topics.chain(schemas).chain(services).chain(topology.connectors().map(|(id, _)| Self::Connector(id)))
     }
 
     /// Its kind, as a noun.
@@ -33,6 +36,7 @@ impl Entry {
             Self::Topic(_) => "topic",
             Self::Schema(_) => "schema",
             Self::Service(_) => "service",
+            Self::Connector(_) => "connector",
         }
     }
 
@@ -42,6 +46,7 @@ impl Entry {
             Self::Topic(id) => topology[id].name.as_str(),
             Self::Schema(id) => topology[id].name.as_str(),
             Self::Service(id) => topology[id].name.as_str(),
+            Self::Connector(id) => topology[id].name.as_str(),
         }
     }
 }
@@ -63,6 +68,7 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
     let (id, topics) = match entry {
         Entry::Topic(id) => (topic_id(id), vec![id]),
         Entry::Service(id) => (service_ids(topology).swap_remove(id.index()), Vec::new()),
+        Entry::Connector(id) => (connectors::id(id), Vec::new()),
         Entry::Schema(id) => (schema_id(id), add_schema(&mut graph, topology, id)),
     };
     let topics: BTreeSet<String> = topics.into_iter().map(topic_id).collect();

@@ -1,5 +1,7 @@
 //! Writes known services as producers and consumers, and suppresses the findings that missing services would cause.
 
+use std::collections::BTreeSet;
+
 use super::{Found, FoundService};
 use crate::yaml::Yaml;
 
@@ -34,13 +36,18 @@ pub(super) fn entries(services: &[FoundService]) -> [Vec<(String, Yaml)>; 2] {
 }
 
 /// The lint codes to suppress, each with its reason, because the producers or consumers of some topics are not in the
-/// manifest.
-pub(super) fn allowances(found: &Found) -> Vec<(&'static str, &'static str)> {
-    let has = |topic: &str, topics: fn(&FoundService) -> &Vec<String>| {
-        found.services.iter().any(|service| topics(service).iter().any(|known| known == topic))
-    };
-    let uses =
-        found.topics.keys().map(|topic| (has(topic, |service| &service.reads), has(topic, |service| &service.writes)));
+/// manifest. `connectors` has the topics that each connector reads and writes.
+pub(super) fn allowances(
+    found: &Found,
+    connectors: impl Iterator<Item = [Vec<String>; 2]>,
+) -> Vec<(&'static str, &'static str)> {
+    let (mut read, mut written) = (BTreeSet::new(), BTreeSet::new());
+    let services = found.services.iter().map(|service| [service.reads.clone(), service.writes.clone()]);
+    for [reads, writes] in services.chain(connectors) {
+        read.extend(reads);
+        written.extend(writes);
+    }
+    let uses = found.topics.keys().map(|topic| (read.contains(topic), written.contains(topic)));
     let uses: Vec<(bool, bool)> = uses.collect();
     let codes = [
         ((false, false), "topic::unused", "the services are not in this manifest yet"),

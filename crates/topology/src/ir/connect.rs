@@ -79,7 +79,18 @@ impl Topology {
         named.unwrap_or_else(|| by_default().expect("letters, digits and `-` are allowed"))
     }
 
-    /// The `connect` of the selected environment, if it has one and the manifest has connectors.
+    /// Whether the workers write the records of every source in transactions, which one source can require.
+    pub fn has_transactional_sources(&self) -> bool {
+        self.worker_property("exactly.once.source.support") == Some("enabled")
+            || self.existing_connectors().any(|connector| connector.setting("exactly.once.support") == Some("required"))
+    }
+
+    /// A worker property of the selected environment, as written.
+    pub(crate) fn worker_property(&self, key: &str) -> Option<&str> {
+        Some(self.selected_connect()?.config.get(key)?.value.value.written())
+    }
+
+    /// The `connect` of the selected environment; `None` if that environment overrides nothing, and so has the default.
     pub(crate) fn selected_connect(&self) -> Option<&Connect> {
         Some(&self.environments[self.selected?].connect)
     }

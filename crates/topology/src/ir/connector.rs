@@ -42,6 +42,8 @@ pub struct Connector {
     pub group: Option<Spanned<GroupId>>,
     /// The plugins that a worker needs for it.
     pub plugins: Vec<Spanned<Plugin>>,
+    /// The keys of `config` that its class reads without declaring them. A key that ends with `*` is a prefix.
+    pub unchecked_keys: Vec<String>,
     /// Its `tasks.max`. Default: 1.
     pub tasks: Spanned<NonZeroU32>,
     /// Its principal, if declared; see [`Topology::connector_principal`].
@@ -105,16 +107,24 @@ pub struct ConnectorSettings {
     pub config: IndexMap<String, ConfigEntry>,
 }
 
-impl Connector {
+impl ConnectorKind {
     /// The configuration keys that are derived, each with the manifest key that sets it.
-    pub(crate) const DERIVED_KEYS: [(&str, &str); 5] = [
-        ("connector.class", "class"),
-        ("tasks.max", "tasks"),
-        ("topics", "reads"),
-        ("errors.deadletterqueue.topic.name", "dead_letters"),
-        ("consumer.override.group.id", "group"),
-    ];
+    pub(crate) fn derived_keys(self) -> &'static [(&'static str, &'static str)] {
+        const KEYS: &[(&str, &str)] = &[
+            ("connector.class", "class"),
+            ("tasks.max", "tasks"),
+            ("topics", "reads"),
+            ("errors.deadletterqueue.topic.name", "dead_letters"),
+            ("consumer.override.group.id", "group"),
+        ];
+        match self {
+            Self::Source => &KEYS[..2],
+            Self::Sink => KEYS,
+        }
+    }
+}
 
+impl Connector {
     /// Its kind, as a noun for messages.
     pub fn noun(&self) -> &'static str {
         match self.kind {

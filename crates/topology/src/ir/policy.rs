@@ -1,4 +1,4 @@
-//! Policies: the rules that a platform team sets for topics, services, schemas, ACLs and included files.
+//! Policies: the rules that a platform team sets for topics, services, connectors, schemas, ACLs and included files.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 use regex_lite::Regex;
 use schema::compatibility::Level;
 
-use super::{InternalKind, Property, SchemaId, ServiceId, TopicId, ValueRule};
+use super::{ConnectorId, InternalKind, Property, SchemaId, ServiceId, TopicId, ValueRule};
 use crate::diagnostic::Severity;
 use crate::kafka::acl::Operation;
 use crate::source::{Location, Spanned};
@@ -26,6 +26,8 @@ pub struct Policy {
     pub topics: Option<PolicyRules>,
     /// The rules for services.
     pub services: Option<PolicyRules>,
+    /// The rules for connectors.
+    pub connectors: Option<PolicyRules>,
     /// The rules for schemas.
     pub schemas: Option<PolicyRules>,
     /// The rules for ACLs.
@@ -116,6 +118,8 @@ pub enum Declaration {
     Schema(SchemaId),
     /// A principal, by its index among the principals that exemptions name.
     Principal(usize),
+    /// A connector.
+    Connector(ConnectorId),
 }
 
 /// A calendar day in UTC.

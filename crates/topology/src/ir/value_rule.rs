@@ -32,6 +32,12 @@ pub enum Property {
     Pattern,
     /// The client address of an ACL.
     Host,
+    /// The class of a connector.
+    Class,
+    /// The maximum number of tasks of a connector.
+    Tasks,
+    /// A key in the `config` of a connector.
+    ConnectorConfig(String),
 }
 
 /// The values that a policy allows. A value must meet all conditions.

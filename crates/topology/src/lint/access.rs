@@ -106,7 +106,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut held: BTreeMap<&PrincipalName, Vec<&Need>> = BTreeMap::new();
     for need in &needs {
         let held = held.entry(&need.principal).or_default();
-        if need.service.is_none()
+        if need.is_grant
             && let Some(earlier) = held.iter().find(|earlier| earlier.right.allows(&need.right))
         {
             findings.push(
@@ -143,9 +143,10 @@ fn covered_transactions(needs: &[Need], findings: &mut Vec<Diagnostic>) {
 }
 
 fn unused_principals(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    for service in &topology.services {
-        let Some(principal) = &service.principal else { continue };
-        let (noun, name) = (service.noun(), &service.name);
+    let services = topology.services.iter().map(|it| (it.noun(), it.name.as_str(), &it.principal));
+    let connectors = topology.existing_connectors().map(|it| ("connector", it.name.as_str(), &it.principal));
+    for (noun, name, principal) in services.chain(connectors) {
+        let Some(principal) = principal else { continue };
         findings.push(
             UNUSED_PRINCIPAL
                 .finding(format!("the principal of {noun} `{name}` gets no ACLs"))

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use crate::diagnostic::Diagnostic;
 use crate::grammar::word::text_of;
 use crate::ir::{
-    Action, Declaration, DelegatedScope, Delegation, Environment, Service, ServiceId, Topic, TopicId, Topology,
+    Action, Declaration, DelegatedScope, Delegation, Environment, Namespace, Service, ServiceId, Topic, TopicId, Topology,
 };
 use crate::source::{FileId, Location, Spanned};
 
@@ -77,8 +77,8 @@ pub(super) fn crossings(topology: &Topology) -> Vec<Crossing> {
     checker.crossings
 }
 
-/// The team files: those reached through an `include` entry of the root manifest whose files declare a topic, a schema
-/// or a service.
+/// The team files: those reached through an `include` entry of the root manifest whose files declare a topic, a schema,
+/// a service or a connector.
 ///
 /// The files of any other entry count as parts of the root manifest, such as a file with a platform team's policies.
 pub(super) struct TeamFiles<'t> {
@@ -91,7 +91,8 @@ impl<'t> TeamFiles<'t> {
         let topics = topology.topics.iter().map(|topic| topic.declared.file);
         let schemas = topology.schemas.iter().map(|schema| schema.declared.file);
         let services = topology.services.iter().map(|service| service.declared.file);
-        let files: BTreeSet<FileId> = topics.chain(schemas).chain(services).collect();
+        let connectors = topology.connectors.iter().map(|connector| connector.declared.file);
+        let files: BTreeSet<FileId> = topics.chain(schemas).chain(services).chain(connectors).collect();
         Self { topology, entries: files.into_iter().filter_map(|file| root_entry(topology, file)).collect() }
     }
 
@@ -170,6 +171,9 @@ impl Checker<'_> {
         for (id, entry) in &environment.overrides.services {
             self.check(effect("overrides", entry.location), &Target::service(topology, *id));
         }
+        for (id, entry) in &environment.overrides.connectors {
+            self.check(effect("overrides", entry.location), &Target::of(topology, Declaration::Connector(*id)));
+        }
         for given in &environment.settings {
             let Some((id, _)) = topology.services().find(|(_, it)| it.name.as_str() == given.service) else { continue };
             if environment.overrides.services.get(&id).is_none_or(|entry| !entry.location.contains(given.declared)) {
@@ -202,19 +206,32 @@ impl Checker<'_> {
     fn writes(&mut self) {
         let topology = self.topology;
         for (id, service) in topology.services() {
-            let has_service =
-                |index: &usize| !topology.environments[*index].overrides.namespace.absent_services.contains_key(&id);
-            let mut environments: Vec<Option<usize>> =
-                (0..topology.environments.len()).filter(has_service).map(Some).collect();
-            if environments.len() == topology.environments.len() {
-                environments = vec![None];
-            }
             let verb = format!("lets {} `{}` write to", service.noun(), service.name);
-            for topic in written_topics(service) {
-                for &environment in &environments {
-                    let effect = Effect { environment, ..Effect::new(Action::Write, &verb, topic.location) };
-                    self.check(effect, &Target::topic(topology, topic.value));
-                }
+            self.writes_of(&verb, written_topics(service), |namespace| namespace.absent_services.contains_key(&id));
+        }
+        for (id, connector) in topology.connectors() {
+            let verb = format!("lets connector `{}` write to", connector.name);
+            self.writes_of(&verb, connector.writes(), |namespace| namespace.absent_connectors.contains_key(&id));
+        }
+    }
+
+    /// Checks the topics of one writer, in the environments that have the writer.
+    fn writes_of<'w>(
+        &mut self,
+        verb: &str,
+        topics: impl Iterator<Item = &'w Spanned<TopicId>>,
+        is_absent: impl Fn(&Namespace) -> bool,
+    ) {
+        let topology = self.topology;
+        let has_writer = |index: &usize| !is_absent(&topology.environments[*index].overrides.namespace);
+        let mut environments: Vec<Option<usize>> = (0..topology.environments.len()).filter(has_writer).map(Some).collect();
+        if environments.len() == topology.environments.len() {
+            environments = vec![None];
+        }
+        for topic in topics {
+            for &environment in &environments {
+                let effect = Effect { environment, ..Effect::new(Action::Write, verb, topic.location) };
+                self.check(effect, &Target::topic(topology, topic.value));
             }
         }
     }
@@ -310,12 +327,17 @@ fn written_topics(service: &Service) -> impl Iterator<Item = &Spanned<TopicId>> 
 
 fn topics_and_services(topology: &Topology) -> impl Iterator<Item = Declaration> {
     let topics = topology.topics().map(|(id, _)| Declaration::Topic(id));
-    topics.chain(topology.services().map(|(id, _)| Declaration::Service(id)))
+    let services = topology.services().map(|(id, _)| Declaration::Service(id));
+    topics.chain(services).chain(topology.connectors().map(|(id, _)| Declaration::Connector(id)))
 }
 
+/// The name by which the `services` of a delegation select a service or a connector.
 fn service_name<'t>(topology: &'t Topology, target: &Target) -> Option<&'t str> {
-    let Some(Declaration::Service(id)) = target.declaration else { return None };
-    Some(topology[id].name.as_str())
+    match target.declaration? {
+        Declaration::Service(id) => Some(topology[id].name.as_str()),
+        Declaration::Connector(id) => Some(topology[id].name.as_str()),
+        _ => None,
+    }
 }
 
 /// Whether a name is among the names and prefixes of a delegation.

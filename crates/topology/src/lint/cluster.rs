@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
-    AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
+    AuthVariableKind, Authentication, ConnectProvider, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
     SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource, Topic, Topology,
 };
 use crate::rule::Rule;
@@ -134,9 +134,10 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             findings.push(no_registry(environment, topic));
         }
         findings.extend(unencrypted_registry(environment));
+        findings.extend(unencrypted_connect(environment));
         findings.extend(passwords(environment).filter_map(written_password));
-        let secrets =
-            environment.authentication.variables().into_iter().filter(|it| it.kind == AuthVariableKind::Secret);
+        let variables = [environment.authentication.variables(), environment.authentication.connect_variables()];
+        let secrets = variables.into_iter().flatten().filter(|it| it.kind == AuthVariableKind::Secret);
         findings.extend(secrets.filter_map(|secret| {
             if secret.is_partly_secret() {
                 Some(plain_text(secret.value.location()))
@@ -233,6 +234,15 @@ fn unencrypted_cluster(environment: &Environment) -> Option<Diagnostic> {
     )
 }
 
+fn unencrypted_connect(environment: &Environment) -> Option<Diagnostic> {
+    let ConnectProvider::External { url, credentials } = &environment.connect.provider else { return None };
+    let (what, secret) = match credentials {
+        Some((_, password)) => ("the password for Kafka Connect", password.location()),
+        None => ("the token for Kafka Connect", environment.authentication.connect.token.as_ref()?.location),
+    };
+    unencrypted_http(environment, what, &Template::new(&url.value, url.location), secret)
+}
+
 fn unencrypted_registry(environment: &Environment) -> Option<Diagnostic> {
     let Registry::External { url, credentials } = &environment.registry else { return None };
     let (what, secret) = match credentials {
@@ -243,7 +253,8 @@ fn unencrypted_registry(environment: &Environment) -> Option<Diagnostic> {
 }
 
 fn unencrypted_endpoints(environment: &Environment) -> impl Iterator<Item = Diagnostic> {
-    let tokens = [&environment.authentication.cluster.token, &environment.authentication.registry.token];
+    let Authentication { cluster, registry, connect } = &environment.authentication;
+    let tokens = [&cluster.token, &registry.token, &connect.token];
     tokens.into_iter().flatten().filter_map(|token| {
         let TokenSource::Oidc(client) = &token.value else { return None };
         unencrypted_http(environment, "a client secret", &client.endpoint, client.client_secret.location())
@@ -271,7 +282,11 @@ fn passwords(environment: &Environment) -> impl Iterator<Item = &Template> {
         Registry::External { credentials: Some((_, password)), .. } => Some(password),
         _ => None,
     };
-    cluster.into_iter().chain(registry)
+    let connect = match &environment.connect.provider {
+        ConnectProvider::External { credentials: Some((_, password)), .. } => Some(password),
+        _ => None,
+    };
+    cluster.into_iter().chain(registry).chain(connect)
 }
 
 fn written_password(password: &Template) -> Option<Diagnostic> {

@@ -6,15 +6,15 @@ use std::collections::BTreeSet;
 use super::environments::share_cluster;
 use crate::access::{self, Operation, Pattern, Resource, Right};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Environment, Service, Side, SubjectNameStrategy, Topic, Topology};
+use crate::ir::{Connector, Environment, Namespace, Service, Side, SubjectNameStrategy, Topic, TopicId, Topology};
 use crate::name::TopicName;
 use crate::rule::Rule;
-use crate::source::Location;
+use crate::source::{Location, Spanned};
 
 const MISSING_TOPIC: Rule = Rule {
     code: "environment::missing-topic",
     severity: Severity::Error,
-    summary: "A service that uses a topic which does not exist in one of its environments.",
+    summary: "A service or a connector that uses a topic which does not exist in one of its environments.",
     why: "One build of a service runs in all its environments, and it does not start until all its topics exist.",
     example: "\
 environments: { dev: { cluster: {} }, prod: { cluster: {} } }
@@ -124,32 +124,45 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 }
 
 fn missing_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    for (id, service) in
-        topology.services().filter(|(_, it)| !topology.damage.is_broken(it.declared, &["environments"]))
-    {
-        let mut seen = BTreeSet::new();
-        for used in service.reads().chain(service.writes()).filter(|topic| seen.insert(topic.value)) {
-            let lacking = topology.environments.iter().filter_map(|environment| {
-                let namespace = &environment.overrides.namespace;
-                let list = namespace.absent_topics.get(&used.value)?;
-                (!namespace.absent_services.contains_key(&id)).then(|| (format!("`{}`", environment.name), *list))
-            });
-            let (names, lists): (Vec<String>, Vec<Location>) = lacking.unzip();
-            let Some(list) = lists.first() else { continue };
-            let (noun, topic, place) =
-                (service.noun(), &topology[used.value].name, super::environments::suffix(&names));
-            findings.push(
-                MISSING_TOPIC
-                    .finding(format!("{noun} `{}` uses topic `{topic}`, which does not exist{place}", service.name))
-                    .label(used.location, "used here")
-                    .label(*list, "the topic exists only in these environments")
-                    .note("The service would wait for the topic, and never start.")
-                    .help(format!(
-                        "give the {noun} the same `environments`, or add the environment to the topic's list"
-                    )),
-            );
-        }
+    let is_intact = |declared: Location| !topology.damage.is_broken(declared, &["environments"]);
+    for (id, service) in topology.services().filter(|(_, service)| is_intact(service.declared)) {
+        let (user, used) = ((service.noun(), service.name.as_str()), service.reads().chain(service.writes()));
+        findings.extend(missing_for(topology, user, used, |namespace| namespace.absent_services.contains_key(&id)));
     }
+    for (id, connector) in topology.connectors().filter(|(_, connector)| is_intact(connector.declared)) {
+        let (user, used) = (("connector", connector.name.as_str()), connector.reads().chain(connector.writes()));
+        findings.extend(missing_for(topology, user, used, |namespace| namespace.absent_connectors.contains_key(&id)));
+    }
+}
+
+/// Reports the topics of a service or a connector that one of its environments lacks.
+fn missing_for<'t>(
+    topology: &Topology,
+    (noun, name): (&str, &str),
+    used: impl Iterator<Item = &'t Spanned<TopicId>>,
+    is_absent: impl Fn(&Namespace) -> bool,
+) -> Vec<Diagnostic> {
+    let (mut seen, mut findings) = (BTreeSet::new(), Vec::new());
+    for used in used.filter(|topic| seen.insert(topic.value)) {
+        let lacking = topology.environments.iter().filter_map(|environment| {
+            let namespace = &environment.overrides.namespace;
+            let list = namespace.absent_topics.get(&used.value)?;
+            (!is_absent(namespace)).then(|| (format!("`{}`", environment.name), *list))
+        });
+        let (names, lists): (Vec<String>, Vec<Location>) = lacking.unzip();
+        let Some(list) = lists.first() else { continue };
+        let (topic, place) = (&topology[used.value].name, super::environments::suffix(&names));
+        let kind = if noun == "connector" { noun } else { "service" };
+        findings.push(
+            MISSING_TOPIC
+                .finding(format!("{noun} `{name}` uses topic `{topic}`, which does not exist{place}"))
+                .label(used.location, "used here")
+                .label(*list, "the topic exists only in these environments")
+                .note(format!("The {kind} would wait for the topic, and never start."))
+                .help(format!("give the {noun} the same `environments`, or add the environment to the topic's list")),
+        );
+    }
+    findings
 }
 
 impl Deployed<'_> {
@@ -192,7 +205,9 @@ impl Deployed<'_> {
             })?;
             let writes =
                 |service: &&Service| !service.is_generated() && service.writes().any(|written| written.value == id);
+            let source = topology.existing_connectors().find(|it| it.writes().any(|written| written.value == id));
             let writer = topology.services.iter().find(writes).map(|service| service.declared);
+            let writer = writer.or(source.map(|connector| connector.declared));
             let (name, environment) = (&topology.as_declared()[id].name, &self.environment.name);
             let message =
                 format!("the subjects of topic `{name}` cannot have the prefix of environment `{environment}`");
@@ -211,6 +226,7 @@ impl Deployed<'_> {
         let Environment { name: environment, overrides, .. } = self.environment;
         let mut seen: BTreeSet<_> = overrides.namespace.prefixed.keys().copied().collect();
         let written = self.topology.services.iter().flat_map(Service::writes);
+        let written = written.chain(self.topology.existing_connectors().flat_map(Connector::writes));
         written.filter(move |to| !self.topology[to.value].is_prefixed && seen.insert(to.value)).map(move |to| {
             let name = &self.topology[to.value].name;
             SHARED_TOPIC

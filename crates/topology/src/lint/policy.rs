@@ -1,4 +1,4 @@
-//! Checks topics, services, schemas, ACLs and the boundaries of files against the manifest's policies.
+//! Checks topics, services, connectors, schemas, ACLs and the boundaries of files against the manifest's policies.
 //!
 //! Only an exemption in the policy itself suppresses a violation, so that the team that owns the policy reviews every
 //! exemption.
@@ -22,7 +22,7 @@ pub(super) use breach::describe;
 const VIOLATION: Rule = Rule {
     code: POLICY_VIOLATION,
     severity: Severity::Error,
-    summary: "A topic, service, schema, ACL or included file that violates a policy of the manifest.",
+    summary: "A topic, service, connector, schema, ACL or included file that violates a policy of the manifest.",
     why: "The finding shows the policy's own reason. An error stops `plan`, `apply`, `up` and `export`. `allow` does not \
           suppress it; an entry in the policy's `exemptions` does.",
     example: "\
@@ -200,6 +200,9 @@ pub(super) fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Decl
         let services = topology.services().filter(|(id, service)| !service.is_external() && topology.has_service(*id));
         selected.extend(services.map(|(id, _)| (Declaration::Service(id), rules)));
     }
+    if let Some(rules) = &policy.connectors {
+        selected.extend(topology.connectors().map(|(id, _)| (Declaration::Connector(id), rules)));
+    }
     if let Some(rules) = &policy.schemas {
         let foreign = external_schemas(topology);
         let schemas = topology.schemas().filter(|(id, _)| !foreign.contains(id));
@@ -217,9 +220,10 @@ fn cleanup(topic: &Topic) -> &str {
 
 /// Reports each `matching` of a policy that no name matches.
 fn selects_nothing(topology: &Topology, policy: &Policy, findings: &mut Vec<Diagnostic>) {
-    let kinds: [(&str, _, Vec<&str>); 3] = [
+    let kinds: [(&str, _, Vec<&str>); 4] = [
         ("topic", &policy.topics, topology.topics.iter().map(|topic| topic.name.as_str()).collect()),
         ("service", &policy.services, topology.services.iter().map(|service| service.name.as_str()).collect()),
+        ("connector", &policy.connectors, topology.connectors.iter().map(|it| it.name.as_str()).collect()),
         ("schema", &policy.schemas, topology.schemas.iter().map(|schema| schema.name.as_str()).collect()),
     ];
     for (noun, rules, names) in kinds {

@@ -6,7 +6,7 @@ use schema::avro::{NamedKind, Type, TypeId};
 
 use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Operation, SchemaId, TopicId, Topology};
+use crate::ir::{Connector, Operation, SchemaId, TopicId, Topology};
 use crate::rule::Rule;
 use crate::source::FileId;
 
@@ -155,14 +155,19 @@ fn named_types(schema: &Type, found: &mut Vec<TypeId>) {
 fn unused_topics(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     let written: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.write)).collect();
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
+    let sourced: BTreeSet<TopicId> = topology.connectors.iter().flat_map(Connector::writes).map(|it| it.value).collect();
+    // A dead-letter topic is read by an operator.
+    let sunk = topology.connectors.iter().flat_map(|connector| connector.reads().chain(&connector.dead_letters));
+    let sunk: BTreeSet<TopicId> = sunk.map(|topic| topic.value).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
         // An external topic needs only a reader or a writer here, because its owner provides the other.
-        let sides = [users.is_written(id) || written.contains(&id), users.is_read(id) || read.contains(&id)];
+        let used = (users.is_written(id) || sourced.contains(&id), users.is_read(id) || sunk.contains(&id));
+        let sides = [used.0 || written.contains(&id), used.1 || read.contains(&id)];
         if sides == [true, true] || (topic.external.is_some() && sides.contains(&true)) {
             continue;
         }
-        let finding = match (users.is_written(id), users.is_read(id)) {
+        let finding = match used {
             (true, true) => continue,
             (true, false) => NO_CONSUMER
                 .finding(format!("topic `{name}` has no consumer"))

@@ -91,7 +91,9 @@ fn connector<'t>(
     let direction = direction(fields, topics, findings);
     let plugins = fields.get("plugins").map(|field| field.one_or_many()).unwrap_or_default();
     let plugins = plugins.iter().filter_map(|field| plugin(field, sources, findings)).collect();
-    let own = own_settings(fields, findings);
+    let own = own_settings(fields, direction.as_ref().map(|(kind, _)| *kind), findings);
+    let unchecked = fields.get("unchecked_keys").map(|field| field.one_or_many()).unwrap_or_default();
+    let unchecked_keys = unchecked.iter().filter_map(|key| Some(key.text("a key", findings)?.value.to_owned())).collect();
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
     let dead_letters = fields.get("dead_letters").and_then(|field| topics.find(&field, findings));
@@ -110,6 +112,7 @@ fn connector<'t>(
         dead_letters: dead_letters.filter(|_| is_sink),
         group: group.filter(|_| is_sink),
         plugins,
+        unchecked_keys,
         tasks: Spanned::new(NonZeroU32::MIN, declared),
         principal: None,
         config: IndexMap::new(),
@@ -173,9 +176,10 @@ fn plugin(field: &Field<'_>, sources: &Sources, findings: &mut Findings) -> Opti
 }
 
 /// Reads the values that can differ by environment, from a connector or from its override.
-pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> ConnectorSettings {
+pub(super) fn own_settings(fields: &Fields<'_>, kind: Option<ConnectorKind>, findings: &mut Findings) -> ConnectorSettings {
     let mut config = config(fields, findings);
-    for (key, instead) in Connector::DERIVED_KEYS.into_iter().chain([("name", "")]) {
+    let derived = kind.unwrap_or(ConnectorKind::Source).derived_keys();
+    for (key, instead) in derived.iter().copied().chain([("name", "")]) {
         let Some(entry) = config.shift_remove(key) else { continue };
         let help = match instead {
             "" => "remove it: the name is the key under `connectors`".to_owned(),

@@ -69,7 +69,8 @@ pub(super) fn resolve<'t>(
     for entry in Section::merge(&all("connectors"), ("connectors", CONNECTOR_OVERRIDE.noun), findings).entries {
         let id = targets.connectors.declared.find_key(&entry, findings);
         let fields = Fields::of_named(&CONNECTOR_OVERRIDE, entry.key, entry.value, findings);
-        let own = fields.map(|fields| Spanned::new(connector::own_settings(&fields, findings), whole(&entry)));
+        let kind = id.as_ref().map(|id| targets.connectors.list[id.value.index()].kind);
+        let own = fields.map(|fields| Spanned::new(connector::own_settings(&fields, kind, findings), whole(&entry)));
         overrides.connectors.extend(id.map(|id| id.value).zip(own));
     }
     super::setting::conceal_secret_values(&values, &targets.services.list, findings);

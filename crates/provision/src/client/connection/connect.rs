@@ -2,7 +2,7 @@
 //!
 //! Variables are substituted only when a client is created, so a command that sends no request to a worker needs none.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -25,6 +25,7 @@ pub(crate) struct ConnectSettings {
     pub(crate) lookup: Lookup,
 }
 
+#[derive(Clone)]
 enum Address {
     /// A URL that `up` or the command line supplies.
     Given(Url),
@@ -70,6 +71,16 @@ impl Connection {
         let (address, variables) = (Address::Given(url.into()), BTreeSet::new());
         self.passwords.connection.connect =
             Some(Arc::new(ConnectSettings { address, variables, lookup: Arc::new(lookup) }));
+        self
+    }
+
+    /// Gives variables of connectors these values, instead of those of the environment.
+    #[must_use]
+    pub fn with_connector_variables(mut self, values: BTreeMap<String, String>) -> Self {
+        let Some(settings) = self.passwords.connection.connect.take() else { return self };
+        let (address, variables) = (settings.address.clone(), settings.variables.iter().chain(values.keys()).cloned().collect());
+        let lookup: Lookup = Arc::new(move |name| values.get(name).cloned().or_else(|| (settings.lookup)(name)));
+        self.passwords.connection.connect = Some(Arc::new(ConnectSettings { address, variables, lookup }));
         self
     }
 

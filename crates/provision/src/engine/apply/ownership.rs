@@ -93,7 +93,7 @@ fn claim_after<'a>(
     journal: &Journal<'_>,
 ) -> Option<(&'a Claimed, Option<Claim>)> {
     let PlannedClaim { claimed, before, after, .. } = planned;
-    if !step.change.is_ownership_only() && !journal.is_done(step) {
+    if !step.change.is_ownership_only() && !journal.has_taken_effect(step) {
         let claim = if journal.is_in_doubt(step) { after } else { before };
         return step.change.adds().then(|| (claimed, claim.clone()));
     }

@@ -68,6 +68,7 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
     if !subjects.is_empty() {
         observed.registry = Some(registry(connection, run)?.present(subjects).await?);
     }
+    order::observe_servers_of_run(connection, run, (&mut observed, &mut claims)).await?;
     Ok((observed, claims))
 }
 

@@ -66,7 +66,7 @@ impl Ownership<'_> {
 
 fn owned_by_other(claimed: &Claimed, manifest: &str) -> Problem {
     let external =
-        if claimed.name().is_some() { "declare the topic with `external: true` to only use it, " } else { "" };
+        if matches!(claimed, Claimed::Topic(_) | Claimed::Subject(_)) { "declare the topic with `external: true` to only use it, " } else { "" };
     Problem {
         about: about(claimed),
         what: format!("{} is owned by manifest `{manifest}`, and this manifest would change it", quoted(claimed)),

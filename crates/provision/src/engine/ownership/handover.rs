@@ -17,7 +17,7 @@ use crate::resource::{Applied, Claimed, about};
 /// The resources that a manifest adopts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Adoption {
-    /// The topics and subjects. If empty, all declared resources that exist.
+    /// The topics, subjects and connectors. If empty, all declared resources that exist.
     pub names: BTreeSet<String>,
     /// Another manifest from which ownership is taken.
     pub from: Option<String>,
@@ -157,7 +157,7 @@ fn unknown(name: &str, why: &str) -> Problem {
     Problem {
         about: name.to_owned(),
         what: format!("`{name}` {why}"),
-        why: "Only topics and subjects can be selected by name; other resources are included when no name is given."
+        why: "Only topics, subjects and connectors can be selected by name; other resources are included when no name is given."
             .into(),
         help: "check the spelling; `topology plan` lists the resources".into(),
         details: Vec::new(),

@@ -91,7 +91,7 @@ impl Ownership<'_> {
     /// Records the current settings of an adopted resource. A user gets the declared password revision.
     fn with_current_settings(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Claimed::Topic(name) = claimed else {
-            let applied = match (Applied::seen(claimed, self.observed), Applied::declared(claimed, self.desired)) {
+            let applied = match (Applied::seen(claimed, self.observed), Applied::declared(claimed, self.desired, self.observed)) {
                 (Some(Applied::User { credentials, .. }), Some(Applied::User { revision, .. })) => {
                     Some(Applied::User { credentials, revision })
                 }
@@ -112,14 +112,15 @@ impl Ownership<'_> {
 
     /// Adds the id of an existing topic to an ownership record that lacks it.
     pub(super) fn with_id(&self, topic: &Claimed, claim: &Claim) -> Claim {
-        let seen = topic.name().and_then(|name| self.observed.topics.get(name)?.id.clone());
+        let Claimed::Topic(name) = topic else { return claim.clone() };
+        let seen = self.observed.topics.get(name).and_then(|seen| seen.id.clone());
         Claim { topic_id: claim.topic_id.clone().or(seen), ..claim.clone() }
     }
 
     /// Records the declared settings of a resource.
     pub(super) fn with_settings(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Claimed::Topic(name) = claimed else {
-            return Claim { applied: Applied::declared(claimed, self.desired), ..claim };
+            return Claim { applied: Applied::declared(claimed, self.desired, self.observed), ..claim };
         };
         Claim { topic: self.desired.topic(name).cloned(), ..claim }
     }

@@ -109,7 +109,8 @@ impl Ownership<'_> {
 
     /// The steps that delete removed resources other than topics, subjects and ACLs.
     fn other_removals(&self) -> impl Iterator<Item = Step> {
-        self.claims.log.removed(self.desired).filter_map(|(claimed, _)| claimed.removal(self.observed))
+        let owned = self.claims.log.removed(self.desired).filter(|(claimed, _)| self.owner(claimed).is_some());
+        owned.filter_map(|(claimed, _)| claimed.removal(self.observed))
     }
 
     pub(crate) fn delete_topics(&self, topics: &[(&str, &Claim)], deletion: &Deletion, findings: &mut Findings) {

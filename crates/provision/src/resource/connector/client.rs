@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use topology::ir::ConfigText;
 
@@ -18,12 +18,15 @@ use crate::client::connection::Connection;
 use crate::client::connection::connect::Lookup;
 use crate::client::poll::Polling;
 use crate::client::registry::encode;
-use crate::client::registry::transport::{Retry, Transport};
+use crate::client::registry::transport::{Retry, Transport, joined};
 use crate::client::registry::wire::Refusal;
 use crate::model::error::{Error, Reason};
 
 /// A secret shorter than this is redacted only as a whole word, because it could match part of an ordinary word.
 const MIN_REDACTED_BYTES: usize = 8;
+
+/// The maximum number of concurrent requests.
+pub(super) const MAX_REQUESTS: usize = 8;
 
 /// The configuration of a connector as a worker has it, which may contain secrets.
 pub(super) type RawConfig = BTreeMap<String, String>;
@@ -33,7 +36,8 @@ pub(super) type RawConfig = BTreeMap<String, String>;
 pub struct ConnectClient {
     pub(super) transport: Transport,
     /// Whether the manifest declares the URL.
-    pub(super) is_declared: bool,
+    is_declared: bool,
+    has_password: bool,
     pub(super) lookup: Lookup,
     /// The value and the placeholder of each variable of the declared connectors, longest value first.
     variables: Arc<[(String, String)]>,
@@ -53,6 +57,9 @@ pub(super) struct Info {
     pub(super) config: RawConfig,
     #[serde(default, rename = "type")]
     pub(super) kind: String,
+    /// The ids of its tasks.
+    #[serde(default)]
+    tasks: Vec<IgnoredAny>,
 }
 
 impl ConnectClient {
@@ -70,7 +77,8 @@ impl ConnectClient {
         let mut variables: Vec<(String, String)> = settings.variables.iter().filter_map(value).collect();
         variables.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
         let (is_declared, lookup) = (settings.is_declared(), connection.connector_variables(settings));
-        Ok(Some(Self { transport, is_declared, lookup, variables: variables.into() }))
+        let has_password = endpoint.credentials.is_some();
+        Ok(Some(Self { transport, is_declared, has_password, lookup, variables: variables.into() }))
     }
 
     /// The base URL, without a login.
@@ -78,12 +86,23 @@ impl ConnectClient {
         &self.transport.url
     }
 
+    /// Whether it uses basic authentication.
+    pub fn has_password(&self) -> bool {
+        self.has_password
+    }
+
     /// The status of every connector, in one request. A connector that was just created has none yet.
     pub fn statuses(&self) -> Result<BTreeMap<String, ConnectorStatus>, Error> {
+        Ok(self.statuses_with_tasks()?.into_iter().map(|(name, (status, _))| (name, status)).collect())
+    }
+
+    /// Like [`Self::statuses`], with the number of tasks that each connector has defined.
+    pub(super) fn statuses_with_tasks(&self) -> Result<BTreeMap<String, (ConnectorStatus, usize)>, Error> {
         let listed = self.request("GET", "/connectors?expand=status&expand=info", None);
         let listed: BTreeMap<String, Expanded> = listed.map_err(|refusal| self.error("list its connectors", refusal))?;
         let redacted = |(name, Expanded { info, status }): (String, Expanded)| {
-            Some((name, self.redacted_status(status?, &info.map(|info| info.config).unwrap_or_default())))
+            let info = info?;
+            Some((name, (self.redacted_status(status?, &info.config), info.tasks.len())))
         };
         Ok(listed.into_iter().filter_map(redacted).collect())
     }
@@ -184,6 +203,17 @@ impl ConnectClient {
         }
     }
 
+    /// Runs requests on a thread that may block.
+    pub(super) async fn blocking<R: Send + 'static>(&self, requests: impl FnOnce(&Self) -> R + Send + 'static) -> R {
+        let client = self.clone();
+        joined(tokio::task::spawn_blocking(move || requests(&client)).await)
+    }
+
+    /// The URL that plans and ownership records store.
+    pub(super) fn recorded_url(&self) -> Option<String> {
+        self.is_declared.then(|| self.url().to_owned())
+    }
+
     /// Paces the attempts of a request until its timeout.
     pub(super) fn retries(&self) -> Polling {
         Polling::backoff(Duration::from_millis(100), Duration::from_secs(1)).timeout(self.transport.timeout)
@@ -192,9 +222,8 @@ impl ConnectClient {
     /// Converts a refusal to an error. `action` completes the phrase "did not ...".
     pub(super) fn error(&self, action: &str, refusal: Refusal) -> Error {
         let is_transient = is_rebalancing(&refusal);
-        let reason = match refusal.reason {
-            Reason::Other(text) if is_transient => Reason::NotReady(self.redact(&text, &RawConfig::new())),
-            Reason::Other(text) => Reason::Other(self.redact(&text, &RawConfig::new())),
+        let reason = match self.redacted(refusal, &RawConfig::new()).reason {
+            Reason::Other(text) if is_transient => Reason::NotReady(text),
             other => other,
         };
         Error::Connect { url: self.url().to_owned(), action: action.to_owned(), reason }
@@ -203,6 +232,14 @@ impl ConnectClient {
     /// Like [`Self::error`], for an action whose object is a connector.
     pub(super) fn error_about(&self, name: &str, action: &str, refusal: Refusal) -> Error {
         self.error(&format!("{action} connector `{name}`"), refusal)
+    }
+
+    /// A refusal whose reason lacks the secrets of a configuration, on one line.
+    pub(super) fn redacted(&self, mut refusal: Refusal, config: &RawConfig) -> Refusal {
+        if let Reason::Other(text) = &mut refusal.reason {
+            *text = self.redact(text, config).split_whitespace().collect::<Vec<_>>().join(" ");
+        }
+        refusal
     }
 
     fn redacted_status(&self, mut status: ConnectorStatus, config: &RawConfig) -> ConnectorStatus {

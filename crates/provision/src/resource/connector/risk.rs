@@ -2,6 +2,13 @@
 
 use topology::ir::ConnectorKind;
 
+use super::model::{ConnectorDefinition, SetConnector};
+use crate::model::risk::Risk;
+
+/// The keys by which a connector finds its offsets: those of all sinks, and those of common sources.
+const OFFSET_KEYS: [&str; 6] =
+    ["connector.class", "consumer.override.group.id", "offsets.storage.topic", "topic.prefix", "database.server.name", "file"];
+
 /// What a connector does once its offsets are reset, in full sentences.
 pub fn reset_risk(kind: ConnectorKind) -> &'static str {
     match kind {
@@ -14,4 +21,68 @@ pub fn reset_risk(kind: ConnectorKind) -> &'static str {
              records twice."
         }
     }
+}
+
+pub(crate) fn risks(change: &SetConnector) -> Vec<Risk> {
+    let texts = match (&change.before, &change.after) {
+        (Some(before), None) => [Some(deleted(&change.connector, before)), slot(before)].into_iter().flatten().collect(),
+        (Some(before), Some(after)) => updated(before, after),
+        (None, _) => Vec::new(),
+    };
+    texts.into_iter().map(Risk::disruption).collect()
+}
+
+fn deleted(name: &str, definition: &ConnectorDefinition) -> String {
+    match definition.group(name) {
+        Some(group) => format!(
+            "Its offsets stay in consumer group `{group}` until they expire, and what it has written stays in the target. A \
+             sink with that group continues from there; any other reads the topics again from the oldest record."
+        ),
+        None => "Its offsets stay on the Connect cluster, and its records in its topics. A source of the same name continues \
+                 from there; one with another name reads everything again."
+            .to_owned(),
+    }
+}
+
+/// What a source for PostgreSQL leaves in its database.
+fn slot(definition: &ConnectorDefinition) -> Option<String> {
+    let is_postgres = matches!(definition.class().rsplit('.').next(), Some("PostgresConnector" | "Postgres"));
+    let slot = definition.setting("slot.name").unwrap_or("debezium");
+    let publication = definition.setting("publication.name").unwrap_or("dbz_publication");
+    (is_postgres && definition.setting("slot.drop.on.stop") != Some("true")).then(|| {
+        format!(
+            "The replication slot `{slot}` and the publication `{publication}` stay in the database. PostgreSQL keeps its log \
+             for an unused slot until the disk is full, so drop the slot with `pg_drop_replication_slot`."
+        )
+    })
+}
+
+fn updated(before: &ConnectorDefinition, after: &ConnectorDefinition) -> Vec<String> {
+    let differs = |key: &&str| before.config.get(*key) != after.config.get(*key);
+    let applies = |key: &&str| after.kind == ConnectorKind::Source || *key == "consumer.override.group.id";
+    let mut risks = Vec::new();
+    if let Some(key) = OFFSET_KEYS.into_iter().filter(applies).find(differs) {
+        risks.push(format!("With another `{key}`, it may not find its offsets. {}", reset_risk(after.kind)));
+    }
+    if let Some(left) = slot(before).filter(|_| differs(&"slot.name")) {
+        risks.push(format!("The new slot lacks the changes that the old one has not delivered. {left}"));
+    }
+    risks
+}
+
+/// The risk of a new connector that has the class of a removed one.
+pub(super) fn renamed((old_name, old): (&str, &ConnectorDefinition), (name, new): (&str, &ConnectorDefinition)) -> String {
+    let replaces = format!("If it replaces connector `{old_name}`");
+    match old.group(old_name) {
+        Some(group) if new.group(name).as_ref() == Some(&group) => format!("{replaces}, it continues from the offsets of group `{group}`."),
+        Some(group) => format!("{replaces}, it lacks the offsets. {} To continue instead, write `group: {group}`.", reset_risk(new.kind)),
+        None => format!("{replaces}, it lacks the offsets, which belong to the old name. {}", reset_risk(new.kind)),
+    }
+}
+
+/// The risk of creating a connector that was last applied to another Connect cluster.
+pub(super) fn moved(old: &ConnectorDefinition) -> String {
+    let url = old.url.as_deref().unwrap_or_default();
+    let offsets = if old.kind == ConnectorKind::Source { format!(" {}", reset_risk(old.kind)) } else { String::new() };
+    format!("It was applied to the Connect cluster at {url}, and keeps running there until you delete it by hand.{offsets}")
 }

@@ -79,6 +79,11 @@ impl ConnectorStatus {
         !self.tasks.is_empty() && self.instances().all(|instance| instance.state == ConnectorState::Running)
     }
 
+    /// Whether an operator has paused or stopped the connector.
+    pub fn is_suspended(&self) -> bool {
+        matches!(self.connector.state, ConnectorState::Paused | ConnectorState::Stopped)
+    }
+
     /// The first failure, such as `task 0 has failed: CAUSE`.
     pub fn failure(&self) -> Option<String> {
         let failed = self.instances().find(|instance| instance.state == ConnectorState::Failed)?;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Checker, Effect, Target, written_topics};
 use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
 use crate::ir::{
-    Access, Action, Cluster, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, TopicId, Topology,
+    Access, Action, Cluster, Connector, ConnectorId, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, TopicId, Topology,
     Trait,
 };
 use crate::name::PrincipalName;
@@ -31,9 +31,10 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     groups(checker, &resources);
     let Some(access) = &topology.access else { return };
     for need in &needs {
-        match &need.service {
-            None => acl(checker, &resources, &need.right, (need.place, "grants access to")),
-            Some(_) => transactional_ids(checker, &resources, need),
+        if need.is_grant {
+            acl(checker, &resources, &need.right, (need.place, "grants access to"));
+        } else {
+            transactional_ids(checker, &resources, need);
         }
     }
     for Spanned { value, location } in &access.acls {
@@ -77,6 +78,11 @@ impl Resources {
                 let target = Target::service(topology, id).part(&format!("{resource} `{name}`"));
                 add(resource, name, Pattern::Literal, target);
             }
+        }
+        for (id, connector) in topology.connectors() {
+            let Some(group) = connector.consumer_group() else { continue };
+            let target = Target::of(topology, Declaration::Connector(id)).part(&format!("group `{group}`"));
+            add(Resource::Group, group.to_string(), Pattern::Literal, target);
         }
         for Need { right, service, .. } in needs.iter().filter(|it| it.right.resource == Resource::TransactionalId) {
             let Some(id) = service.as_ref().and_then(|name| ids.get(name)) else { continue };
@@ -152,7 +158,8 @@ fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
             let was = topic.was.iter().map(|was| (&was.value, was.location));
             for (name, location) in was.chain([(&topic.name, topic.declared)]) {
                 let Some(rest) = name.as_str().strip_prefix(prefix) else { continue };
-                let mut written = topology.services.iter().flat_map(written_topics);
+                let sources = topology.connectors.iter().flat_map(Connector::writes);
+                let mut written = topology.services.iter().flat_map(written_topics).chain(sources);
                 let (action, verb) = match topic.external {
                     None => (Action::Override, format!("declares `{name}`, a prefixed name of")),
                     Some(_) if written.any(|to| to.value == id) => {
@@ -225,7 +232,7 @@ fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (locatio
     }
 }
 
-/// Checks the topics that external services read. If an included file chooses the principal of such a service, that is
+/// Checks the topics that external services and sinks read. If an included file chooses their principal, that is
 /// equivalent to a grant.
 fn external_readers(checker: &mut Checker<'_>) {
     let topology = checker.topology;
@@ -240,6 +247,16 @@ fn external_readers(checker: &mut Checker<'_>) {
             checker.check(Effect::new(Action::Grant, &verb, topic.location), &granted_topic(topology, topic.value));
         }
     }
+    for (id, sink) in topology.connectors() {
+        let mut written = topology.environments.iter().filter_map(|it| connector_principal(topology, id, it));
+        if written.all(|principal| principal.location.file == topology.root_file()) {
+            continue;
+        }
+        let verb = format!("lets the principal of connector `{}` read", sink.name);
+        for topic in sink.reads() {
+            checker.check(Effect::new(Action::Grant, &verb, topic.location), &granted_topic(topology, topic.value));
+        }
+    }
 }
 
 fn written_principal<'t>(
@@ -248,6 +265,15 @@ fn written_principal<'t>(
     environment: &'t Environment,
 ) -> Option<&'t Spanned<PrincipalName>> {
     let overridden = environment.overrides.services.get(&id).and_then(|entry| entry.value.principal.as_ref());
+    overridden.or(topology[id].principal.as_ref())
+}
+
+fn connector_principal<'t>(
+    topology: &'t Topology,
+    id: ConnectorId,
+    environment: &'t Environment,
+) -> Option<&'t Spanned<PrincipalName>> {
+    let overridden = environment.overrides.connectors.get(&id).and_then(|entry| entry.value.principal.as_ref());
     overridden.or(topology[id].principal.as_ref())
 }
 
@@ -270,12 +296,29 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
             let target = Target::service(topology, id).part(&format!("principal `{principal}`"));
             services.entry(principal).or_default().push(target);
         }
-        let absent = &environment.overrides.namespace.absent_services;
-        for (id, service) in topology.services().filter(|(id, _)| !absent.contains_key(id)) {
-            let Some(written) = written_principal(topology, id, environment) else { continue };
-            let verb = format!("runs {} `{}` as", service.noun(), service.name);
+        let namespace = &environment.overrides.namespace;
+        let mut chosen = Vec::new();
+        for (id, _) in topology.services().filter(|(id, _)| !namespace.absent_services.contains_key(id)) {
+            chosen.extend(written_principal(topology, id, environment).map(|written| (Declaration::Service(id), written)));
+        }
+        for (id, _) in topology.connectors().filter(|(id, _)| !namespace.absent_connectors.contains_key(id)) {
+            let (declaration, written) = (Declaration::Connector(id), connector_principal(topology, id, environment));
+            chosen.extend(written.map(|written| (declaration, written)));
+            // The workers' principal belongs to the root manifest, because all connectors share it.
+            let workers = environment.connect.principal.as_ref().map_or_else(|| topology.worker_principal(), |it| it.value.clone());
+            let (principal, target) = match written {
+                Some(written) => (written.value.clone(), Target::of(topology, declaration)),
+                None => (workers, Target::unowned("the Connect workers".to_owned())),
+            };
+            let known = services.entry(principal.to_string()).or_default();
+            if written.is_some() || known.iter().all(|other| other.declared.is_some()) {
+                known.push(target.part(&format!("principal `{principal}`")));
+            }
+        }
+        for (declaration, written) in chosen {
+            let verb = format!("runs {} as", Target::of(topology, declaration).description);
             let others = services.get(written.value.as_str()).into_iter().flatten();
-            let others = others.filter(|other| other.declaration != Some(Declaration::Service(id)));
+            let others = others.filter(|other| other.declaration != Some(declaration));
             for other in others.chain(users.get(written.value.as_str())) {
                 checker.check(Effect::new(Action::Grant, &verb, written.location).only_in(index), other);
             }

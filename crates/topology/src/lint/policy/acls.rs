@@ -1,7 +1,7 @@
 //! Evaluates the rules of a policy for ACLs.
 //!
-//! The rules apply to every ACL that allows something: those of grants, of `access.acls` and of services. A service's ACLs follow from
-//! its topics, so only their principal is checked. A denial never violates a policy.
+//! The rules apply to every ACL that allows something: those of grants, of `access.acls`, of services and of connectors. The last
+//! two follow from their topics, so only their principal is checked. A denial never violates a policy.
 
 use std::collections::BTreeSet;
 
@@ -21,12 +21,13 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
     known.extend(topology.existing_topics().map(|topic| (Resource::Topic, topic.name.as_str())));
     let derived = needs
         .iter()
-        .map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), need.place, need.service.as_ref()));
+        .map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), need.place, Some(need)));
     let listed = access.acls.iter().map(|acl| (acl.value.clone(), acl.location, None));
     let mut reported: BTreeSet<(Location, Location, Vec<Declaration>)> = BTreeSet::new();
     let mut found = Vec::new();
     let copies = copies(topology, rules);
-    for (acl, location, service) in derived.chain(listed) {
+    for (acl, location, need) in derived.chain(listed) {
+        let (service, is_derived) = (need.and_then(|need| need.service.as_ref()), need.is_some_and(|need| !need.is_grant));
         // The ACLs of a service are not matched against `copies`, because they cover only the service's own internal
         // topics, which it needs.
         if !is_selected(rules, &acl, &known, if service.is_none() { copies.as_slice() } else { &[] }) {
@@ -34,7 +35,7 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
         }
         for constraint in &rules.constraints {
             let Constraint::Value(property, rule) = &constraint.value else { continue };
-            if (service.is_some() && *property != Property::Principal) || complies(&acl, property, rule) {
+            if (is_derived && *property != Property::Principal) || complies(&acl, property, rule) {
                 continue;
             }
             let exempt_as = exempt_as(topology, &acl, service);

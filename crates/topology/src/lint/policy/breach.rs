@@ -27,6 +27,7 @@ pub(in crate::lint) fn describe(topology: &Topology, declaration: Declaration) -
     match declaration {
         Declaration::Topic(id) => ("topic", topology[id].name.as_str(), topology[id].declared),
         Declaration::Service(id) => (topology[id].noun(), topology[id].name.as_str(), topology[id].declared),
+        Declaration::Connector(id) => ("connector", topology[id].name.as_str(), topology[id].declared),
         Declaration::Schema(id) => ("schema", topology[id].name.as_str(), topology[id].declared),
         Declaration::Principal(index) => {
             let principal = &topology.exempt_principals[index];
@@ -124,6 +125,7 @@ fn has(topology: &Topology, declaration: Declaration, key: Required) -> bool {
     let (owner, doc) = match declaration {
         Declaration::Topic(id) => (topology[id].owner.as_ref(), &topology[id].doc),
         Declaration::Service(id) => (topology[id].owner.as_ref(), &topology[id].doc),
+        Declaration::Connector(id) => (topology[id].owner.as_ref(), &topology[id].doc),
         Declaration::Schema(id) => (None, &topology[id].doc),
         Declaration::Principal(_) => return true,
     };

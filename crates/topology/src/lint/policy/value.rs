@@ -1,4 +1,4 @@
-//! Evaluates the rules of a policy that restrict the values of topics and services.
+//! Evaluates the rules of a policy that restrict the values of topics, services and connectors.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::breach::{Breach, describe};
 use crate::diagnostic::Diagnostic;
 use crate::grammar::word::text_of;
 use crate::ir::{
-    Declaration, Guarantee, Medium, Policy, Processor, Property, Service, SettingKind, Topic, Topology, ValueRule,
+    Connector, Declaration, Guarantee, Medium, Policy, Processor, Property, Service, SettingKind, Topic, Topology, ValueRule,
 };
 use crate::lint::environments::suffix;
 use crate::source::Location;
@@ -34,15 +34,24 @@ pub(super) fn violations(
             return settings(topology, policy, (&topology[id], setting), rule).into_iter().map(finding).collect();
         }
         (Declaration::Service(id), _) => of_service(topology, &topology[id], property),
+        (Declaration::Connector(id), _) => of_connector(topology, &topology[id], property),
         _ => None,
     };
     let key = key(property);
     let (what, location) = match found {
         Some(Some((value, location))) if !allows(rule, property, &value) => (format!("has `{key}: {value}`"), location),
+        // Any value could come from a variable, including a forbidden one.
+        Some(Some((value, location))) if is_unchecked(property, rule, &value) => {
+            (format!("takes `{key}` from a variable that cannot be checked"), location)
+        }
         Some(None) if !rule.is_optional => (format!("does not set `{key}`"), declared),
         _ => return Vec::new(),
     };
     vec![Breach { subject: subject(), what, location, remedy: remedy(property, rule) }.finding(policy, scope)]
+}
+
+fn is_unchecked(property: &Property, rule: &ValueRule, value: &str) -> bool {
+    matches!(property, Property::ConnectorConfig(_)) && value.contains("${") && !rule.excluded.is_empty()
 }
 
 fn config(topic: &Topic, key: &str) -> Found {
@@ -74,6 +83,22 @@ fn of_service(topology: &Topology, service: &Service, property: &Property) -> Op
             let location = service.principal.as_ref().map_or(service.declared, |principal| principal.location);
             Some((topology.principal(service).to_string(), location))
         }
+        _ => return None,
+    })
+}
+
+fn of_connector(topology: &Topology, connector: &Connector, property: &Property) -> Option<Found> {
+    Some(match property {
+        Property::Class => Some((connector.class.value.clone(), connector.class.location)),
+        Property::Tasks => Some((connector.tasks.value.to_string(), connector.tasks.location)),
+        Property::Principal => {
+            let location = connector.principal.as_ref().map_or(connector.declared, |principal| principal.location);
+            Some((topology.connector_principal(connector).to_string(), location))
+        }
+        Property::ConnectorConfig(key) => connector.config.get(key).map(|entry| {
+            let text = &entry.value.value;
+            (if text.reveals_secret(key) { "<secret>" } else { text.written() }.to_owned(), entry.value.location)
+        }),
         _ => return None,
     })
 }
@@ -138,7 +163,7 @@ fn is_boolean(text: &str) -> bool {
 /// The name of a property in messages.
 pub(super) fn key(property: &Property) -> &str {
     match property {
-        Property::Config(key) | Property::Setting(key) => key,
+        Property::Config(key) | Property::Setting(key) | Property::ConnectorConfig(key) => key,
         Property::Guarantee => "guarantee",
         Property::Start => "start",
         Property::Store => "store",
@@ -150,6 +175,8 @@ pub(super) fn key(property: &Property) -> &str {
         Property::Resource => "resource",
         Property::Pattern => "pattern",
         Property::Host => "host",
+        Property::Class => "class",
+        Property::Tasks => "tasks",
     }
 }
 

@@ -40,7 +40,7 @@ pub(super) fn config(entry: &Field<'_>, findings: &mut Findings) -> Option<Const
     }
 }
 
-/// Reads the rule under a key of `topics`, `services` or `acls` that names one property.
+/// Reads the rule under a key of `topics`, `services`, `connectors` or `acls` that names one property.
 pub(super) fn of_key(field: &Field<'_>, findings: &mut Findings) -> Option<Constraint> {
     let property = match field.key_name() {
         "cleanup" => Property::Config("cleanup.policy".to_owned()),
@@ -55,6 +55,8 @@ pub(super) fn of_key(field: &Field<'_>, findings: &mut Findings) -> Option<Const
         "resource" => Property::Resource,
         "pattern" => Property::Pattern,
         "host" => Property::Host,
+        "class" => Property::Class,
+        "tasks" => Property::Tasks,
         other => unreachable!("the grammar has a rule `{other}` that is not resolved"),
     };
     rule(field, property, findings)

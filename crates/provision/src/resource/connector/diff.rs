@@ -1,0 +1,140 @@
+//! Compares the declared connectors with those of the Connect cluster.
+//!
+//! Writing an identical configuration restarts a connector, so only a difference or a failure gives a step. Unlike a
+//! topic, a connector without an owner is never changed: its name is all that it has in common with the declaration.
+
+use super::model::{ConnectorDefinition, DesiredConnector, SetConnector};
+use super::risk;
+use crate::model::problem::Problem;
+use crate::model::reply::Reply;
+use crate::resource::Claimed;
+use crate::resource::change::Change;
+use crate::resource::notice::Notice;
+use crate::resource::ownership::Claims;
+use crate::resource::state::{Desired, Observed};
+use crate::resource::step::{Findings, REMOVED, Step};
+
+/// The inputs of the comparison.
+struct Comparison<'a> {
+    desired: &'a Desired,
+    observed: &'a Observed,
+    claims: &'a Claims,
+}
+
+pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
+    if let Reply::Withheld(why) = &observed.connect.connectors
+        && !desired.connectors.is_empty()
+    {
+        findings.notices.push(Notice::ConnectorsNotCompared { why: why.clone() });
+    }
+    let comparison = Comparison { desired, observed, claims };
+    for (name, declared) in &desired.connectors {
+        let outcome = match observed.connect.targets.get(name) {
+            None => continue,
+            Some(Ok(after)) => comparison.step(name, declared, after),
+            Some(Err(why)) => Err(problem(
+                name,
+                format!("connector `{name}` cannot be compared: {why}"),
+                "The worker has the value of the variable, so a plan needs it too.",
+                "set the variable, or write `${env:NAME}` so that the worker reads its own",
+            )),
+        };
+        match outcome {
+            Ok(Some(step)) => findings.steps.push(step),
+            Ok(None) => *findings.unchanged_others.entry("connectors".to_owned()).or_default() += 1,
+            Err(problem) => findings.problems.push(problem),
+        }
+    }
+}
+
+impl Comparison<'_> {
+    fn step(&self, name: &str, declared: &DesiredConnector, after: &ConnectorDefinition) -> Result<Option<Step>, Problem> {
+        let seen = self.observed.connect.get(name);
+        let before = seen.map(|seen| seen.definition.clone());
+        let is_same = before.as_ref().is_some_and(|before| before.config == after.config);
+        let (action, reason) = match seen.map(|seen| &seen.failure) {
+            None => ("create", "the manifest declares it"),
+            Some(None) if is_same => return Ok(None),
+            Some(Some(failure)) if is_same => ("restart", failure.as_str()),
+            Some(_) => ("update", "its configuration differs from the manifest"),
+        };
+        if let Some(problem) = self.other_cluster(name, declared).or_else(|| self.not_owned(name)) {
+            return Err(problem);
+        }
+        let risks = if before.is_none() { self.predecessors(name, after) } else { Vec::new() };
+        let before = if is_same { Some(after.clone()) } else { before };
+        let (after, unchecked_keys) = (Some(after.clone()), declared.unchecked_keys.clone());
+        let change = Change::SetConnector(SetConnector { connector: name.to_owned(), before, after, unchecked_keys });
+        Ok(Some(Step { risks, ..Step::new(format!("connector/{name}/{action}"), reason, change) }))
+    }
+
+    /// The problem of workers that would read and write the topics of another Kafka cluster.
+    fn other_cluster(&self, name: &str, declared: &DesiredConnector) -> Option<Problem> {
+        let (own, theirs) = (&self.observed.cluster_id, self.observed.connect.kafka_cluster_id.as_ref()?);
+        let is_redirected = declared.config.keys().any(|key| key.ends_with(".override.bootstrap.servers"));
+        (own != theirs && !is_redirected).then(|| {
+            problem(
+                name,
+                format!("the Connect workers use Kafka cluster `{}`, but this is cluster `{own}`", theirs.escape_debug()),
+                "The connector would not use the topics of this environment.",
+                "correct `connect.url`, or give the connector `producer.override.bootstrap.servers` or \
+                 `consumer.override.bootstrap.servers`",
+            )
+        })
+    }
+
+    /// The problem with changing a connector that has no owner, or with creating one that another manifest owns. The
+    /// engine reports a change to another manifest's connector.
+    fn not_owned(&self, name: &str) -> Option<Problem> {
+        let (own, connect) = (&self.desired.claimant.as_ref()?.manifest, &self.observed.connect);
+        let claim = self.claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.to_owned())));
+        let owner = claim.filter(|claim| connect.is_recorded_in(name, claim)).map(|claim| &claim.manifest);
+        match (connect.get(name), owner) {
+            (Some(seen), None) => Some(problem(
+                name,
+                format!("connector `{name}` exists with class `{}`, and this manifest does not own it", seen.definition.class().escape_debug()),
+                "It may be another team's connector, whose configuration and offsets this manifest would take over.",
+                &format!("choose another name; if it is yours, run `topology adopt {name}`"),
+            )),
+            (None, Some(other)) if other != own => Some(problem(
+                name,
+                format!("connector `{name}` is owned by manifest `{other}`"),
+                "It is deleted at the moment, or runs on another Connect cluster. The two would share their offsets.",
+                &format!("choose another name, or run `topology release {name}` with that manifest"),
+            )),
+            _ => None,
+        }
+    }
+
+    /// The risks of a new connector that may replace an owned one: under another name, or on another Connect cluster.
+    fn predecessors(&self, name: &str, new: &ConnectorDefinition) -> Vec<String> {
+        let own = self.claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.to_owned())));
+        let moved = own.and_then(ConnectorDefinition::applied).filter(|old| old.is_elsewhere(new));
+        let deletes = self.desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
+        let renamed = self.claims.log.removed(self.desired).filter_map(|(claimed, _)| {
+            let Claimed::Connector(earlier) = claimed else { return None };
+            let old = &self.observed.connect.get(earlier)?.definition;
+            (old.class() == new.class()).then_some((earlier.as_str(), old))
+        });
+        let common = |old: &ConnectorDefinition| old.config.iter().filter(|(key, it)| new.config.get(*key) == Some(*it)).count();
+        let renamed = renamed.max_by_key(|(_, old)| common(old));
+        let stays = |old: &str| format!("`{old}` keeps running beside it until you apply with `--delete`.");
+        let risks = [
+            moved.map(risk::moved),
+            renamed.map(|old| risk::renamed(old, (name, new))),
+            renamed.filter(|_| !deletes).map(|(old, _)| stays(old)),
+        ];
+        risks.into_iter().flatten().collect()
+    }
+}
+
+/// The step that deletes a connector, if it exists.
+pub(crate) fn removal(name: &str, observed: &Observed) -> Option<Step> {
+    let before = Some(observed.connect.get(name)?.definition.clone());
+    let change = SetConnector { connector: name.to_owned(), before, after: None, unchecked_keys: Vec::new() };
+    Some(Step::new(format!("connector/{name}/delete"), REMOVED, Change::SetConnector(change)))
+}
+
+pub(super) fn problem(name: &str, what: String, why: &str, help: &str) -> Problem {
+    Problem { about: format!("connector/{name}"), what, why: why.to_owned(), help: help.to_owned(), details: Vec::new() }
+}

@@ -1,0 +1,40 @@
+//! Reads all connectors of a Connect cluster for a new manifest.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+use topology::import::FoundConnector;
+use topology::ir::ConnectorKind;
+
+use super::client::ConnectClient;
+use crate::model::error::Error;
+
+#[derive(Deserialize)]
+struct ActiveTopics {
+    topics: BTreeSet<String>,
+}
+
+impl ConnectClient {
+    /// Every connector, with its configuration as the worker has it. That may contain secrets.
+    pub fn connectors(&self) -> Result<BTreeMap<String, FoundConnector>, Error> {
+        let mut passwords: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let found = self.infos()?.into_iter().map(|(name, info)| {
+            let mut connector = FoundConnector::default();
+            let class = info.config.get("connector.class").cloned().unwrap_or_default();
+            let keys = passwords.entry(class).or_insert_with_key(|class| self.password_keys(class).unwrap_or_default());
+            connector.passwords.clone_from(keys);
+            (connector.kind, connector.config) = (info.direction(), info.config);
+            if connector.kind != Some(ConnectorKind::Sink) {
+                connector.topics = self.active_topics(&name);
+            }
+            (name, connector)
+        });
+        Ok(found.collect())
+    }
+
+    /// The topics that a connector has used; empty if the worker does not track them.
+    fn active_topics(&self, name: &str) -> BTreeSet<String> {
+        let listed = self.get::<BTreeMap<String, ActiveTopics>>(name, "/topics", "list the topics of");
+        listed.ok().flatten().into_iter().flat_map(BTreeMap::into_values).flat_map(|active| active.topics).collect()
+    }
+}

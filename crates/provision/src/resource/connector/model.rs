@@ -1,0 +1,180 @@
+//! The declared state, the observed state and the changes of connectors. None of them contains a secret.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use topology::Topology;
+use topology::ir::{ConfigText, Connector, ConnectorKind, Environment};
+
+use crate::model::reply::Reply;
+use crate::resource::Applied;
+use crate::resource::ownership::Claim;
+
+/// A connector as the manifest declares it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DesiredConnector {
+    /// Whether it is a source or a sink.
+    pub kind: ConnectorKind,
+    /// Its complete configuration, with its variables not substituted.
+    pub config: BTreeMap<String, ConfigText>,
+    /// The keys that its class need not declare.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unchecked_keys: Vec<String>,
+}
+
+/// A connector on one Connect cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ConnectorDefinition {
+    /// Whether it is a source or a sink.
+    pub kind: ConnectorKind,
+    /// The URL of the Connect cluster; `None` for the worker of `up`, whose port can change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    /// Its configuration, without `name`.
+    pub config: BTreeMap<String, ConnectorValue>,
+}
+
+/// A value of a configuration, in a form that may be shown and stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ConnectorValue {
+    /// The value as a manifest writes it; `None` for a possible secret that no manifest has applied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written: Option<ConfigText>,
+    /// A keyed hash of the value on the worker, unless `written` determines that value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hash: Option<String>,
+}
+
+/// The current state of a Connect cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ObservedConnect {
+    /// Those connectors that exist, of the ones that the manifest declares or owns.
+    pub connectors: Reply<BTreeMap<String, ObservedConnector>>,
+    /// The definition that each connector should get with the current variables, or why it cannot get it.
+    pub targets: BTreeMap<String, Result<ConnectorDefinition, String>>,
+    /// The id of the Kafka cluster that the workers use.
+    pub kafka_cluster_id: Option<String>,
+}
+
+/// An existing connector.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ObservedConnector {
+    /// Its definition.
+    pub definition: ConnectorDefinition,
+    /// What has failed and why, unless an operator has paused or stopped it.
+    pub failure: Option<String>,
+}
+
+/// A connector to create, update, restart or delete.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SetConnector {
+    /// Its name.
+    pub connector: String,
+    /// Its current definition; `None` if it is created.
+    pub before: Option<ConnectorDefinition>,
+    /// Its new definition; `None` if it is deleted. If it equals `before`, only what has failed is restarted.
+    pub after: Option<ConnectorDefinition>,
+    /// The keys that its class need not declare.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unchecked_keys: Vec<String>,
+}
+
+impl DesiredConnector {
+    /// The connectors of a topology whose environment is selected.
+    pub(crate) fn all(topology: &Topology, environment: &Environment) -> BTreeMap<String, Self> {
+        let desired = |connector: &Connector| {
+            let (config, unchecked_keys) = (topology.connector_config(connector, environment), connector.unchecked_keys.clone());
+            (connector.name.to_string(), Self { kind: connector.kind, config, unchecked_keys })
+        };
+        topology.existing_connectors().map(desired).collect()
+    }
+}
+
+impl ConnectorDefinition {
+    /// The definition that an ownership record has.
+    pub(crate) fn applied(claim: &Claim) -> Option<&Self> {
+        if let Some(Applied::Connector(definition)) = &claim.applied { Some(definition) } else { None }
+    }
+
+    /// The value of a key as it is written.
+    pub(super) fn setting(&self, key: &str) -> Option<&str> {
+        Some(self.config.get(key)?.written.as_ref()?.written())
+    }
+
+    pub(super) fn class(&self) -> &str {
+        self.setting("connector.class").unwrap_or_default()
+    }
+
+    /// The consumer group of a sink with this name.
+    pub(super) fn group(&self, name: &str) -> Option<String> {
+        let group = || self.setting("consumer.override.group.id").map_or_else(|| format!("connect-{name}"), str::to_owned);
+        (self.kind == ConnectorKind::Sink).then(group)
+    }
+
+    /// Whether the two are known to be on different Connect clusters.
+    pub(super) fn is_elsewhere(&self, other: &Self) -> bool {
+        self.url.as_ref().zip(other.url.as_ref()).is_some_and(|(one, other)| one != other)
+    }
+
+    /// The values that drift compares.
+    pub(crate) fn settings(&self) -> BTreeMap<String, String> {
+        self.config.iter().map(|(key, value)| (key.clone(), value.to_string())).collect()
+    }
+}
+
+impl std::fmt::Display for ConnectorValue {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        // Another client has written the value, so it may contain line breaks or terminal escapes.
+        let shown = |c: char| if c.is_control() { c.escape_default().collect() } else { String::from(c) };
+        match &self.written {
+            Some(text) => f.write_str(&text.written().chars().map(shown).collect::<String>()),
+            None => f.write_str("<secret>"),
+        }
+    }
+}
+
+impl ObservedConnect {
+    pub(crate) fn is_unasked(&self) -> bool {
+        self.connectors == Reply::Unasked
+    }
+
+    /// An existing connector.
+    pub(crate) fn get(&self, name: &str) -> Option<&ObservedConnector> {
+        self.connectors.available()?.get(name)
+    }
+
+    /// The definition that a connector should get.
+    pub(crate) fn target(&self, name: &str) -> Option<&ConnectorDefinition> {
+        self.targets.get(name)?.as_ref().ok()
+    }
+
+    /// Whether an ownership record belongs to the current connector of its name. A connector has no id, so one of another
+    /// class, or on another Connect cluster, counts as another connector.
+    pub(crate) fn is_recorded_in(&self, name: &str, claim: &Claim) -> bool {
+        let Some((seen, applied)) = self.get(name).zip(ConnectorDefinition::applied(claim)) else { return true };
+        seen.definition.class() == applied.class() && !seen.definition.is_elsewhere(applied)
+    }
+}
+
+impl SetConnector {
+    /// Whether the connector is created.
+    pub fn adds(&self) -> bool {
+        self.before.is_none()
+    }
+
+    /// Whether the connector is deleted.
+    pub fn destroys(&self) -> bool {
+        self.after.is_none()
+    }
+
+    /// Whether its configuration stays, and only what has failed is restarted.
+    pub fn restarts(&self) -> bool {
+        self.before == self.after
+    }
+}

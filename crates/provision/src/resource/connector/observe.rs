@@ -1,0 +1,160 @@
+//! Reads the connectors that a manifest declares or owns, in three requests for any number of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+use topology::ir::ConnectorKind;
+
+use super::client::{ConnectClient, Info};
+use super::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, ObservedConnector};
+use super::status::ConnectorStatus;
+use super::value::Values;
+use crate::client::connection::Connection;
+use crate::model::error::Error;
+use crate::model::reply::Reply;
+use crate::resource::Claimed;
+use crate::resource::change::Change;
+use crate::resource::ownership::Claims;
+use crate::resource::run::Run;
+use crate::resource::state::{Desired, Observed};
+
+pub(super) const NO_WORKERS: &str = "the environment has no Connect cluster, or its worker is not running";
+
+/// What is known of a connector before it is read.
+#[derive(Default)]
+struct Wanted {
+    declared: Option<DesiredConnector>,
+    /// The definition in its ownership record.
+    applied: Option<ConnectorDefinition>,
+    /// The definition that `undo` would restore.
+    earlier: Option<ConnectorDefinition>,
+    /// The definition that a run has set.
+    later: Option<ConnectorDefinition>,
+    is_to_be_deleted: bool,
+}
+
+/// Reads the declared connectors, and the owned ones that are no longer declared. Sends no request if there are none.
+pub(crate) async fn declared(
+    connection: &Connection,
+    desired: &Desired,
+    (observed, claims): (&mut Observed, &mut Claims),
+) -> Result<(), Error> {
+    let declared = desired.connectors.iter();
+    let declared = declared.map(|(name, it)| (name.clone(), Wanted { declared: Some(it.clone()), ..Wanted::default() }));
+    let is_to_be_deleted = desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
+    let removed = claims.log.removed(desired).filter_map(|(claimed, _)| match claimed {
+        Claimed::Connector(name) => Some((name.clone(), Wanted { is_to_be_deleted, ..Wanted::default() })),
+        _ => None,
+    });
+    let wanted = declared.chain(removed).collect();
+    observe(connection, wanted, (observed, claims)).await
+}
+
+/// Reads the connectors that a run has changed.
+pub(crate) async fn of_run(connection: &Connection, run: &Run, state: (&mut Observed, &mut Claims)) -> Result<(), Error> {
+    let wanted = run.steps.iter().filter_map(|step| {
+        let Change::SetConnector(change) = &step.change else { return None };
+        let (earlier, later) = (change.before.clone(), change.after.clone());
+        Some((change.connector.clone(), Wanted { earlier, later, is_to_be_deleted: change.adds(), ..Wanted::default() }))
+    });
+    let wanted = wanted.collect();
+    observe(connection, wanted, state).await
+}
+
+/// The manifest that owns a connector.
+pub(crate) async fn owner(connection: &Connection, name: &str, mut claims: Claims) -> Result<Option<String>, Error> {
+    let mut observed = Observed::default();
+    observe(connection, BTreeMap::from([(name.to_owned(), Wanted::default())]), (&mut observed, &mut claims)).await?;
+    let claim = claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.to_owned())));
+    Ok(claim.filter(|claim| observed.connect.is_recorded_in(name, claim)).map(|claim| claim.manifest.clone()))
+}
+
+/// The names of all connectors; empty if they cannot be read.
+pub(crate) async fn names(connection: &Connection) -> BTreeSet<String> {
+    let Ok(Some(client)) = ConnectClient::of(connection) else { return BTreeSet::new() };
+    client.blocking(|client| client.request("GET", "/connectors", None).unwrap_or_default()).await
+}
+
+async fn observe(
+    connection: &Connection,
+    mut wanted: BTreeMap<String, Wanted>,
+    (observed, claims): (&mut Observed, &mut Claims),
+) -> Result<(), Error> {
+    if wanted.is_empty() {
+        return Ok(());
+    }
+    for (name, wanted) in &mut wanted {
+        let claim = claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.clone())));
+        wanted.applied = claim.and_then(ConnectorDefinition::applied).cloned();
+    }
+    let Some(client) = ConnectClient::of(connection)? else {
+        // `up` runs no worker once the last connector is removed, so that connector does not run either.
+        let is_dormant = |it: &Wanted| it.declared.is_none() && it.applied.as_ref().is_some_and(|it| it.url.is_none());
+        if !wanted.values().all(is_dormant) {
+            observed.connect.connectors = Reply::Withheld(NO_WORKERS.to_owned());
+        }
+        return Ok(());
+    };
+    let deleted: Vec<String> = wanted.iter().filter(|(_, it)| it.is_to_be_deleted).map(|(name, _)| name.clone()).collect();
+    let values = Values::new(&observed.cluster_id, client.lookup.clone());
+    observed.connect = client.blocking(move |client| read(client, wanted, values)).await?;
+    // A sink is deleted before its topics, so its tasks do not keep them from being deleted. Each deletion of a topic
+    // checks the readers again.
+    let groups = deleted.iter().filter_map(|name| observed.connect.get(name)?.definition.group(name));
+    let groups: BTreeSet<String> = groups.collect();
+    for reader in claims.uses.values_mut().flat_map(|topic| &mut topic.readers).filter(|it| groups.contains(&it.group)) {
+        reader.members = 0;
+    }
+    Ok(())
+}
+
+fn read(client: &ConnectClient, wanted: BTreeMap<String, Wanted>, mut values: Values) -> Result<ObservedConnect, Error> {
+    #[derive(Deserialize)]
+    struct Server {
+        kafka_cluster_id: Option<String>,
+    }
+    let server: Server = client.request("GET", "/", None).map_err(|refusal| client.error("respond", refusal))?;
+    let (infos, statuses) = (client.infos()?, client.statuses()?);
+    let (mut connectors, mut targets) = (BTreeMap::new(), BTreeMap::new());
+    let mut passwords: BTreeMap<String, Option<BTreeSet<String>>> = BTreeMap::new();
+    for (name, Wanted { declared, applied, earlier, later, .. }) in wanted {
+        let target = match (declared, &earlier) {
+            (Some(DesiredConnector { kind, config, .. }), _) => {
+                Some(values.declared(&config).map(|config| ConnectorDefinition { kind, url: client.recorded_url(), config }))
+            }
+            (None, Some(earlier)) => {
+                Some(values.to_raw(earlier).map(|_| ConnectorDefinition { url: client.recorded_url(), ..earlier.clone() }))
+            }
+            (None, None) => None,
+        };
+        if let Some(info) = infos.get(&name) {
+            let known = [later.as_ref(), target.as_ref().and_then(|it| it.as_ref().ok()), applied.as_ref(), earlier.as_ref()];
+            let known: Vec<&ConnectorDefinition> = known.into_iter().flatten().collect();
+            let failure = statuses.get(&name).filter(|status| !status.is_suspended()).and_then(ConnectorStatus::failure);
+            let class = info.config.get("connector.class").map_or("", String::as_str);
+            let is_password = |key: &str| {
+                let keys = passwords.entry(class.to_owned()).or_insert_with(|| client.password_keys(class));
+                keys.as_ref().is_none_or(|keys| keys.contains(key))
+            };
+            // A masked password may be the cause of a failure, so it is then sent again.
+            let trusted = applied.as_ref().filter(|_| failure.is_none() || later.is_some());
+            let config = values.observed(&info.config, (&known, trusted), is_password);
+            let kind = info.direction().or(known.first().map(|known| known.kind)).unwrap_or(ConnectorKind::Source);
+            let definition = ConnectorDefinition { kind, url: client.recorded_url(), config };
+            connectors.insert(name.clone(), ObservedConnector { definition, failure });
+        }
+        targets.extend(target.map(|target| (name, target)));
+    }
+    Ok(ObservedConnect { connectors: Reply::Told(connectors), targets, kafka_cluster_id: server.kafka_cluster_id })
+}
+
+impl Info {
+    /// `None` if the worker lacks the class.
+    pub(super) fn direction(&self) -> Option<ConnectorKind> {
+        match self.kind.as_str() {
+            "source" => Some(ConnectorKind::Source),
+            "sink" => Some(ConnectorKind::Sink),
+            _ => None,
+        }
+    }
+}

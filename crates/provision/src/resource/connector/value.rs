@@ -1,0 +1,123 @@
+//! Translates between the values on a worker and their forms in plans and ownership records.
+//!
+//! A value with a variable is stored as it is written, with a hash of its result. The hash shows that the variable has
+//! changed, even if the worker masks the value.
+
+use std::collections::BTreeMap;
+
+use pbkdf2::pbkdf2_hmac;
+use sha2::Sha256;
+use topology::ir::ConfigText;
+
+use super::client::RawConfig;
+use super::model::{ConnectorDefinition, ConnectorValue};
+use crate::client::connection::connect::Lookup;
+
+/// Makes guessing slow, and still hashes the secrets of hundreds of connectors in a fraction of a second.
+const ITERATIONS: u32 = 1024;
+
+/// The values of the connectors on one Kafka cluster.
+pub(super) struct Values {
+    /// The key of the hashes, which therefore differ between clusters.
+    key: String,
+    lookup: Lookup,
+    hashes: BTreeMap<String, String>,
+}
+
+impl Values {
+    pub(super) fn new(cluster_id: &str, lookup: Lookup) -> Self {
+        Self { key: format!("topology connector {cluster_id}"), lookup, hashes: BTreeMap::new() }
+    }
+
+    fn hash(&mut self, value: &str) -> String {
+        let key = self.key.as_bytes();
+        let hash = self.hashes.entry(value.to_owned()).or_insert_with(|| {
+            let mut bytes = [0; 16];
+            pbkdf2_hmac::<Sha256>(value.as_bytes(), key, ITERATIONS, &mut bytes);
+            format!("{:032x}", u128::from_be_bytes(bytes))
+        });
+        hash.clone()
+    }
+
+    fn filled(&self, key: &str, text: &ConfigText) -> Result<String, String> {
+        // An unset secret of a CI system is usually passed as an empty variable.
+        let lookup = |name: &str| (self.lookup)(name).filter(|value| !value.is_empty() || !ConfigText::is_secret_key(key));
+        text.fill(lookup).map_err(|missing| format!("`{key}` needs the environment variable `{}`, which is not set", missing.name))
+    }
+
+    /// The stored form of a declared configuration, or why it has none.
+    pub(super) fn declared(&mut self, config: &BTreeMap<String, ConfigText>) -> Result<BTreeMap<String, ConnectorValue>, String> {
+        let value = |(key, text): (&String, &ConfigText)| {
+            let filled = self.filled(key, text)?;
+            let hash = text.variables().next().map(|_| self.hash(&filled));
+            Ok((key.clone(), ConnectorValue { written: Some(text.clone()), hash }))
+        };
+        config.iter().map(value).collect()
+    }
+
+    /// The configuration to send. Fails unless every variable still has the value that the definition records.
+    pub(super) fn to_raw(&mut self, definition: &ConnectorDefinition) -> Result<RawConfig, String> {
+        let raw = |(key, value): (&String, &ConnectorValue)| {
+            let text = value.written.as_ref().ok_or_else(|| format!("the value of `{key}` is not recorded"))?;
+            let filled = self.filled(key, text)?;
+            if !self.is(value, &filled) {
+                return Err(format!("`{key}` is `{value}`, and the variable has another value than it had"));
+            }
+            Ok((key.clone(), filled))
+        };
+        definition.config.iter().map(raw).collect()
+    }
+
+    fn is(&mut self, value: &ConnectorValue, raw: &str) -> bool {
+        match (&value.hash, &value.written) {
+            (Some(hash), _) => *hash == self.hash(raw),
+            (None, written) => written.as_ref().is_some_and(|text| text.fill(|_| None).as_deref() == Ok(raw)),
+        }
+    }
+
+    /// Whether a worker's configuration is that of a definition, as far as it shows.
+    pub(super) fn matches(&mut self, definition: &ConnectorDefinition, raw: &RawConfig) -> bool {
+        let raw = normalized(raw);
+        raw.keys().eq(definition.config.keys())
+            && raw.values().zip(definition.config.values()).all(|(raw, value)| is_masked(raw) || self.is(value, raw))
+    }
+
+    /// The stored form of a worker's configuration.
+    ///
+    /// A value is written as in the first of the `known` definitions that has it, and a masked value as in `applied`. Any
+    /// other value is hidden if `is_password` says so, or if the manifest takes it from a variable.
+    pub(super) fn observed(
+        &mut self,
+        raw: &RawConfig,
+        (known, applied): (&[&ConnectorDefinition], Option<&ConnectorDefinition>),
+        mut is_password: impl FnMut(&str) -> bool,
+    ) -> BTreeMap<String, ConnectorValue> {
+        let value = |(key, raw): (String, String)| {
+            let candidates = || known.iter().filter_map(|definition| definition.config.get(&key));
+            let masked = || applied?.config.get(&key).filter(|_| is_masked(&raw));
+            let value = candidates().find(|value| self.is(value, &raw)).or_else(masked).cloned().unwrap_or_else(|| {
+                let text = ConfigText::escaped(&raw);
+                let is_secret = is_masked(&raw)
+                    || text.reveals_secret(&key)
+                    || candidates().any(|value| value.hash.is_some())
+                    || (text.is_literal() && key != "connector.class" && is_password(&key));
+                ConnectorValue { written: (!is_secret).then_some(text), hash: is_secret.then(|| self.hash(&raw)) }
+            });
+            (key, value)
+        };
+        normalized(raw).into_iter().map(value).collect()
+    }
+}
+
+/// A worker's configuration without the differences that have no effect.
+fn normalized(raw: &RawConfig) -> RawConfig {
+    let mut config = raw.clone();
+    config.remove("name");
+    config.entry("tasks.max".to_owned()).or_insert_with(|| "1".to_owned());
+    config
+}
+
+/// Whether a worker has returned a mask instead of a password, as Confluent's builds do.
+fn is_masked(raw: &str) -> bool {
+    raw == "[hidden]" || (raw.chars().count() > 2 && raw.chars().all(|c| c == '*' || c == '•'))
+}

@@ -1,0 +1,51 @@
+//! The rules for resolving connectors.
+
+use super::Rule;
+use crate::diagnostic::Severity;
+
+pub(super) const RULES: &[Rule] = &[
+    Rule {
+        code: "connector::misplaced-key",
+        severity: Severity::Error,
+        summary: "A key of a sink on a source, or a key in `config` that is derived from the manifest.",
+        why: "ACLs, prefixes and checks follow the keys of the connector, and would not see the value.",
+        example: "\
+topics: { lines: { value: string } }
+connectors: { archive: { class: FileStreamSink, reads: [lines], config: { tasks.max: 2 } } }
+",
+        fix: "\
+topics: { lines: { value: string } }
+connectors: { archive: { class: FileStreamSink, reads: [lines], tasks: 2 } }
+",
+    },
+    Rule {
+        code: "connector::written-secret",
+        severity: Severity::Error,
+        summary: "A secret in plain text in the `config` of a connector or a worker.",
+        why: "Anyone who can read the manifest can read the secret, and plans, ownership records and exports contain the \
+              configuration as it is written.",
+        example: "\
+topics: { orders: { value: bytes } }
+connectors: { cdc: { class: PostgresConnector, writes: [orders], config: { database.password: hunter2 } } }
+",
+        fix: "\
+topics: { orders: { value: bytes } }
+connectors: { cdc: { class: PostgresConnector, writes: [orders], config: { database.password: \"${env:PGPASSWORD}\" } } }
+",
+    },
+    Rule {
+        code: "connector::placeholder",
+        severity: Severity::Error,
+        summary: "A `${` in a `config` that is neither an upper-case variable nor a reference to a config provider.",
+        why: "Some classes have placeholders of their own, which must not be taken for environment variables. `$${` passes \
+              `${` to the connector.",
+        example: "\
+topics: { orders: { value: bytes } }
+connectors: { copy: { class: JdbcSinkConnector, reads: [orders], config: { collection.name.format: \"${topic}\" } } }
+",
+        fix: "\
+topics: { orders: { value: bytes } }
+connectors: { copy: { class: JdbcSinkConnector, reads: [orders], config: { collection.name.format: \"$${topic}\" } } }
+",
+    },
+];

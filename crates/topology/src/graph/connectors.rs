@@ -1,0 +1,34 @@
+//! Adds connectors to a diagram. A source is drawn as a producer and a sink as a consumer, because that is what they are
+//! to Kafka.
+
+use super::{Edge, EdgeKind, Node, NodeKind, edge, node, topic_id, values};
+use crate::ir::{ConnectorId, ConnectorKind, TopicId, Topology};
+
+pub(super) fn id(connector: ConnectorId) -> String {
+    format!("connector_{}", connector.index() + 1)
+}
+
+pub(super) fn nodes(topology: &Topology) -> Vec<Node> {
+    let nodes = topology.connectors().map(|(own, connector)| {
+        let about = match connector.tasks.value.get() {
+            1 => connector.noun().to_owned(),
+            tasks => format!("{}, {tasks} tasks", connector.noun()),
+        };
+        let kind = match connector.kind {
+            ConnectorKind::Source => NodeKind::Producer,
+            ConnectorKind::Sink => NodeKind::Consumer,
+        };
+        node(id(own), kind, connector.name.as_str(), about)
+    });
+    nodes.collect()
+}
+
+pub(super) fn edges(topology: &Topology) -> Vec<Edge> {
+    let mut edges = Vec::new();
+    for (own, connector) in topology.connectors() {
+        let flow = |from: String, to: String, topic: TopicId| edge(from, to, values(topology, topic), EdgeKind::Records);
+        edges.extend(connector.reads().map(|topic| flow(topic_id(topic.value), id(own), topic.value)));
+        edges.extend(connector.writes().map(|topic| flow(id(own), topic_id(topic.value), topic.value)));
+    }
+    edges
+}

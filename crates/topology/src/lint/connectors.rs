@@ -1,0 +1,296 @@
+//! Checks connectors for mistakes that a worker accepts: it reports such a connector as running.
+//!
+//! * [`converters`]: whether a converter fits the type of a topic.
+
+mod converters;
+
+use std::collections::BTreeMap;
+
+use regex_lite::Regex;
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::ir::{
+    ConnectProvider, Connector, ConnectorKind, Guarantee, Plugin, Processor, Service, ServiceKind, TopicId, Topology,
+    implied_topics,
+};
+use crate::name::GroupId;
+use crate::rule::Rule;
+use crate::source::Location;
+
+const NO_WORKERS: Rule = Rule {
+    code: "connector::no-workers",
+    severity: Severity::Error,
+    summary: "A connector in an environment that has no Connect cluster.",
+    why: "`up` starts a worker only for a local cluster, so nothing would run the connector.",
+    example: "\
+environments: { prod: { cluster: { provider: external, bootstrap_servers: \"kafka:9092\" } } }
+topics: { lines: { value: string, external: true } }
+connectors: { archive: { class: FileStreamSink, reads: [lines] } }
+",
+    fix: "\
+environments:
+  prod:
+    cluster: { provider: external, bootstrap_servers: \"kafka:9092\" }
+    connect: { url: \"https://connect.example.com\" }
+topics: { lines: { value: string, external: true } }
+connectors: { archive: { class: FileStreamSink, reads: [lines] } }
+",
+};
+
+const UNDECLARED_TOPIC: Rule = Rule {
+    code: "connector::undeclared-topic",
+    severity: Severity::Error,
+    summary: "A connector whose configuration names other topics than its `writes` or `reads`.",
+    why: "Such a topic gets no ACLs and is not created. A source that cannot write to a topic waits for it forever, \
+          while the worker reports it as running.",
+    example: "\
+topics: { lines: { value: string, external: true } }
+connectors: { tail: { class: FileStreamSource, writes: [lines], config: { file: in.txt, topic: line } } }
+",
+    fix: "\
+topics: { lines: { value: string, external: true } }
+connectors: { tail: { class: FileStreamSource, writes: [lines], config: { file: in.txt, topic: lines } } }
+",
+};
+
+const SHARED_SLOT: Rule = Rule {
+    code: "connector::shared-slot",
+    severity: Severity::Error,
+    summary: "Two sources that use one replication slot of a PostgreSQL server.",
+    why: "A slot serves one client at a time, and sends each change once. Each source would miss the changes that the \
+          other has confirmed. Debezium's default slot is `debezium`.",
+    example: "\
+topics: { orders: { value: bytes, external: true }, users: { value: bytes, external: true } }
+connectors:
+  orders: { class: PostgresConnector, writes: [orders], config: { database.hostname: db } }
+  users: { class: PostgresConnector, writes: [users], config: { database.hostname: db } }
+",
+    fix: "\
+topics: { orders: { value: bytes, external: true }, users: { value: bytes, external: true } }
+connectors:
+  orders: { class: PostgresConnector, writes: [orders], config: { database.hostname: db, slot.name: orders } }
+  users: { class: PostgresConnector, writes: [users], config: { database.hostname: db, slot.name: users } }
+",
+};
+
+const SHARED_GROUP: Rule = Rule {
+    code: "connector::shared-group",
+    severity: Severity::Error,
+    summary: "A sink that has the consumer group of a service or of another sink.",
+    why: "Kafka divides the partitions among the members of a group, so neither would receive all records.",
+    example: "\
+topics: { lines: { value: string, external: true } }
+consumers: { log: { topics: [lines] } }
+connectors: { archive: { class: FileStreamSink, reads: [lines], group: shop-log } }
+",
+    fix: "\
+topics: { lines: { value: string, external: true } }
+consumers: { log: { topics: [lines] } }
+connectors: { archive: { class: FileStreamSink, reads: [lines] } }
+",
+};
+
+const ABORTED_RECORDS: Rule = Rule {
+    code: "connector::aborted-records",
+    severity: Severity::Error,
+    summary: "A sink that reads a topic which is written in transactions, and does not set its isolation level.",
+    why: "By default a sink also reads the records of aborted transactions, which are duplicates or were rolled back.",
+    example: "\
+topics: { clicks: { value: string, external: true }, bills: { value: string } }
+consumers: { billing: { topics: [clicks], produces: [bills], guarantee: exactly_once } }
+connectors: { archive: { class: FileStreamSink, reads: [bills] } }
+",
+    fix: "\
+topics: { clicks: { value: string, external: true }, bills: { value: string } }
+consumers: { billing: { topics: [clicks], produces: [bills], guarantee: exactly_once } }
+connectors:
+  archive: { class: FileStreamSink, reads: [bills], config: { consumer.override.isolation.level: read_committed } }
+",
+};
+
+const PLUGIN_VERSIONS: Rule = Rule {
+    code: "connector::plugin-versions",
+    severity: Severity::Error,
+    summary: "Two versions of one plugin.",
+    why: "All connectors share the workers, which use the newest version of a class.",
+    example: "\
+topics: { lines: { value: string, external: true } }
+connectors:
+  one: { class: FileStreamSink, reads: [lines], plugins: \"org.apache.kafka:connect-file:4.3.1\" }
+  two: { class: FileStreamSink, reads: [lines], plugins: \"org.apache.kafka:connect-file:3.9.1\" }
+",
+    fix: "\
+topics: { lines: { value: string, external: true } }
+connectors:
+  one: { class: FileStreamSink, reads: [lines], plugins: \"org.apache.kafka:connect-file:4.3.1\" }
+  two: { class: FileStreamSink, reads: [lines], plugins: \"org.apache.kafka:connect-file:4.3.1\" }
+",
+};
+
+pub(super) const RULES: &[Rule] = &[
+    NO_WORKERS,
+    UNDECLARED_TOPIC,
+    SHARED_SLOT,
+    SHARED_GROUP,
+    ABORTED_RECORDS,
+    PLUGIN_VERSIONS,
+    converters::MISMATCH,
+    converters::NULL_REPLACED,
+];
+
+/// Checks the connectors in the current environments. `has_prefix` says whether those have a prefix.
+pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Diagnostic>) {
+    let Some(first) = topology.existing_connectors().next() else { return };
+    for (_, environment) in topology.current_environments() {
+        if matches!(environment.connect.provider, ConnectProvider::Absent) {
+            findings.push(
+                NO_WORKERS
+                    .finding(format!("environment `{}` has connectors, but no Connect cluster", environment.name))
+                    .label(environment.declared, "`connect` is missing here")
+                    .label(first.declared, "this connector needs one")
+                    .help("add `connect: { url: \"https://HOST\" }`, or limit the connectors with `environments`"),
+            );
+        }
+    }
+    let transactional = transactional_topics(topology);
+    for connector in topology.existing_connectors().filter(|it| !topology.damage.covers(it.declared)) {
+        match connector.kind {
+            ConnectorKind::Source => findings.extend(undeclared_outputs(topology, connector)),
+            ConnectorKind::Sink => {
+                findings.extend(undeclared_inputs(topology, connector, has_prefix));
+                findings.extend(aborted_records(topology, connector, &transactional));
+            }
+        }
+        converters::check(topology, connector, findings);
+    }
+    shared_slots(topology, findings);
+    shared_groups(topology, findings);
+    plugin_versions(topology, findings);
+}
+
+fn undeclared_outputs(topology: &Topology, source: &Connector) -> Vec<Diagnostic> {
+    // Debezium matches the names of tables without regard to case.
+    let is_same = |key: &str, one: &str, other: &str| one == other || (key.ends_with(".list") && one.eq_ignore_ascii_case(other));
+    let mut implied = implied_topics(&source.class.value, |key| source.setting(key));
+    implied.retain(|(key, name)| source.writes().all(|topic| !is_same(key, topology[topic.value].name.as_str(), name)));
+    let finding = |(key, name): (&str, String)| {
+        let help = match name.strip_prefix("__debezium-heartbeat.") {
+            Some(rest) => format!("set `topic.heartbeat.prefix: heartbeat`, and add topic `heartbeat.{rest}` to `writes`"),
+            None => format!("declare the topic and add it to `writes`, or correct `{key}`"),
+        };
+        UNDECLARED_TOPIC
+            .finding(format!("connector `{}` writes topic `{name}`, which is not in its `writes`", source.name))
+            .label(source.config.get(key).map_or(source.declared, |entry| entry.value.location), "this names the topic")
+            .help(help)
+    };
+    implied.into_iter().map(finding).collect()
+}
+
+/// Checks that a `topics.regex` matches exactly those topics of the manifest that the sink declares.
+fn undeclared_inputs(topology: &Topology, sink: &Connector, has_prefix: bool) -> Option<Diagnostic> {
+    let entry = &sink.config.get("topics.regex")?.value;
+    let finding = |what: String, help: &str| {
+        let message = format!("`topics.regex` of connector `{}` {what}", sink.name);
+        UNDECLARED_TOPIC.finding(message).label(entry.location, "this selects its topics").help(help)
+    };
+    if has_prefix {
+        return Some(finding("would ignore the prefix".to_owned(), "remove it; the sink then reads the topics of `reads`"));
+    }
+    // Java has syntax that this crate lacks, and a variable has no value yet.
+    let regex = Regex::new(&format!("^(?:{})$", entry.value.written())).ok().filter(|_| entry.value.is_literal())?;
+    topology.topics().find_map(|(id, topic)| {
+        let what = match (regex.is_match(topic.name.as_str()), sink.reads().any(|read| read.value == id)) {
+            (true, false) => format!("matches topic `{}`, which is not in its `reads`", topic.name),
+            (false, true) => format!("does not match topic `{}` of its `reads`", topic.name),
+            _ => return None,
+        };
+        Some(finding(what, "correct one of the two, or remove `topics.regex`"))
+    })
+}
+
+/// The topics that are written in transactions, each with the location of one such writer.
+fn transactional_topics(topology: &Topology) -> BTreeMap<TopicId, Location> {
+    let is_transactional = |service: &&Service| {
+        matches!(&service.kind, ServiceKind::Producer(producer) if producer.outbox.is_some())
+            || service.processor().is_some_and(Processor::has_state)
+            || service.reading().is_some_and(|reading| reading.guarantee == Guarantee::ExactlyOnce)
+    };
+    let has_sources = topology.has_transactional_sources();
+    let sources = topology.existing_connectors().filter(|it| has_sources && it.kind == ConnectorKind::Source);
+    let written = topology.services.iter().filter(is_transactional).flat_map(Service::writes);
+    written.chain(sources.flat_map(Connector::writes)).map(|topic| (topic.value, topic.location)).collect()
+}
+
+fn aborted_records(topology: &Topology, sink: &Connector, written: &BTreeMap<TopicId, Location>) -> Option<Diagnostic> {
+    const KEY: &str = "consumer.override.isolation.level";
+    if sink.setting(KEY).or_else(|| topology.worker_property("consumer.isolation.level")).is_some() {
+        return None;
+    }
+    let (read, writer) = sink.reads().find_map(|topic| Some((topic, written.get(&topic.value)?)))?;
+    Some(
+        ABORTED_RECORDS
+            .finding(format!("connector `{}` would read aborted records of topic `{}`", sink.name, topology[read.value].name))
+            .label(read.location, "read with Kafka's default, `read_uncommitted`")
+            .label(*writer, "written in transactions")
+            .help(format!("add `{KEY}: read_committed` to its `config`, or `read_uncommitted` if that is intended")),
+    )
+}
+
+fn shared_slots(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    let mut slots: BTreeMap<[&str; 3], &Connector> = BTreeMap::new();
+    let is_postgres = |connector: &&Connector| {
+        matches!(connector.class.value.rsplit('.').next(), Some("PostgresConnector" | "Postgres"))
+            && !topology.damage.covers(connector.declared)
+    };
+    for source in topology.existing_connectors().filter(is_postgres) {
+        // The name of a slot is unique on its server, not in its database.
+        let keys = [("slot.name", "debezium"), ("database.hostname", ""), ("database.port", "5432")];
+        let identity = keys.map(|(key, default)| source.setting(key).unwrap_or(default));
+        let first = *slots.entry(identity).or_insert(source);
+        if first.declared != source.declared {
+            let place = |it: &Connector| it.config.get("slot.name").map_or(it.declared, |entry| entry.value.location);
+            findings.push(
+                SHARED_SLOT
+                    .finding(format!("connectors `{}` and `{}` use the replication slot `{}`", first.name, source.name, identity[0]))
+                    .label(place(source), "this uses the same slot")
+                    .label(place(first), "as this")
+                    .note("Each would miss the changes that the other has confirmed.")
+                    .help("give each its own `slot.name` and `publication.name`"),
+            );
+        }
+    }
+}
+
+fn shared_groups(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    let services = topology.services.iter().filter_map(|service| Some((service.group()?.clone(), service.declared)));
+    let mut groups: BTreeMap<GroupId, Location> = services.collect();
+    for sink in topology.existing_connectors() {
+        let Some(group) = sink.consumer_group() else { continue };
+        let Some(other) = groups.insert(group.clone(), sink.declared) else { continue };
+        findings.push(
+            SHARED_GROUP
+                .finding(format!("connector `{}` shares the group `{group}`", sink.name))
+                .label(sink.group.as_ref().map_or(sink.declared, |group| group.location), "this joins the same group")
+                .label(other, "as this")
+                .help("remove `group` from one of the two"),
+        );
+    }
+}
+
+fn plugin_versions(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    let mut versions: BTreeMap<(&str, &str), (&str, Location)> = BTreeMap::new();
+    for plugin in topology.existing_connectors().flat_map(|connector| &connector.plugins) {
+        let Plugin::Maven(maven) = &plugin.value else { continue };
+        let name = (maven.group.as_str(), maven.artifact.as_str());
+        let (version, place) = *versions.entry(name).or_insert((maven.version.as_str(), plugin.location));
+        if version != maven.version {
+            findings.push(
+                PLUGIN_VERSIONS
+                    .finding(format!("plugin `{}` has the versions {version} and {}", maven.artifact, maven.version))
+                    .label(plugin.location, "this version")
+                    .label(place, "differs from this one")
+                    .help("use one version for all connectors"),
+            );
+        }
+    }
+}

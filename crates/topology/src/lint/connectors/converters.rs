@@ -1,0 +1,171 @@
+//! Checks that the converters of a connector write and read the types of its topics.
+//!
+//! A converter knows nothing of a topic's schema, so a source with the wrong one fills the topic with records that no
+//! consumer can decode. A class that is not Apache Kafka's or Confluent's is not judged.
+
+use schema::Format;
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::ir::{Connector, ConnectorKind, Payload, Side, Topic, Topology, converter_key};
+use crate::rule::Rule;
+
+pub(super) const MISMATCH: Rule = Rule {
+    code: "connector::converter",
+    severity: Severity::Error,
+    summary: "A converter that does not fit the type of a topic, is not stated, or would not get its settings.",
+    why: "A source would write records that the topic's consumers cannot decode, and a sink would fail or pass on \
+          garbled values. A worker ignores the settings of a converter unless the connector also names its class.",
+    example: "\
+schemas: { order: schemas/order.avsc }
+topics: { orders: { value: order, external: true } }
+connectors:
+  archive: { class: FileStreamSink, reads: [orders], config: { value.converter: org.apache.kafka.connect.json.JsonConverter } }
+",
+    fix: "\
+schemas: { order: schemas/order.avsc }
+topics: { orders: { value: order, external: true } }
+connectors:
+  archive:
+    class: FileStreamSink
+    reads: [orders]
+    config:
+      value.converter: io.confluent.connect.avro.AvroConverter
+      value.converter.schema.registry.url: \"${TOPOLOGY_SCHEMA_REGISTRY_URL}\"
+",
+};
+
+pub(super) const NULL_REPLACED: Rule = Rule {
+    code: "connector::null-replaced",
+    severity: Severity::Error,
+    summary: "A source that writes typed JSON, and does not set `replace.null.with.default`.",
+    why: "By default `JsonConverter` replaces a null by the default value of its field, such as that of a database column.",
+    example: "\
+schemas: { note: titled.json }
+topics: { notes: { value: note, framing: none, external: true } }
+connectors:
+  cdc: { class: PostgresConnector, writes: [notes], config: { value.converter: Json, value.converter.schemas.enable: false } }
+",
+    fix: "\
+schemas: { note: titled.json }
+topics: { notes: { value: note, framing: none, external: true } }
+connectors:
+  cdc:
+    class: PostgresConnector
+    writes: [notes]
+    config: { value.converter: Json, value.converter.schemas.enable: false, value.converter.replace.null.with.default: false }
+",
+};
+
+const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
+
+/// The converter of one side of a connector.
+struct Converter<'t> {
+    topology: &'t Topology,
+    connector: &'t Connector,
+    side: Side,
+    /// `key.converter` or `value.converter`.
+    key: &'static str,
+}
+
+pub(super) fn check(topology: &Topology, connector: &Connector, findings: &mut Vec<Diagnostic>) {
+    for side in [Side::Key, Side::Value] {
+        let converter = Converter { topology, connector, side, key: converter_key(side) };
+        let mut topics = connector.topics.iter().map(|topic| &topology[topic.value]);
+        findings.extend(topics.find_map(|topic| converter.mismatch(topic)).or_else(|| converter.ignored_setting()));
+    }
+}
+
+impl<'t> Converter<'t> {
+    /// The class that the connector's configuration has, as written or derived.
+    fn own_class(&self) -> Option<&'t str> {
+        let has_default = self.topology.worker_property(self.key).is_some();
+        let derived = || self.topology.default_converter(self.connector, self.side).filter(|_| !has_default);
+        self.connector.setting(self.key).or_else(derived)
+    }
+
+    /// A setting of the converter, which comes from the same place as its class.
+    fn setting(&self, name: &str) -> Option<&'t str> {
+        let key = format!("{}.{name}", self.key);
+        if self.own_class().is_some() { self.connector.setting(&key) } else { self.topology.worker_property(&key) }
+    }
+
+    fn finding(&self, rule: &Rule, what: &str, help: String) -> Diagnostic {
+        let Self { connector, key, .. } = self;
+        let location = connector.config.get(*key).map_or(connector.declared, |entry| entry.value.location);
+        rule.finding(format!("`{key}` of connector `{}` {what}", connector.name)).label(location, "this converter").help(help)
+    }
+
+    fn ignored_setting(&self) -> Option<Diagnostic> {
+        let prefix = format!("{}.", self.key);
+        let name = self.connector.config.keys().find(|name| name.starts_with(&prefix)).filter(|_| self.own_class().is_none())?;
+        let what = format!("is not set, so a worker ignores `{name}`");
+        Some(self.finding(&MISMATCH, &what, format!("add `{}: CLASS` to its `config`", self.key)))
+    }
+
+    fn mismatch(&self, topic: &Topic) -> Option<Diagnostic> {
+        let payload = if self.side == Side::Key { &topic.key } else { &topic.value };
+        let (fitting, others) = self.fitting(topic, payload.value)?;
+        let labelled = |finding: Diagnostic| finding.label(payload.location, format!("the type of topic `{}`", topic.name));
+        let Some(class) = self.own_class().or_else(|| self.topology.worker_property(self.key)) else {
+            let what = format!("is not set, and the workers' default may not fit topic `{}`", topic.name);
+            let help = format!("add `{}: {fitting}` to its `config`, or state the default in `connect.config`", self.key);
+            return Some(labelled(self.finding(&MISMATCH, &what, help)));
+        };
+        let name = short_name(class)?;
+        if name == "Json" && topic.is_unframed(self.side) {
+            return self.json_settings(topic).map(labelled);
+        }
+        // `ByteArrayConverter` passes the bytes of a record on unchanged.
+        if name == "ByteArray" || Some(name) == short_name(fitting) || others.contains(&name) {
+            return None;
+        }
+        let is_json = name == "Json" && short_name(fitting) == Some("JsonSchema") && self.side == Side::Value;
+        let alternative = if is_json { ", or set `framing: none` on the topic" } else { "" };
+        let (what, help) = (format!("does not fit topic `{}`", topic.name), format!("use `{fitting}`{alternative}"));
+        Some(labelled(self.finding(&MISMATCH, &what, help)))
+    }
+
+    /// The class for a type, and the short names of other classes that fit it. `None` if every converter does.
+    fn fitting(&self, topic: &Topic, payload: Payload) -> Option<(&'static str, &'static [&'static str])> {
+        Some(match payload {
+            Payload::Nothing | Payload::Bytes => return None,
+            Payload::String => ("org.apache.kafka.connect.storage.StringConverter", &["Json"]),
+            Payload::Int => ("org.apache.kafka.connect.converters.IntegerConverter", &[]),
+            Payload::Long => ("org.apache.kafka.connect.converters.LongConverter", &[]),
+            _ if topic.is_unframed(self.side) => (JSON, &["String"]),
+            Payload::Schema(_) | Payload::OneOf(_) => {
+                let schema = *self.topology.schemas_of(payload).first()?;
+                match self.topology.files.get(&self.topology[schema].source)?.format {
+                    Format::Avro => ("io.confluent.connect.avro.AvroConverter", &[]),
+                    Format::Protobuf => ("io.confluent.connect.protobuf.ProtobufConverter", &[]),
+                    Format::Json => ("io.confluent.connect.json.JsonSchemaConverter", &[]),
+                }
+            }
+        })
+    }
+
+    /// Checks the settings of `JsonConverter` for a topic of plain JSON.
+    fn json_settings(&self, topic: &Topic) -> Option<Diagnostic> {
+        let (key, is_source) = (self.key, self.connector.kind == ConnectorKind::Source);
+        let is_plain = self.setting("schemas.enable").is_some_and(|flag| flag.trim().eq_ignore_ascii_case("false"));
+        if !is_plain && (is_source || self.setting("schema.content").is_none()) {
+            let what = format!("wraps each record in `schema` and `payload`, which topic `{}` does not have", topic.name);
+            let alternative = if is_source { String::new() } else { format!(", or give it `{key}.schema.content`") };
+            return Some(self.finding(&MISMATCH, &what, format!("set `{key}.schemas.enable: false`{alternative}")));
+        }
+        (is_source && self.setting("replace.null.with.default").is_none()).then(|| {
+            let help = format!("set `{key}.replace.null.with.default: false`, or `true` if that is intended");
+            self.finding(&NULL_REPLACED, "would replace each null by the default of its field", help)
+        })
+    }
+}
+
+/// The name of a known converter without its package and `Converter`, which a worker also accepts as an alias.
+fn short_name(class: &str) -> Option<&str> {
+    const KNOWN: [&str; 12] = [
+        "Avro", "Boolean", "ByteArray", "Double", "Float", "Integer", "Json", "JsonSchema", "Long", "Protobuf", "Short", "String",
+    ];
+    let (package, name) = class.trim().rsplit_once('.').unwrap_or(("", class.trim()));
+    let is_standard = package.is_empty() || ["org.apache.kafka.", "io.confluent."].iter().any(|it| package.starts_with(it));
+    Some(name.strip_suffix("Converter").unwrap_or(name)).filter(|name| is_standard && KNOWN.contains(name))
+}
