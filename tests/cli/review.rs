@@ -247,6 +247,24 @@ fn plan_against_fails_like_lint_and_counts_services_and_principals_separately() 
 }
 
 #[test]
+fn another_framing_is_a_change_of_format() {
+    let manifest = |framing: &str| {
+        format!(
+            "topology: desk\nversion: 1\nschemas: {{ note: note.json }}\n\
+             topics: {{ notes: {{ value: note, framing: {framing} }} }}\n"
+        )
+    };
+    for (before, after) in [("confluent", "none"), ("none", "confluent")] {
+        let project = folder(&[("topology.yaml", &manifest(before)), ("note.json", r#"{"type": "object"}"#)]);
+        commit_all(project.path());
+        fs::write(project.path().join("topology.yaml"), manifest(after)).expect("the directory is writable");
+        let output = binary::run(project.path(), &["lint", "--against", "HEAD"]).expect_code(1);
+        let text = format!("{}{}", output.stdout, output.stderr);
+        assert!(text.contains(&format!("this was `framing: {before}`")), "{text}");
+    }
+}
+
+#[test]
 fn the_workflow_of_a_new_project_runs_the_tests_of_the_manifest() {
     let directory = folder(&[]);
     binary::run(directory.path(), &["new", "shop"]).expect_code(0);

@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::Payload;
+use topology::ir::{Payload, Topic};
 
 use super::names::{Names, ident};
 
@@ -62,6 +62,11 @@ impl Parameter {
                 }
             }
         }
+    }
+
+    /// The parameter for the values of a topic.
+    pub(super) fn value(names: &Names<'_>, topic: &Topic) -> Self {
+        Self { format: names.value_format(topic), ..Self::new("value", names, topic.value.value) }
     }
 
     pub(super) fn nothing() -> Self {

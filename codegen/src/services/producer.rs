@@ -168,7 +168,7 @@ fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
 fn methods(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let node = &names.topology[topic];
     let key = Parameter::new("key", names, node.key.value);
-    let value = Parameter::new("value", names, node.value.value);
+    let value = Parameter::value(names, node);
     let about = about(node.doc.as_deref());
     let constant = names.constant(topic);
     if !node.tombstones {

@@ -27,7 +27,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let doc = doc::of(topic.doc.as_deref(), &format!("The topic `{text}`."));
         let constant = names.constant(id);
         let key = names.format(topic.key.value);
-        let value = names.format(topic.value.value);
+        let value = names.value_format(topic);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
         let limit = max_message_bytes(topic);
@@ -53,7 +53,7 @@ fn max_message_bytes(topic: &Topic) -> Option<TokenStream> {
 /// The builder call that lists the subjects of the keys or values, unless they use the topic name strategy.
 fn subjects(names: &Names<'_>, topic: &Topic, side: Side) -> Option<TokenStream> {
     let payload = topic.payload(side).value;
-    if topic.strategy(side) == SubjectNameStrategy::Topic {
+    if topic.strategy(side) == SubjectNameStrategy::Topic || topic.is_unframed(side) {
         return None;
     }
     let schemas = match payload {

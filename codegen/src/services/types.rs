@@ -4,7 +4,7 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::Format;
 use schema::avro::{Logical, TypeId};
-use topology::ir::{Payload, SchemaId, TopicId};
+use topology::ir::{Payload, SchemaId, Side, Topic, TopicId};
 use topology::rust::{RustType, TypePath};
 
 use super::names::{Names, ident};
@@ -40,6 +40,15 @@ impl Names<'_> {
                 quote!(format::OneOf<#choice>)
             }
         }
+    }
+
+    /// The marker type for the values of a declared topic, without its tombstones.
+    pub(super) fn value_format(&self, topic: &Topic) -> TokenStream {
+        if !topic.is_unframed(Side::Value) {
+            return self.format(topic.value.value);
+        }
+        let record = self.owned(topic.value.value);
+        quote!(format::PlainJson<#record>)
     }
 
     /// The type of a payload in a message.

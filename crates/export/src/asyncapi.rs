@@ -180,7 +180,8 @@ fn messages(topology: &Topology, topic: &Topic) -> Map<String, Value> {
             "schemaIdPayloadEncoding": "confluent",
             "schemaLookupStrategy": strategy(topic.value_strategy.value),
         });
-        (topology[id].name.to_string(), described(topology, topic, message, framing))
+        let binding = if topic.unframed.is_some() { json!({}) } else { framing };
+        (topology[id].name.to_string(), described(topology, topic, message, binding))
     };
     schemas.into_iter().map(message).collect()
 }

@@ -134,8 +134,10 @@ impl ClientSettings<'_> {
         ids.into_iter().map(|id| &self.topology[id])
     }
 
+    /// The subjects that a client's serializer needs. Plain JSON has none.
     fn subjects(&self, topic: &Topic, side: Side) -> BTreeSet<String> {
         let schemas = self.topology.schemas_of(topic.payload(side).value).into_iter();
+        let schemas = schemas.filter(|_| !topic.is_unframed(side));
         schemas.filter_map(|schema| self.topology.subject_name(topic, side, schema)).collect()
     }
 

@@ -170,14 +170,15 @@ pub(crate) fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
     }
 }
 
-/// Converts a payload type of the manifest to the equivalent in the `records` crate.
-pub(crate) fn payload(payload: ir::Payload) -> Payload {
-    match payload {
+/// The type of a topic's keys or values, in the terms of the `records` crate.
+pub(crate) fn payload(topic: &ir::Topic, side: ir::Side) -> Payload {
+    match topic.payload(side).value {
         ir::Payload::Nothing => Payload::Nothing,
         ir::Payload::Bytes => Payload::Bytes,
         ir::Payload::String => Payload::String,
         ir::Payload::Int => Payload::Int,
         ir::Payload::Long => Payload::Long,
+        ir::Payload::Schema(_) if topic.is_unframed(side) => Payload::Json,
         ir::Payload::Schema(_) | ir::Payload::OneOf(_) => Payload::Schema,
     }
 }

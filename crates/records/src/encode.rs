@@ -25,7 +25,7 @@ enum Serializer {
     Plain(Payload),
     Avro { id: u32, codec: JsonCodec },
     Protobuf { id: u32, document: protobuf_schema::Document, message: String },
-    Json { id: u32, document: json::Document, validator: SchemaValidator },
+    Json { id: Option<u32>, document: json::Document, validator: SchemaValidator },
 }
 
 impl Encoder {
@@ -47,9 +47,20 @@ impl Encoder {
                 let message = message.or_else(|| document.record_name()).unwrap_or_default();
                 Serializer::Protobuf { id, document, message }
             }
-            Document::Json(document) => Serializer::Json { id, validator: SchemaValidator::new(&document)?, document },
+            Document::Json(document) => {
+                Serializer::Json { id: Some(id), validator: SchemaValidator::new(&document)?, document }
+            }
         };
         Ok(Self { serializer })
+    }
+
+    /// The same serializer for plain JSON, without the magic byte and the schema id. Other formats are not affected.
+    #[must_use]
+    pub fn without_framing(mut self) -> Self {
+        if let Serializer::Json { id, .. } = &mut self.serializer {
+            *id = None;
+        }
+        self
     }
 
     /// The primitive type, or `None` if the serializer has a schema.
@@ -97,7 +108,9 @@ impl Encoder {
             Serializer::Protobuf { id, document, message } => (*id, protobuf::write(document, message, value)?),
             Serializer::Json { id, validator, .. } => {
                 validator.check(value)?;
-                (*id, value.to_string().into_bytes())
+                let payload = plain::write(Payload::Json, value)?;
+                let Some(id) = id else { return Ok(payload) };
+                (*id, payload)
             }
         };
         Ok(Frame { schema, payload: &payload }.bytes())

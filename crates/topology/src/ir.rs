@@ -261,6 +261,8 @@ pub struct Topic {
     pub key_strategy: Spanned<SubjectNameStrategy>,
     /// How the subjects of values are named. Default: by topic.
     pub value_strategy: Spanned<SubjectNameStrategy>,
+    /// The location of `framing: none`, if its values are plain JSON without a schema id.
+    pub unframed: Option<Location>,
     /// The location of `validate: true`, which makes brokers reject records that do not match the schema.
     pub validate: Option<Location>,
     /// Whether it is protected from deletion, even after it is removed from the manifest. Default: false.
@@ -290,7 +292,7 @@ pub enum Payload {
     Int,
     /// 64 bits, big endian (Kafka's `LongSerializer`).
     Long,
-    /// A record of a schema, in the Schema Registry wire format.
+    /// A record of a schema, in the Schema Registry wire format unless [`Topic::is_unframed`].
     Schema(SchemaId),
     /// A record of one of several schemas, in the Schema Registry wire format.
     OneOf(ChoiceId),

@@ -33,6 +33,7 @@ mod cogroups;
 mod cluster;
 mod platform;
 mod contracts;
+mod framing;
 mod json;
 mod keys;
 mod expression;
@@ -109,6 +110,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     cogroups::check(topology, &mut findings);
     cluster::check(topology, &mut findings);
     contracts::check(topology, &mut findings);
+    framing::check(topology, &mut findings);
     json::check(topology, &mut findings);
     keys::check(topology, &mut findings);
     expression::check(topology, &mut findings);
@@ -146,6 +148,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         cluster::RULES,
         platform::RULES,
         contracts::RULES,
+        framing::RULES,
         json::RULES,
         expression::RULES,
         access::RULES,

@@ -2,8 +2,8 @@
 //!
 //! The markers have no values; they are type parameters of [`Topic`](crate::Topic). Formats with a schema use
 //! Confluent's wire format: a zero byte, the schema id as four big-endian bytes, the message indexes for Protobuf, and
-//! the body. The other formats match Kafka's built-in serializers. The set is closed, because generated code needs no
-//! other format.
+//! the body. [`PlainJson`] and the formats without a schema match Kafka's built-in serializers. The set is closed, because
+//! generated code needs no other format.
 
 use std::borrow::Borrow;
 use std::marker::PhantomData;
@@ -94,6 +94,10 @@ pub struct Protobuf<T>(PhantomData<fn() -> T>);
 /// A JSON document, prefixed with its schema id.
 #[derive(Clone, Copy, Debug)]
 pub struct Json<T>(PhantomData<fn() -> T>);
+
+/// A JSON document without a schema id, as Kafka Connect's `JsonConverter` writes it.
+#[derive(Clone, Copy, Debug)]
+pub struct PlainJson<T>(PhantomData<fn() -> T>);
 
 /// An enum over several schemas, prefixed with the schema id of the variant.
 #[derive(Clone, Copy, Debug)]
@@ -271,6 +275,22 @@ macro_rules! formats_with_schemas {
 }
 
 formats_with_schemas!(Avro Protobuf Json OneOf);
+
+impl<T: Event> private::Sealed for PlainJson<T> {}
+
+impl<T: Event> Format for PlainJson<T> {
+    type Value = T;
+    type Borrowed = T;
+
+    fn encode(value: &T, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+        value.write(out);
+        Presence::Bytes
+    }
+
+    fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<T, Undecodable> {
+        Ok(T::read(0, payload.ok_or(Undecodable::Null)?)?)
+    }
+}
 
 impl<F: Format> private::Sealed for Nullable<F> {}
 

@@ -43,8 +43,8 @@ topics:
   awkwards: { key: string, value: awkward, owner: odd }
   legacies: { key: string, value: legacy, owner: maps }
   wides: { key: string, value: wide, owner: odd }
-  hards: { key: string, value: hard, owner: odd }
-  hards-too: { key: string, value: hard, owner: maps }
+  hards: { key: string, value: hard, framing: none, owner: odd }
+  hards-too: { key: string, value: hard, framing: none, owner: maps }
   awkwards-too: { key: string, value: awkward, owner: maps }
 
 producers:

@@ -66,8 +66,8 @@ impl ClusterContext {
         let (origin, own) = (self.origin(record), self.declared(&record.place.topic));
         RecordTypes {
             topic: original_topic(record).unwrap_or(&record.place.topic),
-            key: origin.map_or(Payload::Unknown, |topic| payload(topic.key.value)),
-            value: origin.map_or(Payload::Unknown, |topic| payload(topic.value.value)),
+            key: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Key)),
+            value: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Value)),
             requires_key: own.is_some_and(|topic| topic.key.value != ir::Payload::Nothing),
             requires_value: own.is_some_and(|topic| topic.value.value != ir::Payload::Nothing && !topic.tombstones),
         }

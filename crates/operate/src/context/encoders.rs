@@ -88,9 +88,13 @@ impl Encoders {
             let choice = choice.unwrap_or_else(|| Choice::plain(Payload::Unknown));
             return Ok(Self::of(vec![choice]));
         };
+        if let Some(topology) = context.topology().filter(|_| declared.is_unframed(side)) {
+            return Self::declared(topology, declared, side, &BTreeMap::new())
+                .map_err(|error| Failure::findings(format!("cannot encode the values of `{topic}`")).because(&error));
+        }
         let subjects = context.topology().map(|topology| subjects(topology, declared, side)).unwrap_or_default();
         if subjects.is_empty() {
-            return Ok(Self::of(vec![Choice::plain(payload(declared.payload(side).value))]));
+            return Ok(Self::of(vec![Choice::plain(payload(declared, side))]));
         }
         let desired = context.topology().map(Desired::of).unwrap_or_default();
         let (mut choices, mut unapplied) = (Vec::new(), Vec::new());
@@ -129,6 +133,7 @@ impl Encoders {
             let document = Document::clone(&topology[schema].document);
             let encoder =
                 Encoder::of(document, ids.get(&subject).copied().unwrap_or_default(), message(topology, schema))?;
+            let encoder = if topic.is_unframed(side) { encoder.without_framing() } else { encoder };
             Ok(Choice {
                 subject,
                 name: simple_name(topology, schema),
@@ -138,7 +143,7 @@ impl Encoders {
         };
         let mut choices: Vec<_> = named.map(choice).collect::<Result<_, ValidationError>>()?;
         if choices.is_empty() {
-            choices.push(Choice::plain(payload(topic.payload(side).value)));
+            choices.push(Choice::plain(payload(topic, side)));
         }
         Ok(Self::of(choices))
     }

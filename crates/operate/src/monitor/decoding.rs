@@ -205,7 +205,7 @@ enum AttemptOutcome {
 
 fn name(deserializer: Deserializer, payload: Payload, bytes: &[u8]) -> String {
     let name = match (deserializer, payload) {
-        (Deserializer::Json, _) => "JSON",
+        (Deserializer::Json, _) | (Deserializer::Auto, Payload::Json) => "JSON",
         (Deserializer::Uuid, _) => "a UUID",
         (Deserializer::Integer, _) => "an integer",
         (Deserializer::Text, _) | (Deserializer::Auto, Payload::String) => "text",

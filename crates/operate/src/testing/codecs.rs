@@ -73,7 +73,7 @@ impl TopicCodecs {
                         Failure::findings(format!("cannot encode the {}s of `{}`", side.as_str(), topic.name))
                             .because(&error)
                     })?;
-                    Ok::<_, Failure>(Codec { encoders, payload: context::payload(topic.payload(side).value) })
+                    Ok::<_, Failure>(Codec { encoders, payload: context::payload(topic, side) })
                 };
                 topics.insert(id, (topic.name.to_string(), [codec(Side::Key)?, codec(Side::Value)?]));
             }

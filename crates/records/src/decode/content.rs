@@ -29,7 +29,7 @@ impl<'a> Content<'a> {
             (_, Some(Schema::Avro { codec, .. })) => Encoded::new(codec, self.payload()).datum(),
             (_, Some(Schema::Protobuf(_))) => self.message().map_or(Datum::Null, Datum::of_value),
             (_, Some(Schema::Json { .. })) => Datum::of_json(text(self.payload()).trim_ascii()),
-            (Format::Json, None) => Datum::of_json(text(bytes).trim_ascii()),
+            (Format::Json | Format::JsonSchema, None) => Datum::of_json(text(bytes).trim_ascii()),
             (Format::Text | Format::UuidText, None) => Datum::Text(text(bytes).into()),
             (Format::Integer(_), None) => detect::integer(bytes).map_or(Datum::Null, Datum::Integer),
             (Format::Uuid, None) => detect::uuid(bytes).map_or(Datum::Null, |uuid| Datum::Text(uuid.into())),
@@ -49,6 +49,7 @@ impl<'a> Content<'a> {
                 precision::parse(self.payload()).map_err(|error| json_text::malformed(&error))
             }
             _ if self.reading.is_detected => plain::read(Payload::Unknown, bytes),
+            (.., Format::JsonSchema) => plain::read(Payload::Json, bytes),
             (.., Format::Integer(_)) => Ok(detect::integer(bytes).map_or(Value::Null, Value::from)),
             (.., Format::Uuid) => Ok(detect::uuid(bytes).map_or(Value::Null, Value::from)),
             (.., Format::PartialAggregate) => Ok(summary(PartialSummary::read(bytes).unwrap_or_default())),

@@ -106,6 +106,7 @@ impl<S: Schemas> Decoder<S> {
                 Some(frame) => return self.framed(frame),
                 None => Err(plain::not_framed()),
             },
+            (Deserializer::Auto, Payload::Json) => validate_json(bytes).map(|()| Format::JsonSchema),
             (Deserializer::Auto, Payload::String) => plain::text(bytes).map(|text| detect::text_format(text).0),
             (Deserializer::Auto, Payload::Int | Payload::Long) => {
                 plain::read(payload, bytes).map(|_| Format::Integer(bytes.len()))

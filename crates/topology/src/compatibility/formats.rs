@@ -1,7 +1,6 @@
-//! Finds topics whose keys or values change from a primitive format to another format.
+//! Finds topics whose keys or values change from a primitive format to another format, or change their framing.
 //!
-//! Neither the brokers nor the registry record a topic's primitive format, so only a comparison with an earlier
-//! revision can reveal the change.
+//! Neither the brokers nor the registry record these, so only a comparison with an earlier revision can reveal the change.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +14,17 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         // A renamed topic is compared too, because `was` copies the records without converting them.
         let previous = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value))?;
         let (before, now) = (previous.payload(side).value, topic.payload(side));
+        let is_reframed = previous.is_unframed(side) != topic.is_unframed(side);
         let format = match before {
             Payload::String => "string",
             Payload::Int => "int",
             Payload::Long => "long",
+            Payload::Schema(_) if previous.is_unframed(side) && is_reframed => "framing: none",
+            Payload::Schema(_) | Payload::OneOf(_) if is_reframed => "framing: confluent",
             Payload::Nothing | Payload::Bytes | Payload::Schema(_) | Payload::OneOf(_) => return None,
         };
         let message = format!("the {} format of topic `{}` has changed", side.as_str(), topic.name);
-        (now.value != before && now.value != Payload::Bytes).then(|| {
+        ((now.value != before || is_reframed) && now.value != Payload::Bytes).then(|| {
             Diagnostic::error(PRIMITIVE_CHANGED, message)
                 .label(now.location, format!("this was `{format}`"))
                 .note("Existing records keep the old format. Consumers fail to decode them, or decode wrong values.")

@@ -33,7 +33,8 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: crate::compatibility::PRIMITIVE_CHANGED,
         severity: Severity::Error,
-        summary: "A key or value that was `string`, `int` or `long` in an earlier revision, and has another format now.",
+        summary: "A key or value that was `string`, `int` or `long` in an earlier revision and has another format now, \
+                  or a value with another `framing`.",
         why: "Existing records keep the old format, and a key in another format goes to another partition. `plan` cannot \
               detect this.",
         example: "",

@@ -2,8 +2,7 @@
 
 use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
-use super::word::Cleanup;
-use super::word::PAYLOAD_WORDS;
+use super::word::{Cleanup, Framing, PAYLOAD_WORDS};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
 use crate::ir::SubjectNameStrategy;
 
@@ -66,6 +65,12 @@ pub(crate) const TOPIC: Shape = Shape {
             "subject_name_strategy",
             Type::Either(&[STRATEGY, Type::Mapping(&STRATEGIES)]),
             "How subjects are named. A single word applies to values. Default: `topic`.",
+        ),
+        key(
+            "framing",
+            word::<Framing>(),
+            "`none` if the values are plain JSON, without a schema id, as Kafka Connect's `JsonConverter` writes them. \
+             Default: `confluent`.",
         ),
         key("validate", Type::Flag, "Whether the embedded cluster rejects records that have another schema."),
         PROTECTED,

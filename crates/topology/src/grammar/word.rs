@@ -54,6 +54,13 @@ pub(crate) enum Cleanup {
     Compact,
 }
 
+/// The `framing` of a topic's values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Framing {
+    Confluent,
+    None,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Grammar;
 
@@ -74,6 +81,11 @@ impl Word for Platform {
         ("redpanda", Self::Redpanda),
         ("strimzi", Self::Strimzi),
     ];
+}
+
+impl Word for Framing {
+    const NOUN: &'static str = "a framing";
+    const WORDS: &'static [(&'static str, Self)] = &[("confluent", Self::Confluent), ("none", Self::None)];
 }
 
 impl Word for Cleanup {

@@ -303,7 +303,9 @@ impl<'t> Subjects<'t> {
     fn of(topology: &'t Topology, topics: impl Iterator<Item = &'t Topic>) -> Self {
         let mut found = Self { topology, list: Vec::new(), names: BTreeSet::new(), texts: BTreeMap::new() };
         for topic in topics {
-            for side in [Side::Key, Side::Value] {
+            // Plain JSON needs no subject. A managed topic gets one anyway, so that the registry checks changes.
+            let has_subject = |side: &Side| topic.external.is_none() || !topic.is_unframed(*side);
+            for side in [Side::Key, Side::Value].into_iter().filter(has_subject) {
                 for (schema, location) in topology.named(topic, side) {
                     let Some(name) = topology.subject_name(topic, side, schema) else { continue };
                     found.add_with_references(name, topology[schema].source, Some(schema), location);
@@ -385,6 +387,11 @@ impl Topic {
             Side::Key => &self.key,
             Side::Value => &self.value,
         }
+    }
+
+    /// Whether its keys or values are plain JSON, without the magic byte and a schema id. Keys never are.
+    pub fn is_unframed(&self, side: Side) -> bool {
+        side == Side::Value && self.unframed.is_some()
     }
 
     /// How the subjects of its keys or of its values are named.

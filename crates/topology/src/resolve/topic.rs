@@ -20,7 +20,7 @@ use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
 pub(super) use payload::Payloads;
-use payload::{strategies, validate};
+use payload::{strategies, unframed, validate};
 
 /// Kafka stores the partition count as an `int32`, and the replication factor as an `int16`.
 const MAX_PARTITIONS: u32 = i32::MAX.unsigned_abs();
@@ -114,6 +114,7 @@ fn topic<'t>(
         value: value?,
         key_strategy,
         value_strategy,
+        unframed: fields.get("framing").and_then(|field| unframed(&field, findings)),
         validate: fields.get("validate").and_then(|field| validate(&field, findings)),
         protected: false,
         tombstones: false,

@@ -67,3 +67,24 @@ fn reports_json_schema_parts_without_a_rust_type() {
          consumers: { log: { topics: [clicks] } }\n"
     ));
 }
+
+#[test]
+fn plain_json_is_refused_wherever_a_schema_id_is_needed() {
+    let codes = |topic: &str, producer: &str, consumer: &str| {
+        codes(&format!(
+            "schemas: {{ note: untitled.json }}\n\
+             topics: {{ notes: {{ key: string, framing: none, {topic} }} }}\n\
+             producers: {{ web: {{ topics: [notes], {producer} }} }}\n\
+             consumers: {{ log: {{ topics: [notes], {consumer} }} }}\n"
+        ))
+    };
+    assert_eq!(codes("value: note", "", "command: [cat]"), Vec::<&str>::new());
+    for (topic, producer, consumer) in [
+        ("value: string", "", ""),
+        ("value: note, validate: true", "", ""),
+        ("value: note", "outbox: sqlite", ""),
+        ("value: note", "", "language: python"),
+    ] {
+        assert!(codes(topic, producer, consumer).contains(&"topic::needs-framing"), "{topic} {producer} {consumer}");
+    }
+}

@@ -8,7 +8,7 @@ use super::super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::STRATEGIES;
-use crate::grammar::word::PAYLOAD_WORDS;
+use crate::grammar::word::{Framing, PAYLOAD_WORDS};
 use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SchemaKind, SubjectNameStrategy};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
@@ -124,6 +124,11 @@ pub(super) fn strategies(
         return [word("key"), word("value")];
     }
     [default(), field.word(findings).unwrap_or_else(default)]
+}
+
+/// Where `framing: none` is written.
+pub(super) fn unframed(field: &Field<'_>, findings: &mut Findings) -> Option<Location> {
+    (field.word::<Framing>(findings)?.value == Framing::None).then(|| field.location())
 }
 
 /// Where `validate: true` is written.
