@@ -4,6 +4,7 @@
 //! complete one. Kafka's shell scripts are not used: a node needs only the jars and a Java runtime.
 
 mod maven;
+pub(crate) mod plugin;
 mod version;
 
 use std::path::{Path, PathBuf};

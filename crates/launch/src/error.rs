@@ -126,6 +126,16 @@ pub enum Error {
         /// The file that is missing.
         missing: String,
     },
+    /// A plugin of the Connect worker could not be installed.
+    #[error("cannot install plugin `{plugin}`: {reason}")]
+    Plugin {
+        /// Its coordinates or its path.
+        plugin: String,
+        /// The cause.
+        reason: String,
+        /// The suggested fix.
+        help: &'static str,
+    },
     /// The data directory belongs to a cluster with a different version, size or coordination mode.
     #[error("`{}` contains data of {found}, but the manifest declares {wanted}", path.display())]
     DataOfAnother {
@@ -244,6 +254,7 @@ impl Error {
                 format!("run `topology logs {name}` to see more of its log")
             }
             Self::Incomplete { .. } => "check the mirror in Maven's settings".to_owned(),
+            Self::Plugin { help, .. } => (*help).to_owned(),
             Self::Refused { help, .. } => help.clone()?,
             Self::Control { .. } => "run `topology down` to stop the processes of a hung supervisor".to_owned(),
             Self::Spawn { source, .. } if source.kind() == io::ErrorKind::NotFound => {

@@ -8,6 +8,7 @@
 //!     logs/NAME.log              one log per process
 //!     cluster/                   the embedded cluster's data
 //!     kafka/<node>/, zookeeper/<node>/
+//!     connect/                   the Connect worker's configuration, and copies of local plugins
 //!     state/                     the state stores of processors
 //!     lag/                       consumer lag history, one file per day
 //! ```
@@ -160,6 +161,16 @@ impl EnvironmentFolder {
     /// The directory of the ZooKeeper nodes.
     pub fn zookeeper(&self) -> PathBuf {
         self.root.join("zookeeper")
+    }
+
+    /// The directory of the Connect worker.
+    pub fn connect(&self) -> PathBuf {
+        self.root.join("connect")
+    }
+
+    /// The directory of the project's manifest.
+    pub(crate) fn project_directory(&self) -> &Path {
+        self.project.root.parent().unwrap_or(&self.project.root)
     }
 
     /// The directory for the state stores of processors.

@@ -4,6 +4,7 @@
 //! nodes for the supervisor; this module starts none of them. The settings suit a laptop: small heaps, few threads and
 //! few internal partitions, but the same replication as in production.
 
+pub mod connect;
 mod format;
 mod jvm;
 mod layout;

@@ -12,7 +12,7 @@
 //! * [`command`]: helper processes (Maven, the storage tool, a build) that are killed when their future is dropped.
 //! * [`java`], [`distribution`]: finding Java and Apache Kafka.
 //! * [`ports`]: assigning all ports before any process starts.
-//! * [`kafka`]: the configuration files and process specifications of a Kafka cluster.
+//! * [`kafka`]: the configuration files and process specifications of a Kafka cluster and a Connect worker.
 //! * [`supervisor`]: starting, probing, restarting and stopping processes in dependency order.
 //! * [`logs`]: writing, rotating and reading log files.
 //! * [`control`]: the socket through which other commands talk to a running supervisor.

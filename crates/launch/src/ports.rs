@@ -23,6 +23,9 @@ pub const FIRST_SERVICE_PORT: u16 = 18100;
 /// The preferred port of the schema registry.
 pub const REGISTRY_PORT: u16 = 18081;
 
+/// The preferred port of the Connect worker.
+pub const CONNECT_PORT: u16 = 18083;
+
 /// How many ports above the preferred port are searched.
 const SEARCH_RANGE: u16 = 500;
 

@@ -1,7 +1,7 @@
 //! Fetches a distribution with the user's own Maven, so that its mirrors and proxies apply.
 
 use std::fmt::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use worktree::Files;
 
@@ -33,9 +33,7 @@ pub(super) async fn fetch(
     progress(&format!("fetching Apache Kafka {version} with Maven (once, about 60 MB)"));
 
     let mut jars = 0u32;
-    let helper = Helper::new(maven, run).current_dir(&temporary).args(["-B", "-ntp", "dependency:copy-dependencies"]);
-    let helper = helper.args(["-DincludeScope=runtime".to_owned(), format!("-DoutputDirectory={}", library.display())]);
-    let outcome = helper.run(|_, line| {
+    let outcome = copy_dependencies(maven, &temporary, &library, run).run(|_, line| {
         if let Some(file) = copied_file(line) {
             jars += 1;
             progress(&format!("fetching Apache Kafka {version}: {jars} jars ({file})"));
@@ -55,7 +53,14 @@ pub(super) async fn fetch(
     Ok(())
 }
 
-fn install(temporary: &Path, folder: &Path) -> Result<(), Error> {
+/// The command that copies the runtime dependencies of the Maven project in `project` into `output`.
+pub(super) fn copy_dependencies(maven: PathBuf, project: &Path, output: &Path, run: &RunId) -> Helper {
+    let helper = Helper::new(maven, run).current_dir(project).args(["-B", "-ntp", "dependency:copy-dependencies"]);
+    helper.args(["-DincludeScope=runtime".to_owned(), format!("-DoutputDirectory={}", output.display())])
+}
+
+/// Marks a download as complete, and renames it to `folder`.
+pub(super) fn install(temporary: &Path, folder: &Path) -> Result<(), Error> {
     let marker = temporary.join(MARKER);
     Files::TRUSTED.replace(&marker, "").map_err(Error::file("write", &marker))?;
     if folder.exists() {
@@ -78,7 +83,7 @@ fn missing(lookup: &Lookup, version: &KafkaVersion, folder: &Path) -> Error {
 }
 
 /// Extracts the cause from Maven's output: the first error lines, without the generic advice that follows them.
-fn error_lines(lines: &[String]) -> Vec<String> {
+pub(super) fn error_lines(lines: &[String]) -> Vec<String> {
     let errors = lines.iter().filter_map(|line| line.strip_prefix("[ERROR] "));
     let cause: Vec<String> = errors
         .take_while(|line| !line.starts_with("To see the full stack trace"))
@@ -97,11 +102,7 @@ fn copied_file(line: &str) -> Option<&str> {
 fn project(version: &KafkaVersion) -> String {
     let mut dependencies = String::new();
     let mut add = |group: &str, artifact: &str, version: &str, excluded: &[(&str, &str)]| {
-        let mut exclusions = String::new();
-        for (group, artifact) in excluded {
-            let one = format!("<exclusion><groupId>{group}</groupId><artifactId>{artifact}</artifactId></exclusion>");
-            exclusions.push_str(&one);
-        }
+        let exclusions = exclusions(excluded);
         let line = format!(
             "    <dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version>\
              <exclusions>{exclusions}</exclusions></dependency>"
@@ -122,6 +123,19 @@ fn project(version: &KafkaVersion) -> String {
         add("org.apache.logging.log4j", "log4j-slf4j-impl", "2.24.3", &[]);
         add("org.apache.logging.log4j", "log4j-core", "2.24.3", &[]);
     }
+    pom(&dependencies)
+}
+
+/// The elements that exclude artifacts, each given by its group and its id.
+pub(super) fn exclusions(excluded: &[(&str, &str)]) -> String {
+    let element = |(group, artifact): &(&str, &str)| {
+        format!("<exclusion><groupId>{group}</groupId><artifactId>{artifact}</artifactId></exclusion>")
+    };
+    excluded.iter().map(element).collect()
+}
+
+/// A Maven project with these `dependency` elements.
+pub(super) fn pom(dependencies: &str) -> String {
     format!(
         "<project xmlns=\"http://maven.apache.org/POM/4.0.0\">\n  <modelVersion>4.0.0</modelVersion>\n  \
          <groupId>topology</groupId><artifactId>kafka</artifactId><version>1</version><packaging>pom</packaging>\n  \
@@ -130,7 +144,7 @@ fn project(version: &KafkaVersion) -> String {
 }
 
 /// Deletes a partial download when dropped, so also when the download is cancelled.
-struct PartialDownload<'a>(&'a Path);
+pub(super) struct PartialDownload<'a>(pub(super) &'a Path);
 
 impl Drop for PartialDownload<'_> {
     fn drop(&mut self) {

@@ -10,6 +10,9 @@ const BROKER: &[&str] = &["-Xms128m", "-Xmx256m", "-XX:MaxDirectMemorySize=128m"
 
 const ZOOKEEPER: &[&str] = &["-Xms32m", "-Xmx64m"];
 
+/// Connectors buffer records on the heap, which grows only on demand.
+const WORKER: &[&str] = &["-Xms128m", "-Xmx1g"];
+
 const TOOL: &[&str] = &["-Xmx128m"];
 
 /// Favours startup time over peak throughput. A JVM that runs out of memory exits, so the supervisor restarts it.
@@ -36,8 +39,17 @@ pub(super) fn format(distribution: &Distribution, config: &Path, cluster_id: &st
     command(distribution, TOOL, &main)
 }
 
+/// `logging` is the path of the logging configuration.
+pub(super) fn worker(distribution: &Distribution, config: &Path, logging: &str) -> Vec<String> {
+    let main = "org.apache.kafka.connect.cli.ConnectDistributed";
+    command_with(distribution, WORKER, logging, &[main, &config.to_string_lossy()])
+}
+
 fn command(distribution: &Distribution, memory: &[&str], main: &[&str]) -> Vec<String> {
-    let (logging, _) = properties::logging(&distribution.version);
+    command_with(distribution, memory, properties::logging(&distribution.version).0, main)
+}
+
+fn command_with(distribution: &Distribution, memory: &[&str], logging: &str, main: &[&str]) -> Vec<String> {
     // The path is relative to the working directory, because Log4j 1 takes a URL, in which some absolute paths need
     // escaping.
     let logging = if distribution.version.has_zookeeper() {

@@ -141,7 +141,7 @@ logger.raft.name=org.apache.kafka.raft
 logger.raft.level=fatal
 ";
 
-fn render(settings: &BTreeMap<String, String>) -> String {
+pub(super) fn render(settings: &BTreeMap<String, String>) -> String {
     let mut text = String::from("# Written by topology on every start. Change the manifest instead.\n");
     for (key, value) in settings {
         // Writing to a string cannot fail.
@@ -151,7 +151,7 @@ fn render(settings: &BTreeMap<String, String>) -> String {
 }
 
 /// Escapes text for a Java properties file, where a backslash escapes and only ASCII is safe in every version.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     let mut result = String::with_capacity(text.len());
     for character in text.chars() {
         match character {

@@ -1,4 +1,4 @@
-//! Tests of finding Kafka and Java, with scripts that stand in for `java` and `mvn`.
+//! Tests of finding Kafka, Java and the plugins of a worker, with scripts that stand in for `java` and `mvn`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,9 @@ use std::sync::Mutex;
 use tempfile::TempDir;
 use topology_launch::Error;
 use topology_launch::distribution::{Distribution, Lookup, Source};
+use topology_launch::folder::Project;
 use topology_launch::java::Places;
+use topology_launch::kafka::connect::{self, Artifact, Plugin, WorkerSpec};
 use topology_launch::proc::identity::RunId;
 
 /// A fake machine with a `bin` directory, a cache and an optional `KAFKA_HOME`.
@@ -153,4 +155,86 @@ async fn kafka_home_must_contain_the_requested_version() {
     touch_jars(&home.join("libs"), &REQUIRED_JARS);
     fs::remove_file(home.join("libs/kafka_2.13-4.2.0.jar")).unwrap();
     assert_eq!(host.find("4.3.1").await.unwrap().0.source, Source::KafkaHome);
+}
+
+impl FakeHost {
+    /// A host with Java and a cached Kafka, whose directory is also the project.
+    fn with_kafka() -> Self {
+        let host = Self::new();
+        let library = host.java("17.0.15").cache().join("4.3.1/lib");
+        touch_jars(&library, &REQUIRED_JARS);
+        touch_jars(&library, &["connect-runtime-4.3.1.jar"]);
+        fs::write(host.cache().join("4.3.1/complete"), "").unwrap();
+        host
+    }
+
+    /// The fingerprint and the properties of a worker with one plugin and this `config`.
+    async fn worker(&self, plugin: Plugin, config: &[(&str, &str)]) -> Result<(String, String), Error> {
+        let spec = WorkerSpec {
+            name: "connect".to_owned(),
+            version: "4.3.1".parse()?,
+            bootstrap_servers: "127.0.0.1:1".to_owned(),
+            port: 2,
+            group: "g".to_owned(),
+            topics: ["c", "o", "s"].map(str::to_owned),
+            plugins: vec![plugin],
+            config: config.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect(),
+            variables: [("PASSWORD".to_owned(), "hunter2".to_owned())].into(),
+        };
+        let places = Places { java_home: None, path: self.folder.path().join("bin").into() };
+        let lookup = Lookup { kafka_home: None, cache: self.cache(), places };
+        let folder = Project::new(self.folder.path()).environment("local");
+        let process = connect::prepare(&spec, (&folder, &lookup), &RunId::new()?, &|_| {}).await?;
+        Ok((process.fingerprint, fs::read_to_string(folder.connect().join("worker.properties")).unwrap()))
+    }
+}
+
+fn artifact(version: &str) -> Plugin {
+    let [group, artifact, version, extension] = ["org.example", "sink", version, "jar"].map(str::to_owned);
+    Plugin::Maven(Artifact { group, artifact, version, extension, classifier: None })
+}
+
+#[tokio::test]
+async fn a_plugin_is_fetched_once_and_a_failure_names_it() {
+    let host = FakeHost::with_kafka();
+    let error = async |version| host.worker(artifact(version), &[]).await.unwrap_err().to_string();
+    assert_eq!(error("1").await, "cannot install plugin `org.example:sink:1:jar`: PATH has no program `mvn`");
+    host.program("mvn", MAVEN);
+    let first = host.worker(artifact("1"), &[]).await.unwrap();
+    host.program("mvn", "echo '[ERROR] Could not find artifact'; exit 1");
+    assert_eq!(host.worker(artifact("1"), &[]).await.unwrap(), first);
+    assert!(error("2").await.ends_with("Maven exited with status 1: Could not find artifact"));
+    assert!(error("2-SNAPSHOT").await.contains("its content can change"));
+    assert_eq!(fs::read_dir(host.folder.path().join("connect-plugins")).unwrap().count(), 1);
+}
+
+#[tokio::test]
+async fn a_rebuilt_plugin_changes_the_worker_and_replaces_its_copy() {
+    let host = FakeHost::with_kafka();
+    let (build, plugin) = (host.folder.path().join("build"), || Plugin::Path("build".into()));
+    assert!(host.worker(plugin(), &[]).await.unwrap_err().to_string().starts_with("cannot install plugin `build`"));
+    touch_jars(&build, &["notes.txt"]);
+    assert!(host.worker(plugin(), &[]).await.unwrap_err().to_string().ends_with("it contains no JAR file"));
+
+    touch_jars(&build.join("lib"), &["sink.jar"]);
+    let (before, properties) = host.worker(plugin(), &[]).await.unwrap();
+    assert!(properties.contains("plugin.discovery=hybrid_warn\n"), "{properties}");
+    assert_eq!(host.worker(plugin(), &[]).await.unwrap().0, before);
+
+    fs::write(build.join("lib/sink.jar"), "META-INF/services/org.apache.kafka.connect.sink.SinkConnector").unwrap();
+    let (after, properties) = host.worker(plugin(), &[]).await.unwrap();
+    assert!(after != before && properties.contains("plugin.discovery=service_load\n"), "{properties}");
+    assert_eq!(fs::read_dir(host.folder.path().join(".topology/local/connect/plugins")).unwrap().count(), 1);
+}
+
+#[tokio::test]
+async fn the_properties_of_a_worker_have_no_secret_and_cannot_redirect_it() {
+    let host = FakeHost::with_kafka();
+    touch_jars(host.folder.path(), &["sink.jar"]);
+    let plugin = || Plugin::Path("sink.jar".into());
+    let (_, properties) = host.worker(plugin(), &[("config.providers", "vault, env")]).await.unwrap();
+    assert!(properties.contains("config.providers=env,file,directory,vault\n"), "{properties}");
+    assert!(properties.contains(r"allowlist.pattern=(\\QPASSWORD\\E)") && !properties.contains("hunter2"));
+    let error = host.worker(plugin(), &[("bootstrap.servers", "127.0.0.1:3")]).await.unwrap_err();
+    assert_eq!(error.to_string(), "`bootstrap.servers` of a local worker is derived; remove it from `config`");
 }
