@@ -63,6 +63,10 @@ impl Cluster {
         Self { servers, process, command, data: data.to_owned(), _directory: None }
     }
 
+    pub(crate) fn data(&self) -> &Path {
+        &self.data
+    }
+
     /// The configuration of a client of this cluster.
     pub fn client_config(&self) -> ClientConfig {
         let mut config = ClientConfig::new();

@@ -12,6 +12,7 @@
 //! Its peers:
 //!
 //! * [`kafka`], [`jars`]: Apache Kafka and Java libraries, to compare the product with.
+//! * [`connect`]: a Kafka Connect worker.
 //! * [`browser`]: headless Chromium.
 //! * [`mock_server`]: an HTTP server whose responses the test provides.
 //! * [`late_requests`]: a Kafka proxy that delivers `EndTxn` requests late.
@@ -33,6 +34,7 @@ pub mod binary;
 pub mod browser;
 mod class_archive;
 pub mod cluster;
+pub mod connect;
 pub mod console;
 pub mod deployed;
 mod file_lock;

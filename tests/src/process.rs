@@ -24,6 +24,11 @@ impl ChildGuard {
         lines.next().and_then(Result::ok).expect("the process prints a line before it exits")
     }
 
+    /// The process id.
+    pub fn pid(&self) -> u32 {
+        self.0.id()
+    }
+
     /// The resident memory of the process.
     pub fn resident_megabytes(&self) -> u64 {
         let status = fs::read_to_string(format!("/proc/{}/status", self.0.id())).expect("the process is running");
