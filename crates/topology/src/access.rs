@@ -74,7 +74,14 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
     for grant in topology.access.iter().flat_map(|access| &access.grants) {
         let mut grants = |right, place| {
             let principal = grant.principal.value.clone();
-            needs.push(Need { principal, right, service: None, is_grant: true, reason: "declared in the manifest".to_owned(), place });
+            needs.push(Need {
+                principal,
+                right,
+                service: None,
+                is_grant: true,
+                reason: "declared in the manifest".to_owned(),
+                place,
+            });
         };
         for (topics, operation) in [(&grant.read, Operation::Read), (&grant.write, Operation::Write)] {
             for topic in topics {

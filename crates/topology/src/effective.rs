@@ -6,7 +6,8 @@ use serde::Serialize;
 use serde_json::Value as Json;
 
 use crate::ir::{
-    Cluster, ConnectProvider, Connector, ConnectorId, Environment, Layer, Registry, Service, ServiceId, ServiceSettings, Topic, TopicId, TopicSettings, Topology,
+    Cluster, ConnectProvider, Connector, ConnectorId, Environment, Layer, Registry, Service, ServiceId,
+    ServiceSettings, Topic, TopicId, TopicSettings, Topology,
 };
 use crate::source::{Location, Sources, Spanned};
 
@@ -79,8 +80,12 @@ impl Effective {
     pub fn to_yaml(&self) -> String {
         let mut text = format!("environment: {}\ncluster:\n", self.environment);
         write_values(&mut text, "  ", &self.cluster);
-        let sections =
-            [("topics", &self.topics), ("internal_topics", &self.internal_topics), ("services", &self.services), ("connectors", &self.connectors)];
+        let sections = [
+            ("topics", &self.topics),
+            ("internal_topics", &self.internal_topics),
+            ("services", &self.services),
+            ("connectors", &self.connectors),
+        ];
         for (key, entries) in sections.into_iter().filter(|(_, entries)| !entries.is_empty()) {
             text += &format!("{key}:\n");
             for entry in entries {
@@ -180,7 +185,8 @@ impl Builder<'_> {
         for (key, text) in self.topology.connector_config(connector, self.environment) {
             let written = connector.config.get(&key).map(|entry| entry.key);
             let value = if text.reveals_secret(&key) { "<secret>" } else { text.written() };
-            let setting = self.setting(&format!("config.{key}"), value, Some(origin(written.unwrap_or(connector.declared))));
+            let setting =
+                self.setting(&format!("config.{key}"), value, Some(origin(written.unwrap_or(connector.declared))));
             values.push(Setting { layer: written.and(setting.layer), ..setting });
         }
         Entry { name: connector.name.to_string(), values }

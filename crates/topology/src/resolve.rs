@@ -129,10 +129,16 @@ fn resolve_with(
     };
     let services = Services::resolve(&roots, &scope, project, findings);
     let connectors = Connectors::resolve(&roots, (&declared, &services.declared), project.sources, findings);
-    let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
+    let targets =
+        overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
     let (mut environments, environment_names) =
         environment::resolve(&roots, &targets, name.location, project.sources, findings);
-    presence::resolve((&only_in, &services.only_in, &connectors.only_in), &mut environments, &environment_names, findings);
+    presence::resolve(
+        (&only_in, &services.only_in, &connectors.only_in),
+        &mut environments,
+        &environment_names,
+        findings,
+    );
     let names = policy::Names {
         environments: &environment_names,
         schemas: &contracts.declared,
@@ -166,7 +172,13 @@ fn resolve_with(
         allowances,
         services: services.list,
         connectors: connectors.list,
-        layers: Arc::new(Layers { defaults, internal_retention, topics: settings, services: services.settings, connectors: connectors.settings }),
+        layers: Arc::new(Layers {
+            defaults,
+            internal_retention,
+            topics: settings,
+            services: services.settings,
+            connectors: connectors.settings,
+        }),
         selected: None,
         as_declared: None,
         damage: Arc::default(),

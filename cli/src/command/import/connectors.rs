@@ -23,7 +23,8 @@ pub(super) fn with_secrets(connection: Connection, details: &Details, terminal: 
     let secrets: BTreeMap<String, String> = secrets.map(|(variable, value)| (variable, value.to_owned())).collect();
     if !secrets.is_empty() {
         let names: Vec<&str> = secrets.keys().map(String::as_str).collect();
-        terminal.report(&format!("the secrets of connectors were not copied; set these variables: {}", names.join(", ")));
+        terminal
+            .report(&format!("the secrets of connectors were not copied; set these variables: {}", names.join(", ")));
     }
     connection.with_connector_variables(secrets)
 }

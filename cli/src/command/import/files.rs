@@ -54,8 +54,10 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     scaffold::write(&folder, &files, terminal)?;
     let has_errors = check(&converted, terminal);
     let connectors = if *connectors > 0 { format!(", {connectors} connectors") } else { String::new() };
-    let counts =
-        format!("{topics} topics, {acls} ACLs, {users} users, {quotas} quotas{connectors}; {} items skipped", left_out.len());
+    let counts = format!(
+        "{topics} topics, {acls} ACLs, {users} users, {quotas} quotas{connectors}; {} items skipped",
+        left_out.len()
+    );
     let next = if has_errors {
         "fix the errors above before you apply the manifest"
     } else {

@@ -31,10 +31,14 @@ pub fn list(topology: &Topology, plan: &Plan) -> Affected {
         }
     }
     for connector in topology.existing_connectors() {
-        let uses = connector.reads().map(|topic| ("reads", topic)).chain(connector.writes().map(|topic| ("writes", topic)));
+        let uses =
+            connector.reads().map(|topic| ("reads", topic)).chain(connector.writes().map(|topic| ("writes", topic)));
         for (verb, topic) in uses.map(|(verb, topic)| (verb, topology[topic.value].name.as_str())) {
             if topics.contains(topic) {
-                affected.entry(format!("Connector `{}`", connector.name)).or_default().insert(format!("{verb} `{topic}`"));
+                affected
+                    .entry(format!("Connector `{}`", connector.name))
+                    .or_default()
+                    .insert(format!("{verb} `{topic}`"));
             }
         }
     }

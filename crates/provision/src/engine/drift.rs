@@ -154,7 +154,8 @@ fn applied_state_drift(
     let is_listed = claimed.listing(observed).available().is_some();
     let Some(seen) = Applied::seen(claimed, observed) else { return is_listed.then_some(Fate::Gone) };
     let mut seen = seen.settings();
-    let mut applied = if declared.is_some_and(|declared| declared.settings() == seen) { seen.clone() } else { applied?.settings() };
+    let mut applied =
+        if declared.is_some_and(|declared| declared.settings() == seen) { seen.clone() } else { applied?.settings() };
     if let Some(failure) = claimed.failure(observed) {
         applied.insert("status".to_owned(), "running".to_owned());
         seen.insert("status".to_owned(), failure.clone());

@@ -182,7 +182,8 @@ pub(super) async fn apply<'a>(
     if journal.all_succeeded() {
         Box::pin(delete((cluster, registry), (plan, passwords), work.deletions, journal)).await;
     } else {
-        let deletions: Vec<&Step> = plan.steps.iter().filter(|step| step.change.destroys() && journal.is_open(step)).collect();
+        let deletions: Vec<&Step> =
+            plan.steps.iter().filter(|step| step.change.destroys() && journal.is_open(step)).collect();
         journal.skip(deletions, STILL_NEEDED);
     }
     // External uses are written before the ownership records, because releasing a topic deletes its list of dependents,
@@ -224,7 +225,11 @@ async fn delete<'a>(
 /// Their steps succeed, because the cluster has what the manifest declares. But the manifest must not own them, or it
 /// would delete them later. A resource that cannot be read counts as absent, and the step that creates it reports the
 /// error. Users are checked in `recheck`.
-async fn preexisting((cluster, registry): (&Cluster, Option<&Client>), connection: &Connection, plan: &Plan) -> BTreeSet<Claimed> {
+async fn preexisting(
+    (cluster, registry): (&Cluster, Option<&Client>),
+    connection: &Connection,
+    plan: &Plan,
+) -> BTreeSet<Claimed> {
     let adding = plan.steps.iter().filter(|step| step.change.adds());
     let added: BTreeSet<Claimed> = adding.map(|step| step.change.resource()).collect();
     if added.is_empty() || plan.claims.is_empty() {

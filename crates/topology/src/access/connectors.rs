@@ -41,7 +41,11 @@ fn of_connector(topology: &Topology, connector: &Connector) -> Vec<(Right, &'sta
     if connector.kind == ConnectorKind::Source && topology.has_transactional_sources() {
         // Each task has the transactional id `GROUP-CONNECTOR-TASK`. A reset of offsets uses `GROUP-CONNECTOR`.
         let id = format!("{}-{}", property(topology, "group.id", topology.worker_group()), connector.name);
-        rights.push((Right::of(Resource::TransactionalId, &id, Operation::Write), "resets offsets in a transaction", place));
+        rights.push((
+            Right::of(Resource::TransactionalId, &id, Operation::Write),
+            "resets offsets in a transaction",
+            place,
+        ));
         let tasks = Right::of(Resource::TransactionalId, &format!("{id}-"), Operation::Write).prefixed();
         rights.push((tasks, "uses transactions", place));
         let [_, offsets, _] = topology.worker_topics();

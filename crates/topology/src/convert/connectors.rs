@@ -10,7 +10,9 @@ pub(super) fn take(name: String, class_key: &str, spec: &mut Section, draft: &mu
     for (place, key, node) in spec.settings("config") {
         let value = match &node.kind {
             Kind::Null => continue,
-            Kind::List(items) => items.iter().map(Node::part).collect::<Result<Vec<_>, _>>().map(|items| items.join(",")),
+            Kind::List(items) => {
+                items.iter().map(Node::part).collect::<Result<Vec<_>, _>>().map(|items| items.join(","))
+            }
             _ => node.part(),
         };
         match value {
@@ -18,7 +20,9 @@ pub(super) fn take(name: String, class_key: &str, spec: &mut Section, draft: &mu
             Err(why) => draft.unresolved(place, &format!("`{key}`"), &spec.of, &why),
         }
     }
-    for (key, own) in [("connector.class", class_key), ("tasks.max", "tasksMax"), ("connector.plugin.version", "version")] {
+    for (key, own) in
+        [("connector.class", class_key), ("tasks.max", "tasksMax"), ("connector.plugin.version", "version")]
+    {
         connector.config.extend(spec.text(own, draft).map(|value| (key.to_owned(), value)));
     }
     for (variable, _) in connector.secrets(&name) {

@@ -157,8 +157,8 @@ fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
         }
         _ => vec![Some(name.clone())],
     };
-    if let Some(provider) =
-        text(&["metadata", "annotations", "jikkou.io/provider"]).filter(|_| kind.starts_with("Kafka") && kind != "KafkaConnector")
+    if let Some(provider) = text(&["metadata", "annotations", "jikkou.io/provider"])
+        .filter(|_| kind.starts_with("Kafka") && kind != "KafkaConnector")
     {
         draft.cluster(document.place, "jikkou.io/provider", &provider);
     }

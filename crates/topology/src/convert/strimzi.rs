@@ -50,7 +50,12 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             "KafkaTopic" => topic(Resource::of(of, name, document, draft), draft),
             "KafkaUser" => user(Resource::of(of, name, document, draft), draft),
             "KafkaConnector" => connector(Resource::of(of, name, document, draft), draft),
-            _ => draft.skip(place, &of, "", "only topics, users and connectors are imported; clusters belong in `environments`"),
+            _ => draft.skip(
+                place,
+                &of,
+                "",
+                "only topics, users and connectors are imported; clusters belong in `environments`",
+            ),
         }
     }
 }

@@ -75,7 +75,8 @@ impl Project {
         }
         let found = index.at(file, offset);
         if found.as_ref().is_some_and(|found| found.name.symbol == Symbol::Connector) {
-            let message = "a connector's offsets belong to its name; rename it by hand, and review the risks of the plan";
+            let message =
+                "a connector's offsets belong to its name; rename it by hand, and review the risks of the plan";
             return Err(RenameError(message.into()));
         }
         let found = found.filter(|found| !matches!(found.name.symbol, Symbol::Environment | Symbol::Policy));
@@ -91,7 +92,9 @@ impl Project {
             Symbol::Topic => text.parse::<TopicName>().map(drop),
             Symbol::Schema => text.parse::<SchemaName>().map(drop),
             Symbol::Stage => text.parse::<StageName>().map(drop),
-            Symbol::Service | Symbol::Environment | Symbol::Policy | Symbol::Connector => text.parse::<ServiceName>().map(drop),
+            Symbol::Service | Symbol::Environment | Symbol::Policy | Symbol::Connector => {
+                text.parse::<ServiceName>().map(drop)
+            }
         };
         parsed.map_err(|error| RenameError(format!("{} name `{text}` {error}", symbol.noun())))?;
         index.declaration(new).map_or(Ok(()), |(other, _)| {

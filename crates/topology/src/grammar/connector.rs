@@ -23,11 +23,7 @@ pub(crate) const CONNECTOR: Shape = Shape {
         DOC,
         key("owner", Type::Text, "The team that is responsible for the connector."),
         key("class", Type::Text, "The connector class (`connector.class`). Required."),
-        key(
-            "plugins",
-            super::TEXTS,
-            "What a worker needs for it: Maven coordinates, or paths relative to this file.",
-        ),
+        key("plugins", super::TEXTS, "What a worker needs for it: Maven coordinates, or paths relative to this file."),
         key("writes", Type::List(&TOPIC), "The topics that a source connector writes."),
         key("reads", Type::List(&TOPIC), "The topics that a sink connector reads."),
         key("dead_letters", TOPIC, "The topic for the records that a sink connector cannot process."),

@@ -97,7 +97,11 @@ pub(crate) const CONNECTORS: Shape = Shape {
         key("class", VALUES, "The allowed classes, as they are written."),
         key("tasks", VALUES, "The allowed numbers of tasks."),
         key("principal", VALUES, "The allowed principals."),
-        key("config", Type::Map(MapKey::Text, &VALUES), "The allowed values of configuration keys, as they are written."),
+        key(
+            "config",
+            Type::Map(MapKey::Text, &VALUES),
+            "The allowed values of configuration keys, as they are written.",
+        ),
     ],
     later: &[],
 };

@@ -26,7 +26,8 @@ pub(super) fn nodes(topology: &Topology) -> Vec<Node> {
 pub(super) fn edges(topology: &Topology) -> Vec<Edge> {
     let mut edges = Vec::new();
     for (own, connector) in topology.connectors() {
-        let flow = |from: String, to: String, topic: TopicId| edge(from, to, values(topology, topic), EdgeKind::Records);
+        let flow =
+            |from: String, to: String, topic: TopicId| edge(from, to, values(topology, topic), EdgeKind::Records);
         edges.extend(connector.reads().map(|topic| flow(topic_id(topic.value), id(own), topic.value)));
         edges.extend(connector.writes().map(|topic| flow(id(own), topic_id(topic.value), topic.value)));
     }

@@ -32,7 +32,8 @@ impl FoundConnector {
     fn variable(&self, name: &str, key: &str, value: &str) -> Option<String> {
         let text = ConfigText::escaped(value);
         let is_secret = text.reveals_secret(key) || (self.passwords.contains(key) && text.is_literal());
-        is_secret.then(|| format!("{name}_{key}").to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
+        is_secret
+            .then(|| format!("{name}_{key}").to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
     }
 
     fn setting(&self, key: &str) -> Option<&str> {
@@ -41,7 +42,8 @@ impl FoundConnector {
 
     fn direction(&self) -> ConnectorKind {
         // The sources of MirrorMaker have `topics` too.
-        let is_source = self.setting("connector.class").is_some_and(|class| class.contains("Source") || class.contains("Mirror"));
+        let is_source =
+            self.setting("connector.class").is_some_and(|class| class.contains("Source") || class.contains("Mirror"));
         let has_topics = self.setting("topics").or_else(|| self.setting("topics.regex")).is_some();
         self.kind.unwrap_or(if has_topics && !is_source { ConnectorKind::Sink } else { ConnectorKind::Source })
     }
@@ -52,22 +54,27 @@ impl FoundConnector {
             (ConnectorKind::Sink, Some(list)) => list.split(',').map(|topic| topic.trim().to_owned()).collect(),
             (ConnectorKind::Sink, None) => {
                 let regex = self.setting("topics.regex").and_then(|regex| Regex::new(&format!("^(?:{regex})$")).ok());
-                let matching = existing.iter().filter(|topic| regex.as_ref().is_some_and(|regex| regex.is_match(topic)));
+                let matching =
+                    existing.iter().filter(|topic| regex.as_ref().is_some_and(|regex| regex.is_match(topic)));
                 matching.map(|topic| (*topic).to_owned()).collect()
             }
             (ConnectorKind::Source, _) => {
-                let implied = implied_topics(self.setting("connector.class").unwrap_or_default(), |key| self.setting(key));
+                let implied =
+                    implied_topics(self.setting("connector.class").unwrap_or_default(), |key| self.setting(key));
                 self.topics.iter().cloned().chain(implied.into_iter().map(|(_, topic)| topic)).collect()
             }
         };
         let mut seen = BTreeSet::new();
-        topics.retain(|topic| topic.parse::<TopicName>().is_ok() && !topic.starts_with("__") && seen.insert(topic.clone()));
+        topics.retain(|topic| {
+            topic.parse::<TopicName>().is_ok() && !topic.starts_with("__") && seen.insert(topic.clone())
+        });
         topics
     }
 
     /// The topics that its declaration names.
     pub(super) fn named_topics(&self, existing: &BTreeSet<&str>) -> Vec<String> {
-        let dead_letters = self.setting("errors.deadletterqueue.topic.name").filter(|_| self.direction() == ConnectorKind::Sink);
+        let dead_letters =
+            self.setting("errors.deadletterqueue.topic.name").filter(|_| self.direction() == ConnectorKind::Sink);
         self.used_topics(existing).into_iter().chain(dead_letters.map(str::to_owned)).collect()
     }
 
@@ -83,7 +90,8 @@ impl FoundConnector {
 
     fn entry(&self, name: &str, existing: &BTreeSet<&str>) -> Yaml {
         let (kind, topics) = (self.direction(), self.used_topics(existing));
-        let class = self.setting("connector.class").map_or_else(|| Yaml::unresolved("enter the connector's class"), Yaml::text);
+        let class =
+            self.setting("connector.class").map_or_else(|| Yaml::unresolved("enter the connector's class"), Yaml::text);
         let topics = if topics.is_empty() {
             Yaml::unresolved("its topics are not known; declare them under `topics`, and list them here")
         } else {
@@ -128,7 +136,8 @@ pub(super) fn sections(
         missing.extend(connector.named_topics(existing).into_iter().filter(|topic| !existing.contains(topic.as_str())));
         entries.push((name.clone(), connector.entry(name, existing)));
     }
-    let fields = [("external", Yaml::Literal(true.into())), ("key", Yaml::text("bytes")), ("value", Yaml::text("bytes"))];
+    let fields =
+        [("external", Yaml::Literal(true.into())), ("key", Yaml::text("bytes")), ("value", Yaml::text("bytes"))];
     let external = Yaml::Map(fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect());
     [entries, missing.into_iter().map(|topic| (topic, external.clone())).collect()]
 }

@@ -77,7 +77,9 @@ impl ConfigText {
 
     /// The names of its environment variables, in order.
     pub fn variables(&self) -> impl Iterator<Item = &str> {
-        self.parts().into_iter().filter_map(|part| if let ConfigPart::Variable(name) = part { Some(name) } else { None })
+        self.parts()
+            .into_iter()
+            .filter_map(|part| if let ConfigPart::Variable(name) = part { Some(name) } else { None })
     }
 
     /// The value for a worker, with every variable replaced by the value that `lookup` returns.

@@ -13,7 +13,8 @@ use indexmap::IndexMap;
 use serde::Serialize;
 
 use super::{
-    ConnectorId, ConnectorSettings, Environment, InternalRetention, Namespace, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload,
+    ConnectorId, ConnectorSettings, Environment, InternalRetention, Namespace, Service, ServiceId, Topic, TopicId,
+    Topology, Traffic, Workload,
 };
 use crate::name::PrincipalName;
 use crate::source::Spanned;

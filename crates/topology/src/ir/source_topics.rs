@@ -4,7 +4,10 @@
 const NAMED_BY_ENTRY: [&str; 6] = ["postgresql", "mysql", "mariadb", "oracle", "db2", "mongodb"];
 
 /// The topics that a source certainly writes, each with the key that names it. `setting` returns the written value of a key.
-pub(crate) fn implied_topics<'c>(class: &str, setting: impl Fn(&str) -> Option<&'c str>) -> Vec<(&'static str, String)> {
+pub(crate) fn implied_topics<'c>(
+    class: &str,
+    setting: impl Fn(&str) -> Option<&'c str>,
+) -> Vec<(&'static str, String)> {
     if may_route(&setting) {
         return Vec::new();
     }
@@ -13,14 +16,21 @@ pub(crate) fn implied_topics<'c>(class: &str, setting: impl Fn(&str) -> Option<&
         return ["topic", "kafka.topic"].into_iter().filter_map(named).filter(|(_, name)| is_name(name)).collect();
     };
     let is_standard = setting("topic.naming.strategy").or_else(|| setting("topic.delimiter")).is_none();
-    let Some(prefix) = setting("topic.prefix").filter(|prefix| is_standard && is_name(prefix)) else { return Vec::new() };
+    let Some(prefix) = setting("topic.prefix").filter(|prefix| is_standard && is_name(prefix)) else {
+        return Vec::new();
+    };
     let mut topics = Vec::new();
-    for key in ["table.include.list", "collection.include.list"].into_iter().filter(|_| NAMED_BY_ENTRY.contains(&package)) {
+    for key in
+        ["table.include.list", "collection.include.list"].into_iter().filter(|_| NAMED_BY_ENTRY.contains(&package))
+    {
         // An entry is a regular expression, which is usually written as a plain name.
-        let entries = setting(key).into_iter().flat_map(|list| list.split(',')).map(|entry| entry.trim().replace("\\.", "."));
+        let entries =
+            setting(key).into_iter().flat_map(|list| list.split(',')).map(|entry| entry.trim().replace("\\.", "."));
         topics.extend(entries.filter(|entry| is_name(entry)).map(|entry| (key, format!("{prefix}.{entry}"))));
     }
-    if setting("heartbeat.interval.ms").is_some_and(|interval| interval.parse::<u64>().is_ok_and(|interval| interval > 0)) {
+    if setting("heartbeat.interval.ms")
+        .is_some_and(|interval| interval.parse::<u64>().is_ok_and(|interval| interval > 0))
+    {
         let start = setting("topic.heartbeat.prefix").unwrap_or("__debezium-heartbeat");
         topics.extend(is_name(start).then(|| ("heartbeat.interval.ms", format!("{start}.{prefix}"))));
     }
@@ -31,7 +41,9 @@ pub(crate) fn implied_topics<'c>(class: &str, setting: impl Fn(&str) -> Option<&
 fn may_route<'c>(setting: &impl Fn(&str) -> Option<&'c str>) -> bool {
     let mut aliases = setting("transforms").into_iter().flat_map(|aliases| aliases.split(',')).map(str::trim);
     aliases.any(|alias| match setting(&format!("transforms.{alias}.type")) {
-        Some("io.debezium.transforms.ExtractNewRecordState") => setting(&format!("transforms.{alias}.route.by.field")).is_some(),
+        Some("io.debezium.transforms.ExtractNewRecordState") => {
+            setting(&format!("transforms.{alias}.route.by.field")).is_some()
+        }
         Some(class) => !class.starts_with("org.apache.kafka.connect.transforms.") || class.ends_with("Router"),
         None => !alias.is_empty(),
     })

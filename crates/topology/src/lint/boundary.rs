@@ -15,7 +15,8 @@ use std::collections::BTreeSet;
 use crate::diagnostic::Diagnostic;
 use crate::grammar::word::text_of;
 use crate::ir::{
-    Action, Declaration, DelegatedScope, Delegation, Environment, Namespace, Service, ServiceId, Topic, TopicId, Topology,
+    Action, Declaration, DelegatedScope, Delegation, Environment, Namespace, Service, ServiceId, Topic, TopicId,
+    Topology,
 };
 use crate::source::{FileId, Location, Spanned};
 
@@ -224,7 +225,8 @@ impl Checker<'_> {
     ) {
         let topology = self.topology;
         let has_writer = |index: &usize| !is_absent(&topology.environments[*index].overrides.namespace);
-        let mut environments: Vec<Option<usize>> = (0..topology.environments.len()).filter(has_writer).map(Some).collect();
+        let mut environments: Vec<Option<usize>> =
+            (0..topology.environments.len()).filter(has_writer).map(Some).collect();
         if environments.len() == topology.environments.len() {
             environments = vec![None];
         }

@@ -2,8 +2,9 @@
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
-    AuthVariableKind, Authentication, ConnectProvider, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
-    SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource, Topic, Topology,
+    AuthVariableKind, Authentication, Cluster, ConnectProvider, Coordination, Environment, EnvironmentSetting,
+    KafkaCluster, Payload, Registry, SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource,
+    Topic, Topology,
 };
 use crate::rule::Rule;
 use crate::secret::has_password;

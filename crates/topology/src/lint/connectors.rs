@@ -170,12 +170,15 @@ pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Di
 
 fn undeclared_outputs(topology: &Topology, source: &Connector) -> Vec<Diagnostic> {
     // Debezium matches the names of tables without regard to case.
-    let is_same = |key: &str, one: &str, other: &str| one == other || (key.ends_with(".list") && one.eq_ignore_ascii_case(other));
+    let is_same =
+        |key: &str, one: &str, other: &str| one == other || (key.ends_with(".list") && one.eq_ignore_ascii_case(other));
     let mut implied = implied_topics(&source.class.value, |key| source.setting(key));
     implied.retain(|(key, name)| source.writes().all(|topic| !is_same(key, topology[topic.value].name.as_str(), name)));
     let finding = |(key, name): (&str, String)| {
         let help = match name.strip_prefix("__debezium-heartbeat.") {
-            Some(rest) => format!("set `topic.heartbeat.prefix: heartbeat`, and add topic `heartbeat.{rest}` to `writes`"),
+            Some(rest) => {
+                format!("set `topic.heartbeat.prefix: heartbeat`, and add topic `heartbeat.{rest}` to `writes`")
+            }
             None => format!("declare the topic and add it to `writes`, or correct `{key}`"),
         };
         UNDECLARED_TOPIC
@@ -194,7 +197,10 @@ fn undeclared_inputs(topology: &Topology, sink: &Connector, has_prefix: bool) ->
         UNDECLARED_TOPIC.finding(message).label(entry.location, "this selects its topics").help(help)
     };
     if has_prefix {
-        return Some(finding("would ignore the prefix".to_owned(), "remove it; the sink then reads the topics of `reads`"));
+        return Some(finding(
+            "would ignore the prefix".to_owned(),
+            "remove it; the sink then reads the topics of `reads`",
+        ));
     }
     // Java has syntax that this crate lacks, and a variable has no value yet.
     let regex = Regex::new(&format!("^(?:{})$", entry.value.written())).ok().filter(|_| entry.value.is_literal())?;
@@ -229,7 +235,10 @@ fn aborted_records(topology: &Topology, sink: &Connector, written: &BTreeMap<Top
     let (read, writer) = sink.reads().find_map(|topic| Some((topic, written.get(&topic.value)?)))?;
     Some(
         ABORTED_RECORDS
-            .finding(format!("connector `{}` would read aborted records of topic `{}`", sink.name, topology[read.value].name))
+            .finding(format!(
+                "connector `{}` would read aborted records of topic `{}`",
+                sink.name, topology[read.value].name
+            ))
             .label(read.location, "read with Kafka's default, `read_uncommitted`")
             .label(*writer, "written in transactions")
             .help(format!("add `{KEY}: read_committed` to its `config`, or `read_uncommitted` if that is intended")),
@@ -251,7 +260,10 @@ fn shared_slots(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let place = |it: &Connector| it.config.get("slot.name").map_or(it.declared, |entry| entry.value.location);
             findings.push(
                 SHARED_SLOT
-                    .finding(format!("connectors `{}` and `{}` use the replication slot `{}`", first.name, source.name, identity[0]))
+                    .finding(format!(
+                        "connectors `{}` and `{}` use the replication slot `{}`",
+                        first.name, source.name, identity[0]
+                    ))
                     .label(place(source), "this uses the same slot")
                     .label(place(first), "as this")
                     .note("Each would miss the changes that the other has confirmed.")

@@ -155,7 +155,8 @@ fn named_types(schema: &Type, found: &mut Vec<TypeId>) {
 fn unused_topics(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     let written: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.write)).collect();
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
-    let sourced: BTreeSet<TopicId> = topology.connectors.iter().flat_map(Connector::writes).map(|it| it.value).collect();
+    let sourced: BTreeSet<TopicId> =
+        topology.connectors.iter().flat_map(Connector::writes).map(|it| it.value).collect();
     // A dead-letter topic is read by an operator.
     let sunk = topology.connectors.iter().flat_map(|connector| connector.reads().chain(&connector.dead_letters));
     let sunk: BTreeSet<TopicId> = sunk.map(|topic| topic.value).collect();

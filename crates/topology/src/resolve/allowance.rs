@@ -13,7 +13,8 @@ use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
 /// The sections whose entries may have `allow`.
-const SECTIONS: [&str; 8] = ["environments", "schemas", "topics", "producers", "consumers", "processors", "aggregates", "connectors"];
+const SECTIONS: [&str; 8] =
+    ["environments", "schemas", "topics", "producers", "consumers", "processors", "aggregates", "connectors"];
 
 /// Every allowance of the manifest.
 pub(super) fn resolve(root: &Fields<'_>, whole: Location, rules: &[&Rule], findings: &mut Findings) -> Vec<Allowance> {

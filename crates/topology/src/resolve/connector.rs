@@ -93,7 +93,8 @@ fn connector<'t>(
     let plugins = plugins.iter().filter_map(|field| plugin(field, sources, findings)).collect();
     let own = own_settings(fields, direction.as_ref().map(|(kind, _)| *kind), findings);
     let unchecked = fields.get("unchecked_keys").map(|field| field.one_or_many()).unwrap_or_default();
-    let unchecked_keys = unchecked.iter().filter_map(|key| Some(key.text("a key", findings)?.value.to_owned())).collect();
+    let unchecked_keys =
+        unchecked.iter().filter_map(|key| Some(key.text("a key", findings)?.value.to_owned())).collect();
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
     let dead_letters = fields.get("dead_letters").and_then(|field| topics.find(&field, findings));
@@ -141,9 +142,12 @@ fn direction<'t>(
         None if fields.get("reads").is_some() => (ConnectorKind::Sink, fields.get("reads")?),
         None => {
             findings.push_absence(
-                Diagnostic::error("manifest::missing-key", format!("{} has neither `writes` nor `reads`", fields.subject))
-                    .label(fields.place, "its topics are missing here")
-                    .help("add `writes: [TOPIC]` to a source, or `reads: [TOPIC]` to a sink"),
+                Diagnostic::error(
+                    "manifest::missing-key",
+                    format!("{} has neither `writes` nor `reads`", fields.subject),
+                )
+                .label(fields.place, "its topics are missing here")
+                .help("add `writes: [TOPIC]` to a source, or `reads: [TOPIC]` to a sink"),
             );
             return None;
         }
@@ -176,7 +180,11 @@ fn plugin(field: &Field<'_>, sources: &Sources, findings: &mut Findings) -> Opti
 }
 
 /// Reads the values that can differ by environment, from a connector or from its override.
-pub(super) fn own_settings(fields: &Fields<'_>, kind: Option<ConnectorKind>, findings: &mut Findings) -> ConnectorSettings {
+pub(super) fn own_settings(
+    fields: &Fields<'_>,
+    kind: Option<ConnectorKind>,
+    findings: &mut Findings,
+) -> ConnectorSettings {
     let mut config = config(fields, findings);
     let derived = kind.unwrap_or(ConnectorKind::Source).derived_keys();
     for (key, instead) in derived.iter().copied().chain([("name", "")]) {

@@ -109,7 +109,9 @@ fn defining<'p, 't>(
                 Diagnostic::error("environment::misplaced-key", message)
                     .label(field.key.location(), "this applies to the whole environment")
                     .label(first.key.location(), "the environment is defined here")
-                    .note("Other files can add only `topics`, `services`, `connectors` and `settings` to an environment.")
+                    .note(
+                        "Other files can add only `topics`, `services`, `connectors` and `settings` to an environment.",
+                    )
                     .help("move the key to the file that defines the environment"),
             );
         }
@@ -142,7 +144,8 @@ fn environment(
 ) -> Option<Environment> {
     let declared = entry.key.location();
     let name = name("environment", entry.key.text(), declared, findings);
-    let [mut of_cluster, mut of_registry, mut of_connect] = [sources.get(declared.file).directory(); 3].map(CredentialsReader::new);
+    let [mut of_cluster, mut of_registry, mut of_connect] =
+        [sources.get(declared.file).directory(); 3].map(CredentialsReader::new);
     let cluster = fields.get("cluster").and_then(|field| cluster::resolve(&field, &mut of_cluster, findings));
     let registry = fields.get("registry").map(|field| registry::resolve(&field, &mut of_registry, findings));
     let connect = connect::resolve(fields.get("connect"), cluster.as_ref(), &mut of_connect, findings);
@@ -158,7 +161,11 @@ fn environment(
         Cluster::External(_) => Registry::Absent,
     });
     let profile = fields.get("profile").and_then(|field| field.word(findings));
-    let authentication = Authentication { cluster: of_cluster.credentials, registry: of_registry.credentials, connect: of_connect.credentials };
+    let authentication = Authentication {
+        cluster: of_cluster.credentials,
+        registry: of_registry.credentials,
+        connect: of_connect.credentials,
+    };
     Some(Environment { name, profile, cluster, registry, connect, authentication, kubernetes, ..default(declared) })
 }
 

@@ -17,8 +17,8 @@ use crate::grammar::Shape;
 use crate::grammar::policy::{ACLS, BOUNDS, CONNECTORS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPICS};
 use crate::grammar::word::{Cleanup, Word};
 use crate::ir::{
-    Bounds, ConnectorId, Constraint, Date, Declaration, Exemption, InternalKind, Policy, PolicyRules, Property, Required, SchemaId,
-    ServiceId, TopicId,
+    Bounds, ConnectorId, Constraint, Date, Declaration, Exemption, InternalKind, Policy, PolicyRules, Property,
+    Required, SchemaId, ServiceId, TopicId,
 };
 use crate::kafka::acl::{Acl, Operation};
 use crate::kafka::topic_config;
@@ -53,11 +53,17 @@ fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings)
         let items = non_empty(&field, "a list of environments", findings);
         items.iter().filter_map(|item| Some(names.environments.find(item, findings)?.value)).collect()
     });
-    let [topics, services, connectors, schemas, acls] =
-        [("topics", &TOPICS), ("services", &SERVICES), ("connectors", &CONNECTORS), ("schemas", &SCHEMAS), ("acls", &ACLS)]
-            .map(|(key, shape)| fields.get(key).and_then(|field| rules(&field, shape, findings)));
+    let [topics, services, connectors, schemas, acls] = [
+        ("topics", &TOPICS),
+        ("services", &SERVICES),
+        ("connectors", &CONNECTORS),
+        ("schemas", &SCHEMAS),
+        ("acls", &ACLS),
+    ]
+    .map(|(key, shape)| fields.get(key).and_then(|field| rules(&field, shape, findings)));
     let boundaries = fields.get("boundaries").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
-    if ["topics", "services", "connectors", "schemas", "acls", "boundaries"].iter().all(|key| fields.get(key).is_none()) {
+    if ["topics", "services", "connectors", "schemas", "acls", "boundaries"].iter().all(|key| fields.get(key).is_none())
+    {
         fields.require("topics", "{ require: [owner] }", findings);
     }
     let exemptions = fields.get("exemptions").filter(|field| field.items("a list of exemptions", findings).is_some());
@@ -238,20 +244,31 @@ fn quantity(field: &Field<'_>, findings: &mut Findings) -> Option<u64> {
 }
 
 fn exemption<'t>(item: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Option<Exemption> {
-    const EXPECTED: &str = "a mapping with one of `topic`, `service`, `connector`, `schema` and `principal`, and a `reason`";
+    const EXPECTED: &str =
+        "a mapping with one of `topic`, `service`, `connector`, `schema` and `principal`, and a `reason`";
     let Kind::Mapping(entries) = item.value.kind() else { return item.mismatch(EXPECTED, findings) };
     let key = entries.iter().next().map_or(item.key, |(key, _)| key);
     let fields = Fields::read(&EXEMPTION, item.subject.name, key, item.value, findings)?;
     let reason = reason(&fields, findings);
     let until = fields.get("until").map(|field| date(&field, findings));
-    let (declaration, field) = match ["topic", "service", "connector", "schema", "principal"].map(|key| fields.get(key)) {
-        [Some(field), None, None, None, None] => (Declaration::Topic(names.topics.find(&field, findings)?.value), field),
-        [None, Some(field), None, None, None] => (Declaration::Service(names.services.find(&field, findings)?.value), field),
-        [None, None, Some(field), None, None] => (Declaration::Connector(names.connectors.find(&field, findings)?.value), field),
-        [None, None, None, Some(field), None] => (Declaration::Schema(names.schemas.find(&field, findings)?.value), field),
+    let (declaration, field) = match ["topic", "service", "connector", "schema", "principal"].map(|key| fields.get(key))
+    {
+        [Some(field), None, None, None, None] => {
+            (Declaration::Topic(names.topics.find(&field, findings)?.value), field)
+        }
+        [None, Some(field), None, None, None] => {
+            (Declaration::Service(names.services.find(&field, findings)?.value), field)
+        }
+        [None, None, Some(field), None, None] => {
+            (Declaration::Connector(names.connectors.find(&field, findings)?.value), field)
+        }
+        [None, None, None, Some(field), None] => {
+            (Declaration::Schema(names.schemas.find(&field, findings)?.value), field)
+        }
         [None, None, None, None, Some(field)] => (principal(&field, names, findings)?, field),
         _ => {
-            let message = format!("{} does not name exactly one topic, service, connector, schema or principal", fields.subject);
+            let message =
+                format!("{} does not name exactly one topic, service, connector, schema or principal", fields.subject);
             let finding = Diagnostic::error("manifest::wrong-type", message).label(fields.place, "this exemption");
             findings.push(finding.help(format!("write {EXPECTED}")));
             return None;

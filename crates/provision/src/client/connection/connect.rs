@@ -29,7 +29,12 @@ pub(crate) struct ConnectSettings {
 enum Address {
     /// A URL that `up` or the command line supplies.
     Given(Url),
-    Declared { url: Template, login: Option<(Template, Template)>, authentication: Vec<AuthVariable>, root: PathBuf },
+    Declared {
+        url: Template,
+        login: Option<(Template, Template)>,
+        authentication: Vec<AuthVariable>,
+        root: PathBuf,
+    },
 }
 
 impl Connection {
@@ -78,7 +83,8 @@ impl Connection {
     #[must_use]
     pub fn with_connector_variables(mut self, values: BTreeMap<String, String>) -> Self {
         let Some(settings) = self.passwords.connection.connect.take() else { return self };
-        let (address, variables) = (settings.address.clone(), settings.variables.iter().chain(values.keys()).cloned().collect());
+        let (address, variables) =
+            (settings.address.clone(), settings.variables.iter().chain(values.keys()).cloned().collect());
         let lookup: Lookup = Arc::new(move |name| values.get(name).cloned().or_else(|| (settings.lookup)(name)));
         self.passwords.connection.connect = Some(Arc::new(ConnectSettings { address, variables, lookup }));
         self
@@ -123,9 +129,10 @@ impl ConnectSettings {
                     return Err(Error::Address { setting, written, expected: "an `http://` or `https://` URL" });
                 }
                 let login = match login {
-                    Some((username, password)) => {
-                        Some((fill(username, "connect.username", &lookup)?, fill(password, "connect.password", &lookup)?))
-                    }
+                    Some((username, password)) => Some((
+                        fill(username, "connect.username", &lookup)?,
+                        fill(password, "connect.password", &lookup)?,
+                    )),
                     None => None,
                 };
                 let variables = authentication::fill(authentication, "connect", root, lookup)?;

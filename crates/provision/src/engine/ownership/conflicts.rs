@@ -65,8 +65,11 @@ impl Ownership<'_> {
 }
 
 fn owned_by_other(claimed: &Claimed, manifest: &str) -> Problem {
-    let external =
-        if matches!(claimed, Claimed::Topic(_) | Claimed::Subject(_)) { "declare the topic with `external: true` to only use it, " } else { "" };
+    let external = if matches!(claimed, Claimed::Topic(_) | Claimed::Subject(_)) {
+        "declare the topic with `external: true` to only use it, "
+    } else {
+        ""
+    };
     Problem {
         about: about(claimed),
         what: format!("{} is owned by manifest `{manifest}`, and this manifest would change it", quoted(claimed)),

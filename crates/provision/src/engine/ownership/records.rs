@@ -91,7 +91,10 @@ impl Ownership<'_> {
     /// Records the current settings of an adopted resource. A user gets the declared password revision.
     fn with_current_settings(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Claimed::Topic(name) = claimed else {
-            let applied = match (Applied::seen(claimed, self.observed), Applied::declared(claimed, self.desired, self.observed)) {
+            let applied = match (
+                Applied::seen(claimed, self.observed),
+                Applied::declared(claimed, self.desired, self.observed),
+            ) {
                 (Some(Applied::User { credentials, .. }), Some(Applied::User { revision, .. })) => {
                     Some(Applied::User { credentials, revision })
                 }

@@ -52,7 +52,9 @@ impl Ownership<'_> {
             // A password change cannot be observed, so that step is planned again instead.
             Claimed::User(_) => true,
             // Subjects and ACLs have no applied state, so their records are never out of date.
-            _ => claim.applied.as_ref() == Some(&Applied::seen(claimed, self.observed)?) || self.owner(claimed).is_none(),
+            _ => {
+                claim.applied.as_ref() == Some(&Applied::seen(claimed, self.observed)?) || self.owner(claimed).is_none()
+            }
         };
         (!is_current).then(|| self.with_settings(claimed, self.with_id(claimed, claim)))
     }

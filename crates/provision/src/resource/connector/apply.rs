@@ -49,7 +49,9 @@ pub(crate) async fn apply<'a>(
             move || write.run()
         });
         let mut is_unresponsive = true;
-        for (&(step, change), result) in batch.iter().zip(Transport::concurrently(MAX_REQUESTS, Vec::from_iter(writes)).await) {
+        for (&(step, change), result) in
+            batch.iter().zip(Transport::concurrently(MAX_REQUESTS, Vec::from_iter(writes)).await)
+        {
             is_unresponsive &= matches!(result, Err(Failure { is_unresponsive: true, .. }));
             match result {
                 Ok(()) => {
@@ -92,14 +94,19 @@ impl Write {
         let mut retries = self.client.retries();
         loop {
             let current = self.client.info(&name).map_err(|error| self.failure(&error))?.map(|info| info.config);
-            let [is_before, is_after] = [&self.change.before, &self.change.after].map(|it| is(&mut self.values, it.as_ref(), current.as_ref()));
+            let [is_before, is_after] =
+                [&self.change.before, &self.change.after].map(|it| is(&mut self.values, it.as_ref(), current.as_ref()));
             match (is_before, is_after) {
                 (true, _) if self.change.restarts() => break,
                 // A masked password fits both definitions, so it is written in any case.
                 (true, _) => {}
                 (false, true) if self.may_be_written || !self.change.adds() => break,
-                (false, _) if self.change.adds() => return Err(refused("another client has created it since the plan".to_owned())),
-                (false, _) => return Err(refused("another client has changed or deleted it since the plan".to_owned())),
+                (false, _) if self.change.adds() => {
+                    return Err(refused("another client has created it since the plan".to_owned()));
+                }
+                (false, _) => {
+                    return Err(refused("another client has changed or deleted it since the plan".to_owned()));
+                }
             }
             let Err(refusal) = self.send(raw.as_ref()) else { break };
             let is_lost = matches!(refusal.status, 0 | 502 | 504);
@@ -118,15 +125,19 @@ impl Write {
         let name = &self.change.connector;
         let (method, path, body) = match raw {
             None => ("DELETE", path(name, ""), None),
-            Some(raw) if self.change.adds() => ("POST", "/connectors".to_owned(), Some(json!({ "name": name, "config": raw }))),
+            Some(raw) if self.change.adds() => {
+                ("POST", "/connectors".to_owned(), Some(json!({ "name": name, "config": raw })))
+            }
             Some(raw) => ("PUT", path(name, "/config"), Some(json!(raw))),
         };
         self.client.transport.text(method, &path, body.as_ref(), Retry::Never).map(drop)
     }
 
     fn failure(&self, error: &Error) -> Failure {
-        let is_unresponsive = !matches!(error, Error::Connect { reason: Reason::Other(_) | Reason::Authorization(_), .. });
-        let unknown = || ItemResponse::Unknown { why: format!("{error}; the change may have been made"), help: error.help() };
+        let is_unresponsive =
+            !matches!(error, Error::Connect { reason: Reason::Other(_) | Reason::Authorization(_), .. });
+        let unknown =
+            || ItemResponse::Unknown { why: format!("{error}; the change may have been made"), help: error.help() };
         Failure { response: if self.may_be_written { unknown() } else { rejected(error) }, is_unresponsive }
     }
 }

@@ -71,7 +71,8 @@ impl ConnectClient {
     pub fn of(connection: &Connection) -> Result<Option<Self>, Error> {
         let Some(settings) = connection.connect_settings() else { return Ok(None) };
         let (endpoint, credentials) = settings.resolve()?;
-        let mut transport = Transport::new(&endpoint, connection.timeouts, credentials.or_ca_file(connection.ca_file()))?;
+        let mut transport =
+            Transport::new(&endpoint, connection.timeouts, credentials.or_ca_file(connection.ca_file()))?;
         transport.content_type = "application/json";
         let value = |name: &String| Some(((settings.lookup)(name)?, format!("${{{name}}}")));
         let mut variables: Vec<(String, String)> = settings.variables.iter().filter_map(value).collect();
@@ -99,7 +100,8 @@ impl ConnectClient {
     /// Like [`Self::statuses`], with the number of tasks that each connector has defined.
     pub(super) fn statuses_with_tasks(&self) -> Result<BTreeMap<String, (ConnectorStatus, usize)>, Error> {
         let listed = self.request("GET", "/connectors?expand=status&expand=info", None);
-        let listed: BTreeMap<String, Expanded> = listed.map_err(|refusal| self.error("list its connectors", refusal))?;
+        let listed: BTreeMap<String, Expanded> =
+            listed.map_err(|refusal| self.error("list its connectors", refusal))?;
         let redacted = |(name, Expanded { info, status }): (String, Expanded)| {
             let info = info?;
             Some((name, (self.redacted_status(status?, &info.config), info.tasks.len())))
@@ -109,7 +111,9 @@ impl ConnectClient {
 
     /// The status of a connector; `None` if it does not exist, or has no status yet.
     pub fn status(&self, name: &str) -> Result<Option<ConnectorStatus>, Error> {
-        let Some(status) = self.get::<ConnectorStatus>(name, "/status", "return the status of")? else { return Ok(None) };
+        let Some(status) = self.get::<ConnectorStatus>(name, "/status", "return the status of")? else {
+            return Ok(None);
+        };
         if status.instances().all(|instance| instance.trace.is_none()) {
             return Ok(Some(status));
         }
@@ -143,7 +147,9 @@ impl ConnectClient {
             offsets: Vec<ConnectorOffset>,
         }
         let response = self.request::<Offsets>("GET", &path(name, "/offsets"), None);
-        response.map(|response| response.offsets).map_err(|refusal| self.error_about(name, "return the offsets of", refusal))
+        response
+            .map(|response| response.offsets)
+            .map_err(|refusal| self.error_about(name, "return the offsets of", refusal))
     }
 
     /// Deletes all offsets of a stopped connector. Needs Kafka 3.6.
@@ -160,7 +166,8 @@ impl ConnectClient {
     /// that have none.
     pub(super) fn infos(&self) -> Result<BTreeMap<String, Info>, Error> {
         let listed = self.request("GET", "/connectors?expand=info", None);
-        let listed: BTreeMap<String, Expanded> = listed.map_err(|refusal| self.error("list its connectors", refusal))?;
+        let listed: BTreeMap<String, Expanded> =
+            listed.map_err(|refusal| self.error("list its connectors", refusal))?;
         Ok(listed.into_iter().filter_map(|(name, entry)| Some((name, entry.info?))).collect())
     }
 
@@ -178,12 +185,22 @@ impl ConnectClient {
         }
     }
 
-    fn command(&self, (method, name, part): (&str, &str, &str), body: Option<&Value>, action: &str) -> Result<(), Error> {
+    fn command(
+        &self,
+        (method, name, part): (&str, &str, &str),
+        body: Option<&Value>,
+        action: &str,
+    ) -> Result<(), Error> {
         self.text(method, &path(name, part), body).map(drop).map_err(|refusal| self.error_about(name, action, refusal))
     }
 
     /// Sends a request that may be repeated, and parses its response.
-    pub(super) fn request<T: DeserializeOwned>(&self, method: &str, path: &str, body: Option<&Value>) -> Result<T, Refusal> {
+    pub(super) fn request<T: DeserializeOwned>(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<T, Refusal> {
         // The parser's message is dropped, because it can quote a secret.
         serde_json::from_str(&self.text(method, path, body)?).map_err(|_| Refusal {
             status: 200,

@@ -48,7 +48,12 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
 }
 
 impl Comparison<'_> {
-    fn step(&self, name: &str, declared: &DesiredConnector, after: &ConnectorDefinition) -> Result<Option<Step>, Problem> {
+    fn step(
+        &self,
+        name: &str,
+        declared: &DesiredConnector,
+        after: &ConnectorDefinition,
+    ) -> Result<Option<Step>, Problem> {
         let seen = self.observed.connect.get(name);
         let before = seen.map(|seen| seen.definition.clone());
         let is_same = before.as_ref().is_some_and(|before| before.config == after.config);
@@ -75,7 +80,10 @@ impl Comparison<'_> {
         (own != theirs && !is_redirected).then(|| {
             problem(
                 name,
-                format!("the Connect workers use Kafka cluster `{}`, but this is cluster `{own}`", theirs.escape_debug()),
+                format!(
+                    "the Connect workers use Kafka cluster `{}`, but this is cluster `{own}`",
+                    theirs.escape_debug()
+                ),
                 "The connector would not use the topics of this environment.",
                 "correct `connect.url`, or give the connector `producer.override.bootstrap.servers` or \
                  `consumer.override.bootstrap.servers`",
@@ -92,7 +100,10 @@ impl Comparison<'_> {
         match (connect.get(name), owner) {
             (Some(seen), None) => Some(problem(
                 name,
-                format!("connector `{name}` exists with class `{}`, and this manifest does not own it", seen.definition.class().escape_debug()),
+                format!(
+                    "connector `{name}` exists with class `{}`, and this manifest does not own it",
+                    seen.definition.class().escape_debug()
+                ),
                 "It may be another team's connector, whose configuration and offsets this manifest would take over.",
                 &format!("choose another name; if it is yours, run `topology adopt {name}`"),
             )),
@@ -116,7 +127,8 @@ impl Comparison<'_> {
             let old = &self.observed.connect.get(earlier)?.definition;
             (old.class() == new.class()).then_some((earlier.as_str(), old))
         });
-        let common = |old: &ConnectorDefinition| old.config.iter().filter(|(key, it)| new.config.get(*key) == Some(*it)).count();
+        let common =
+            |old: &ConnectorDefinition| old.config.iter().filter(|(key, it)| new.config.get(*key) == Some(*it)).count();
         let renamed = renamed.max_by_key(|(_, old)| common(old));
         let stays = |old: &str| format!("`{old}` keeps running beside it until you apply with `--delete`.");
         let risks = [
@@ -136,5 +148,11 @@ pub(crate) fn removal(name: &str, observed: &Observed) -> Option<Step> {
 }
 
 pub(super) fn problem(name: &str, what: String, why: &str, help: &str) -> Problem {
-    Problem { about: format!("connector/{name}"), what, why: why.to_owned(), help: help.to_owned(), details: Vec::new() }
+    Problem {
+        about: format!("connector/{name}"),
+        what,
+        why: why.to_owned(),
+        help: help.to_owned(),
+        details: Vec::new(),
+    }
 }

@@ -89,7 +89,8 @@ impl DesiredConnector {
     /// The connectors of a topology whose environment is selected.
     pub(crate) fn all(topology: &Topology, environment: &Environment) -> BTreeMap<String, Self> {
         let desired = |connector: &Connector| {
-            let (config, unchecked_keys) = (topology.connector_config(connector, environment), connector.unchecked_keys.clone());
+            let (config, unchecked_keys) =
+                (topology.connector_config(connector, environment), connector.unchecked_keys.clone());
             (connector.name.to_string(), Self { kind: connector.kind, config, unchecked_keys })
         };
         topology.existing_connectors().map(desired).collect()
@@ -113,7 +114,8 @@ impl ConnectorDefinition {
 
     /// The consumer group of a sink with this name.
     pub(super) fn group(&self, name: &str) -> Option<String> {
-        let group = || self.setting("consumer.override.group.id").map_or_else(|| format!("connect-{name}"), str::to_owned);
+        let group =
+            || self.setting("consumer.override.group.id").map_or_else(|| format!("connect-{name}"), str::to_owned);
         (self.kind == ConnectorKind::Sink).then(group)
     }
 

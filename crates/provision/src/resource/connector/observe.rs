@@ -40,7 +40,8 @@ pub(crate) async fn declared(
     (observed, claims): (&mut Observed, &mut Claims),
 ) -> Result<(), Error> {
     let declared = desired.connectors.iter();
-    let declared = declared.map(|(name, it)| (name.clone(), Wanted { declared: Some(it.clone()), ..Wanted::default() }));
+    let declared =
+        declared.map(|(name, it)| (name.clone(), Wanted { declared: Some(it.clone()), ..Wanted::default() }));
     let is_to_be_deleted = desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
     let removed = claims.log.removed(desired).filter_map(|(claimed, _)| match claimed {
         Claimed::Connector(name) => Some((name.clone(), Wanted { is_to_be_deleted, ..Wanted::default() })),
@@ -51,11 +52,18 @@ pub(crate) async fn declared(
 }
 
 /// Reads the connectors that a run has changed.
-pub(crate) async fn of_run(connection: &Connection, run: &Run, state: (&mut Observed, &mut Claims)) -> Result<(), Error> {
+pub(crate) async fn of_run(
+    connection: &Connection,
+    run: &Run,
+    state: (&mut Observed, &mut Claims),
+) -> Result<(), Error> {
     let wanted = run.steps.iter().filter_map(|step| {
         let Change::SetConnector(change) = &step.change else { return None };
         let (earlier, later) = (change.before.clone(), change.after.clone());
-        Some((change.connector.clone(), Wanted { earlier, later, is_to_be_deleted: change.adds(), ..Wanted::default() }))
+        Some((
+            change.connector.clone(),
+            Wanted { earlier, later, is_to_be_deleted: change.adds(), ..Wanted::default() },
+        ))
     });
     let wanted = wanted.collect();
     observe(connection, wanted, state).await
@@ -95,20 +103,26 @@ async fn observe(
         }
         return Ok(());
     };
-    let deleted: Vec<String> = wanted.iter().filter(|(_, it)| it.is_to_be_deleted).map(|(name, _)| name.clone()).collect();
+    let deleted: Vec<String> =
+        wanted.iter().filter(|(_, it)| it.is_to_be_deleted).map(|(name, _)| name.clone()).collect();
     let values = Values::new(&observed.cluster_id, client.lookup.clone());
     observed.connect = client.blocking(move |client| read(client, wanted, values)).await?;
     // A sink is deleted before its topics, so its tasks do not keep them from being deleted. Each deletion of a topic
     // checks the readers again.
     let groups = deleted.iter().filter_map(|name| observed.connect.get(name)?.definition.group(name));
     let groups: BTreeSet<String> = groups.collect();
-    for reader in claims.uses.values_mut().flat_map(|topic| &mut topic.readers).filter(|it| groups.contains(&it.group)) {
+    for reader in claims.uses.values_mut().flat_map(|topic| &mut topic.readers).filter(|it| groups.contains(&it.group))
+    {
         reader.members = 0;
     }
     Ok(())
 }
 
-fn read(client: &ConnectClient, wanted: BTreeMap<String, Wanted>, mut values: Values) -> Result<ObservedConnect, Error> {
+fn read(
+    client: &ConnectClient,
+    wanted: BTreeMap<String, Wanted>,
+    mut values: Values,
+) -> Result<ObservedConnect, Error> {
     #[derive(Deserialize)]
     struct Server {
         kafka_cluster_id: Option<String>,
@@ -120,17 +134,23 @@ fn read(client: &ConnectClient, wanted: BTreeMap<String, Wanted>, mut values: Va
     for (name, Wanted { declared, applied, earlier, later, .. }) in wanted {
         let target = match (declared, &earlier) {
             (Some(DesiredConnector { kind, config, .. }), _) => {
-                Some(values.declared(&config).map(|config| ConnectorDefinition { kind, url: client.recorded_url(), config }))
+                Some(values.declared(&config).map(|config| ConnectorDefinition {
+                    kind,
+                    url: client.recorded_url(),
+                    config,
+                }))
             }
-            (None, Some(earlier)) => {
-                Some(values.to_raw(earlier).map(|_| ConnectorDefinition { url: client.recorded_url(), ..earlier.clone() }))
-            }
+            (None, Some(earlier)) => Some(
+                values.to_raw(earlier).map(|_| ConnectorDefinition { url: client.recorded_url(), ..earlier.clone() }),
+            ),
             (None, None) => None,
         };
         if let Some(info) = infos.get(&name) {
-            let known = [later.as_ref(), target.as_ref().and_then(|it| it.as_ref().ok()), applied.as_ref(), earlier.as_ref()];
+            let known =
+                [later.as_ref(), target.as_ref().and_then(|it| it.as_ref().ok()), applied.as_ref(), earlier.as_ref()];
             let known: Vec<&ConnectorDefinition> = known.into_iter().flatten().collect();
-            let failure = statuses.get(&name).filter(|status| !status.is_suspended()).and_then(ConnectorStatus::failure);
+            let failure =
+                statuses.get(&name).filter(|status| !status.is_suspended()).and_then(ConnectorStatus::failure);
             let class = info.config.get("connector.class").map_or("", String::as_str);
             let is_password = |key: &str| {
                 let keys = passwords.entry(class.to_owned()).or_insert_with(|| client.password_keys(class));

@@ -10,7 +10,9 @@ pub(crate) fn write(text: &mut String, step: &Step, change: &SetConnector, paint
     line(text, 0, format!("{} connector {}", sign(change.adds(), change.destroys(), paint), change.connector));
     match (&change.before, &change.after) {
         (_, None) => line(text, 4, &step.reason),
-        (None, Some(after)) => attributes(text, after.config.iter().map(|(key, value)| (key.as_str(), value.to_string()))),
+        (None, Some(after)) => {
+            attributes(text, after.config.iter().map(|(key, value)| (key.as_str(), value.to_string())))
+        }
         _ if change.restarts() => line(text, 4, format!("restart, because {}", step.reason)),
         (Some(before), Some(after)) => {
             let keys: BTreeSet<&String> = before.config.keys().chain(after.config.keys()).collect();
@@ -22,5 +24,6 @@ pub(crate) fn write(text: &mut String, step: &Step, change: &SetConnector, paint
 
 fn difference(before: Option<&ConnectorValue>, after: Option<&ConnectorValue>) -> Option<String> {
     let [old, new] = [before, after].map(|value| value.map_or_else(|| "(none)".to_owned(), ToString::to_string));
-    (before != after).then(|| if old == new { format!("{new} (the variable has another value)") } else { arrow(&old, &new) })
+    (before != after)
+        .then(|| if old == new { format!("{new} (the variable has another value)") } else { arrow(&old, &new) })
 }

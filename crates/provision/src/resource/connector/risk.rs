@@ -6,8 +6,14 @@ use super::model::{ConnectorDefinition, SetConnector};
 use crate::model::risk::Risk;
 
 /// The keys by which a connector finds its offsets: those of all sinks, and those of common sources.
-const OFFSET_KEYS: [&str; 6] =
-    ["connector.class", "consumer.override.group.id", "offsets.storage.topic", "topic.prefix", "database.server.name", "file"];
+const OFFSET_KEYS: [&str; 6] = [
+    "connector.class",
+    "consumer.override.group.id",
+    "offsets.storage.topic",
+    "topic.prefix",
+    "database.server.name",
+    "file",
+];
 
 /// What a connector does once its offsets are reset, in full sentences.
 pub fn reset_risk(kind: ConnectorKind) -> &'static str {
@@ -25,7 +31,9 @@ pub fn reset_risk(kind: ConnectorKind) -> &'static str {
 
 pub(crate) fn risks(change: &SetConnector) -> Vec<Risk> {
     let texts = match (&change.before, &change.after) {
-        (Some(before), None) => [Some(deleted(&change.connector, before)), slot(before)].into_iter().flatten().collect(),
+        (Some(before), None) => {
+            [Some(deleted(&change.connector, before)), slot(before)].into_iter().flatten().collect()
+        }
         (Some(before), Some(after)) => updated(before, after),
         (None, _) => Vec::new(),
     };
@@ -71,11 +79,19 @@ fn updated(before: &ConnectorDefinition, after: &ConnectorDefinition) -> Vec<Str
 }
 
 /// The risk of a new connector that has the class of a removed one.
-pub(super) fn renamed((old_name, old): (&str, &ConnectorDefinition), (name, new): (&str, &ConnectorDefinition)) -> String {
+pub(super) fn renamed(
+    (old_name, old): (&str, &ConnectorDefinition),
+    (name, new): (&str, &ConnectorDefinition),
+) -> String {
     let replaces = format!("If it replaces connector `{old_name}`");
     match old.group(old_name) {
-        Some(group) if new.group(name).as_ref() == Some(&group) => format!("{replaces}, it continues from the offsets of group `{group}`."),
-        Some(group) => format!("{replaces}, it lacks the offsets. {} To continue instead, write `group: {group}`.", reset_risk(new.kind)),
+        Some(group) if new.group(name).as_ref() == Some(&group) => {
+            format!("{replaces}, it continues from the offsets of group `{group}`.")
+        }
+        Some(group) => format!(
+            "{replaces}, it lacks the offsets. {} To continue instead, write `group: {group}`.",
+            reset_risk(new.kind)
+        ),
         None => format!("{replaces}, it lacks the offsets, which belong to the old name. {}", reset_risk(new.kind)),
     }
 }
@@ -84,5 +100,7 @@ pub(super) fn renamed((old_name, old): (&str, &ConnectorDefinition), (name, new)
 pub(super) fn moved(old: &ConnectorDefinition) -> String {
     let url = old.url.as_deref().unwrap_or_default();
     let offsets = if old.kind == ConnectorKind::Source { format!(" {}", reset_risk(old.kind)) } else { String::new() };
-    format!("It was applied to the Connect cluster at {url}, and keeps running there until you delete it by hand.{offsets}")
+    format!(
+        "It was applied to the Connect cluster at {url}, and keeps running there until you delete it by hand.{offsets}"
+    )
 }

@@ -43,7 +43,11 @@ struct Waiting<'a> {
 type Statuses = BTreeMap<String, (ConnectorStatus, usize)>;
 
 /// Finishes each step. Those that remain fail once none has finished for three times the timeout of a request.
-pub(super) async fn wait<'a>(client: &ConnectClient, written: Vec<(&'a Step, &'a SetConnector)>, journal: &mut Journal<'a>) {
+pub(super) async fn wait<'a>(
+    client: &ConnectClient,
+    written: Vec<(&'a Step, &'a SetConnector)>,
+    journal: &mut Journal<'a>,
+) {
     let begin = |(step, change): (&'a Step, &'a SetConnector)| {
         let progress = Progress::Pending("it has no status".to_owned());
         Waiting { step, change, progress, since: Instant::now(), needs_restart: !change.adds() }
@@ -54,12 +58,14 @@ pub(super) async fn wait<'a>(client: &ConnectClient, written: Vec<(&'a Step, &'a
     while let Some(first) = waiting.first() {
         let name = first.change.connector.clone();
         // Unlike a list of statuses, a single connector is returned only after a rebalance has finished.
-        let statuses = client.blocking(move |client| client.info(&name).and_then(|_| client.statuses_with_tasks())).await;
+        let statuses =
+            client.blocking(move |client| client.info(&name).and_then(|_| client.statuses_with_tasks())).await;
         for connector in &mut waiting {
             connector.update(client, &statuses).await;
         }
         let count = waiting.len();
-        waiting.retain(|connector| connector.outcome().map(|outcome| journal.finish(connector.step, outcome)).is_none());
+        waiting
+            .retain(|connector| connector.outcome().map(|outcome| journal.finish(connector.step, outcome)).is_none());
         if waiting.len() < count {
             polling = polling.timeout(timeout);
         }
@@ -73,7 +79,10 @@ pub(super) async fn wait<'a>(client: &ConnectClient, written: Vec<(&'a Step, &'a
             _ => "its status keeps changing".to_owned(),
         };
         let why = format!("the change was made, but after {} s {state}", timeout.as_secs());
-        journal.finish(step, Outcome::Failed { why, help: "see `topology connectors status` and the log of the worker".to_owned() });
+        journal.finish(
+            step,
+            Outcome::Failed { why, help: "see `topology connectors status` and the log of the worker".to_owned() },
+        );
     }
 }
 
@@ -88,7 +97,8 @@ impl Waiting<'_> {
             let name = self.change.connector.clone();
             let restarted = client.blocking(move |client| client.restart_failed(&name)).await;
             self.needs_restart = restarted.is_err();
-            progress = Progress::Pending(restarted.map_or_else(|error| error.to_string(), |()| "it is restarting".to_owned()));
+            progress =
+                Progress::Pending(restarted.map_or_else(|error| error.to_string(), |()| "it is restarting".to_owned()));
         }
         if progress != self.progress {
             (self.progress, self.since) = (progress, Instant::now());

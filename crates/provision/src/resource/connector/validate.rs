@@ -38,7 +38,11 @@ const FREE_PREFIXES: [&str; 13] = [
 ];
 
 /// The problems of the steps. A step that would reveal a password is removed, because its problem blocks the plan anyway.
-pub(crate) async fn validate(connection: &Connection, cluster_id: &str, steps: &mut Vec<Step>) -> Result<Vec<Problem>, Error> {
+pub(crate) async fn validate(
+    connection: &Connection,
+    cluster_id: &str,
+    steps: &mut Vec<Step>,
+) -> Result<Vec<Problem>, Error> {
     let changes = steps.iter().filter_map(|step| match &step.change {
         Change::SetConnector(change) if !change.restarts() => Some((change, change.after.as_ref()?)),
         _ => None,
@@ -54,7 +58,12 @@ pub(crate) async fn validate(connection: &Connection, cluster_id: &str, steps: &
         match (class_problem(name, after, &classes), values.to_raw(after)) {
             (Some(problem), _) => problems.push(problem),
             (None, Err(why)) => {
-                problems.push(problem(name, format!("connector `{name}` cannot be validated"), &format!("{why}."), "plan again"));
+                problems.push(problem(
+                    name,
+                    format!("connector `{name}` cannot be validated"),
+                    &format!("{why}."),
+                    "plan again",
+                ));
             }
             (None, Ok(mut raw)) => {
                 raw.insert("name".to_owned(), name.clone());
@@ -83,7 +92,10 @@ fn class_problem(name: &str, definition: &ConnectorDefinition, classes: &[Class]
         };
         let what = format!("the workers do not have the class `{class}` of connector `{name}`");
         let details: BTreeSet<String> = classes.iter().map(|known| known.class.clone()).collect();
-        return Some(Problem { details: Vec::from_iter(details), ..problem(name, what, "They have these classes:", &help) });
+        return Some(Problem {
+            details: Vec::from_iter(details),
+            ..problem(name, what, "They have these classes:", &help)
+        });
     };
     let (declared, actual) = match (definition.kind, found.kind.as_str()) {
         (ConnectorKind::Source, "sink") => ("writes", "reads"),
@@ -91,7 +103,12 @@ fn class_problem(name: &str, definition: &ConnectorDefinition, classes: &[Class]
         _ => return None,
     };
     let what = format!("connector `{name}` has `{declared}`, but `{class}` is a {}", found.kind);
-    Some(problem(name, what, "It would not use its topics as the manifest says.", &format!("list its topics under `{actual}`")))
+    Some(problem(
+        name,
+        what,
+        "It would not use its topics as the manifest says.",
+        &format!("list its topics under `{actual}`"),
+    ))
 }
 
 /// The validation of one connector.
@@ -123,7 +140,9 @@ impl Check {
                 let message = self.client.redact(&refusal.reason.to_string(), &self.raw);
                 return Ok(Verdict { problems: Vec::from_iter(refused(vec![message])), reveals: None });
             }
-            Err(refusal) => return Err(self.client.error_about(name, "validate", self.client.redacted(refusal, &self.raw))),
+            Err(refusal) => {
+                return Err(self.client.error_about(name, "validate", self.client.redacted(refusal, &self.raw)));
+            }
         };
         let passwords = self.literal_passwords(&validation);
         let reveals = (!passwords.is_empty()).then(|| name.clone());
@@ -172,8 +191,10 @@ impl Check {
         let known = validation.configs.iter().filter_map(|entry| Some(entry.definition.as_ref()?.name.as_str()));
         let known: BTreeSet<&str> = known.collect();
         let is_exempt = |key: &str| {
-            let matches = |pattern: &String| pattern.strip_suffix('*').map_or(pattern == key, |start| key.starts_with(start));
-            self.change.unchecked_keys.iter().any(matches) || self.change.before.as_ref().is_some_and(|it| it.config.contains_key(key))
+            let matches =
+                |pattern: &String| pattern.strip_suffix('*').map_or(pattern == key, |start| key.starts_with(start));
+            self.change.unchecked_keys.iter().any(matches)
+                || self.change.before.as_ref().is_some_and(|it| it.config.contains_key(key))
         };
         let unknown = self.after.config.keys().filter(|key| !known.contains(key.as_str()) && !is_exempt(key));
         let described = unknown.filter_map(|key| {
@@ -201,9 +222,11 @@ impl Check {
         let values = || validation.configs.iter().filter_map(|entry| entry.value.as_ref());
         // A message may quote what a config provider has resolved, or a password that only its class declares as one.
         let resolved = values().filter(|seen| self.has_reference(&seen.name)).filter_map(|seen| seen.value.as_ref());
-        let passwords = validation.configs.iter().filter_map(|entry| entry.definition.as_ref().filter(|key| key.is_password()));
+        let passwords =
+            validation.configs.iter().filter_map(|entry| entry.definition.as_ref().filter(|key| key.is_password()));
         let secrets = resolved.chain(passwords.filter_map(|key| self.raw.get(&key.name))).enumerate();
-        let mut known: BTreeMap<String, String> = secrets.map(|(index, value)| (format!("{index}.password"), value.clone())).collect();
+        let mut known: BTreeMap<String, String> =
+            secrets.map(|(index, value)| (format!("{index}.password"), value.clone())).collect();
         known.extend(self.raw.clone());
         let errors = values().flat_map(|seen| seen.errors.iter().map(move |error| (&seen.name, error)));
         let one_line = |error: &str| error.split_whitespace().collect::<Vec<_>>().join(" ");

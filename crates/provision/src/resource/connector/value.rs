@@ -41,12 +41,17 @@ impl Values {
 
     fn filled(&self, key: &str, text: &ConfigText) -> Result<String, String> {
         // An unset secret of a CI system is usually passed as an empty variable.
-        let lookup = |name: &str| (self.lookup)(name).filter(|value| !value.is_empty() || !ConfigText::is_secret_key(key));
-        text.fill(lookup).map_err(|missing| format!("`{key}` needs the environment variable `{}`, which is not set", missing.name))
+        let lookup =
+            |name: &str| (self.lookup)(name).filter(|value| !value.is_empty() || !ConfigText::is_secret_key(key));
+        text.fill(lookup)
+            .map_err(|missing| format!("`{key}` needs the environment variable `{}`, which is not set", missing.name))
     }
 
     /// The stored form of a declared configuration, or why it has none.
-    pub(super) fn declared(&mut self, config: &BTreeMap<String, ConfigText>) -> Result<BTreeMap<String, ConnectorValue>, String> {
+    pub(super) fn declared(
+        &mut self,
+        config: &BTreeMap<String, ConfigText>,
+    ) -> Result<BTreeMap<String, ConnectorValue>, String> {
         let value = |(key, text): (&String, &ConfigText)| {
             let filled = self.filled(key, text)?;
             let hash = text.variables().next().map(|_| self.hash(&filled));

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Checker, Effect, Target, written_topics};
 use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
 use crate::ir::{
-    Access, Action, Cluster, Connector, ConnectorId, Declaration, Environment, FailureRole, Reading, ServiceId, ServiceKind, TopicId, Topology,
-    Trait,
+    Access, Action, Cluster, Connector, ConnectorId, Declaration, Environment, FailureRole, Reading, ServiceId,
+    ServiceKind, TopicId, Topology, Trait,
 };
 use crate::name::PrincipalName;
 use crate::source::{Location, Spanned};
@@ -299,13 +299,19 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
         let namespace = &environment.overrides.namespace;
         let mut chosen = Vec::new();
         for (id, _) in topology.services().filter(|(id, _)| !namespace.absent_services.contains_key(id)) {
-            chosen.extend(written_principal(topology, id, environment).map(|written| (Declaration::Service(id), written)));
+            chosen.extend(
+                written_principal(topology, id, environment).map(|written| (Declaration::Service(id), written)),
+            );
         }
         for (id, _) in topology.connectors().filter(|(id, _)| !namespace.absent_connectors.contains_key(id)) {
             let (declaration, written) = (Declaration::Connector(id), connector_principal(topology, id, environment));
             chosen.extend(written.map(|written| (declaration, written)));
             // The workers' principal belongs to the root manifest, because all connectors share it.
-            let workers = environment.connect.principal.as_ref().map_or_else(|| topology.worker_principal(), |it| it.value.clone());
+            let workers = environment
+                .connect
+                .principal
+                .as_ref()
+                .map_or_else(|| topology.worker_principal(), |it| it.value.clone());
             let (principal, target) = match written {
                 Some(written) => (written.value.clone(), Target::of(topology, declaration)),
                 None => (workers, Target::unowned("the Connect workers".to_owned())),

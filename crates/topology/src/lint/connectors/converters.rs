@@ -92,12 +92,19 @@ impl<'t> Converter<'t> {
     fn finding(&self, rule: &Rule, what: &str, help: String) -> Diagnostic {
         let Self { connector, key, .. } = self;
         let location = connector.config.get(*key).map_or(connector.declared, |entry| entry.value.location);
-        rule.finding(format!("`{key}` of connector `{}` {what}", connector.name)).label(location, "this converter").help(help)
+        rule.finding(format!("`{key}` of connector `{}` {what}", connector.name))
+            .label(location, "this converter")
+            .help(help)
     }
 
     fn ignored_setting(&self) -> Option<Diagnostic> {
         let prefix = format!("{}.", self.key);
-        let name = self.connector.config.keys().find(|name| name.starts_with(&prefix)).filter(|_| self.own_class().is_none())?;
+        let name = self
+            .connector
+            .config
+            .keys()
+            .find(|name| name.starts_with(&prefix))
+            .filter(|_| self.own_class().is_none())?;
         let what = format!("is not set, so a worker ignores `{name}`");
         Some(self.finding(&MISMATCH, &what, format!("add `{}: CLASS` to its `config`", self.key)))
     }
@@ -105,10 +112,12 @@ impl<'t> Converter<'t> {
     fn mismatch(&self, topic: &Topic) -> Option<Diagnostic> {
         let payload = if self.side == Side::Key { &topic.key } else { &topic.value };
         let (fitting, others) = self.fitting(topic, payload.value)?;
-        let labelled = |finding: Diagnostic| finding.label(payload.location, format!("the type of topic `{}`", topic.name));
+        let labelled =
+            |finding: Diagnostic| finding.label(payload.location, format!("the type of topic `{}`", topic.name));
         let Some(class) = self.own_class().or_else(|| self.topology.worker_property(self.key)) else {
             let what = format!("is not set, and the workers' default may not fit topic `{}`", topic.name);
-            let help = format!("add `{}: {fitting}` to its `config`, or state the default in `connect.config`", self.key);
+            let help =
+                format!("add `{}: {fitting}` to its `config`, or state the default in `connect.config`", self.key);
             return Some(labelled(self.finding(&MISMATCH, &what, help)));
         };
         let name = short_name(class)?;
@@ -149,7 +158,8 @@ impl<'t> Converter<'t> {
         let (key, is_source) = (self.key, self.connector.kind == ConnectorKind::Source);
         let is_plain = self.setting("schemas.enable").is_some_and(|flag| flag.trim().eq_ignore_ascii_case("false"));
         if !is_plain && (is_source || self.setting("schema.content").is_none()) {
-            let what = format!("wraps each record in `schema` and `payload`, which topic `{}` does not have", topic.name);
+            let what =
+                format!("wraps each record in `schema` and `payload`, which topic `{}` does not have", topic.name);
             let alternative = if is_source { String::new() } else { format!(", or give it `{key}.schema.content`") };
             return Some(self.finding(&MISMATCH, &what, format!("set `{key}.schemas.enable: false`{alternative}")));
         }
@@ -163,9 +173,21 @@ impl<'t> Converter<'t> {
 /// The name of a known converter without its package and `Converter`, which a worker also accepts as an alias.
 fn short_name(class: &str) -> Option<&str> {
     const KNOWN: [&str; 12] = [
-        "Avro", "Boolean", "ByteArray", "Double", "Float", "Integer", "Json", "JsonSchema", "Long", "Protobuf", "Short", "String",
+        "Avro",
+        "Boolean",
+        "ByteArray",
+        "Double",
+        "Float",
+        "Integer",
+        "Json",
+        "JsonSchema",
+        "Long",
+        "Protobuf",
+        "Short",
+        "String",
     ];
     let (package, name) = class.trim().rsplit_once('.').unwrap_or(("", class.trim()));
-    let is_standard = package.is_empty() || ["org.apache.kafka.", "io.confluent."].iter().any(|it| package.starts_with(it));
+    let is_standard =
+        package.is_empty() || ["org.apache.kafka.", "io.confluent."].iter().any(|it| package.starts_with(it));
     Some(name.strip_suffix("Converter").unwrap_or(name)).filter(|name| is_standard && KNOWN.contains(name))
 }

@@ -19,15 +19,15 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
     let mut known: BTreeSet<(Resource, &str)> =
         needs.iter().map(|need| (need.right.resource, need.right.name.as_str())).collect();
     known.extend(topology.existing_topics().map(|topic| (Resource::Topic, topic.name.as_str())));
-    let derived = needs
-        .iter()
-        .map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), need.place, Some(need)));
+    let derived =
+        needs.iter().map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), need.place, Some(need)));
     let listed = access.acls.iter().map(|acl| (acl.value.clone(), acl.location, None));
     let mut reported: BTreeSet<(Location, Location, Vec<Declaration>)> = BTreeSet::new();
     let mut found = Vec::new();
     let copies = copies(topology, rules);
     for (acl, location, need) in derived.chain(listed) {
-        let (service, is_derived) = (need.and_then(|need| need.service.as_ref()), need.is_some_and(|need| !need.is_grant));
+        let (service, is_derived) =
+            (need.and_then(|need| need.service.as_ref()), need.is_some_and(|need| !need.is_grant));
         // The ACLs of a service are not matched against `copies`, because they cover only the service's own internal
         // topics, which it needs.
         if !is_selected(rules, &acl, &known, if service.is_none() { copies.as_slice() } else { &[] }) {

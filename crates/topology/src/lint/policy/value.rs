@@ -6,7 +6,8 @@ use super::breach::{Breach, describe};
 use crate::diagnostic::Diagnostic;
 use crate::grammar::word::text_of;
 use crate::ir::{
-    Connector, Declaration, Guarantee, Medium, Policy, Processor, Property, Service, SettingKind, Topic, Topology, ValueRule,
+    Connector, Declaration, Guarantee, Medium, Policy, Processor, Property, Service, SettingKind, Topic, Topology,
+    ValueRule,
 };
 use crate::lint::environments::suffix;
 use crate::source::Location;
