@@ -8,6 +8,7 @@ mod cluster;
 mod commands;
 mod compatibility;
 mod composition;
+mod connectors;
 mod cost;
 mod docs;
 mod editor;

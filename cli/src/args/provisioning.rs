@@ -9,7 +9,7 @@ use super::{Endpoints, Format, size};
 /// Options that allow deletions.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Deletion {
-    /// Delete the topics, subjects, ACLs, users and quotas that this manifest owns and no longer declares.
+    /// Delete the topics, subjects, ACLs, users, quotas and connectors that this manifest owns and no longer declares.
     #[arg(long, group = "deletes")]
     pub(crate) delete: bool,
     /// Allow deleting these topics, including their records and committed offsets.
@@ -77,6 +77,9 @@ pub(crate) struct ApplyArgs {
     pub(crate) deletion: Deletion,
     #[command(flatten)]
     pub(crate) throttle: ThrottleArgs,
+    /// Apply everything except connectors, without contacting Kafka Connect.
+    #[arg(long, conflicts_with_all = ["plan", "delete"])]
+    pub(crate) skip_connectors: bool,
 }
 
 /// Options of the commands that apply a plan.

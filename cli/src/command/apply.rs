@@ -27,6 +27,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let topology = project.deployable(terminal)?;
     let environment = scope.global.environment(topology)?;
     let (connection, target) = target::connect(&project, environment, &args.execution.endpoints, scope)?;
+    let connection = if args.skip_connectors { connection.skipping_connectors() } else { connection };
     let mut request = planning::request(&project, topology, environment);
     // Deletions in a saved plan are recomputed with the options that it was saved with.
     request.deletion = match &saved {

@@ -1,9 +1,10 @@
 //! Measures `apply`, `plan` and `import` on a large system, and compares `apply` with creating one resource per
-//! request.
+//! request. The job `connectors` measures them on a Kafka Connect worker.
 //!
 //! Each measurement is a whole `topology` process, as a user would run it.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
+mod connectors;
 mod one_by_one;
 mod process;
 mod system;
@@ -23,8 +24,14 @@ const APPLY_RUNS: usize = 3;
 fn main() {
     let on_kafka = std::env::args().any(|argument| argument == "kafka");
     let start = if on_kafka { ClusterUnderTest::kafka } else { ClusterUnderTest::embedded };
-    measure_large_system(&start().0);
-    compare_apply(|| start().0);
+    let is_named = |job: &str| std::env::args().any(|argument| argument == job);
+    if is_named("resources") || !is_named("connectors") {
+        measure_large_system(&start().0);
+        compare_apply(|| start().0);
+    }
+    if is_named("connectors") || !is_named("resources") {
+        connectors::measure(&start().0);
+    }
 }
 
 /// Applies the large system once, and then measures `plan` and `import`, which change nothing.

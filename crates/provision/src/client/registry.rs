@@ -199,7 +199,7 @@ impl Client {
             let client = self.clone();
             move || request(&client)
         });
-        Transport::concurrently(limit, Vec::from_iter(bound)).await
+        Transport::concurrently(limit, bound.collect::<Vec<_>>()).await
     }
 
     pub(crate) async fn blocking<R: Send + 'static>(&self, request: impl FnOnce(&Self) -> R + Send + 'static) -> R {

@@ -336,7 +336,10 @@ impl Reason {
     pub(crate) fn help(&self, server: Server) -> &'static str {
         let (broker, connect) = (server == Server::Broker, server == Server::Connect);
         match self {
-            Self::Refused if connect => "start the worker, or check `url` under `connect` (host and port)",
+            Self::Refused | Self::Timeout if connect => {
+                "check that the workers run, and `url` under `connect`; `topology apply --skip-connectors` applies \
+                 everything else"
+            }
             Self::Authentication(_) if connect => {
                 "check `username` and `password`, or `token`, under `connect` of the environment; with `--connect-url` \
                  they are `TOPOLOGY_CONNECT_USERNAME` and `TOPOLOGY_CONNECT_PASSWORD`"

@@ -25,52 +25,52 @@ fn need(principal: &PrincipalName, right: Right, reason: String, place: Location
 }
 
 fn of_connector(topology: &Topology, connector: &Connector) -> Vec<(Right, &'static str, Location)> {
-    let mut rights = Vec::new();
+    let mut acls = Vec::new();
     for topic in connector.reads() {
-        rights.push((Right::topic(Operation::Read, &topology[topic.value].name), "consumes the topic", topic.location));
+        acls.push((Right::topic(Operation::Read, &topology[topic.value].name), "consumes the topic", topic.location));
     }
     for topic in connector.writes() {
         let right = Right::topic(Operation::Write, &topology[topic.value].name);
-        rights.push((right, "produces to the topic", topic.location));
+        acls.push((right, "produces to the topic", topic.location));
     }
     let place = connector.declared;
     if let Some(group) = connector.consumer_group() {
-        rights.push((Right::group(Operation::Read, &group), "uses the consumer group", place));
-        rights.push((Right::group(Operation::Delete, &group), "deletes the group when its offsets are reset", place));
+        acls.push((Right::group(Operation::Read, &group), "uses the consumer group", place));
+        acls.push((Right::group(Operation::Delete, &group), "deletes the group when its offsets are reset", place));
     }
     if connector.kind == ConnectorKind::Source && topology.has_transactional_sources() {
         // Each task has the transactional id `GROUP-CONNECTOR-TASK`. A reset of offsets uses `GROUP-CONNECTOR`.
         let id = format!("{}-{}", property(topology, "group.id", topology.worker_group()), connector.name);
-        rights.push((
+        acls.push((
             Right::of(Resource::TransactionalId, &id, Operation::Write),
             "resets offsets in a transaction",
             place,
         ));
         let tasks = Right::of(Resource::TransactionalId, &format!("{id}-"), Operation::Write).prefixed();
-        rights.push((tasks, "uses transactions", place));
+        acls.push((tasks, "uses transactions", place));
         let [_, offsets, _] = topology.worker_topics();
         let offsets = property(topology, "offset.storage.topic", offsets);
         for operation in [Operation::Read, Operation::Write] {
-            rights.push((Right::topic(operation, &offsets), "commits its offsets in its transactions", place));
+            acls.push((Right::topic(operation, &offsets), "commits its offsets in its transactions", place));
         }
     }
-    rights
+    acls
 }
 
 fn of_workers(topology: &Topology) -> Vec<(Right, &'static str)> {
     let group = property(topology, "group.id", topology.worker_group());
-    let mut rights = vec![(Right::group(Operation::Read, &group), "form the group")];
+    let mut acls = vec![(Right::group(Operation::Read, &group), "form the group")];
     let keys = ["config.storage.topic", "offset.storage.topic", "status.storage.topic"];
     for (key, topic) in keys.into_iter().zip(topology.worker_topics()) {
         let topic = property(topology, key, topic);
         let operations = [Operation::Read, Operation::Write, Operation::Create, Operation::DescribeConfigs];
-        rights.extend(operations.map(|operation| (Right::topic(operation, &topic), "own the internal topic")));
+        acls.extend(operations.map(|operation| (Right::topic(operation, &topic), "own the internal topic")));
     }
     if topology.has_transactional_sources() {
         let id = format!("connect-cluster-{group}");
-        rights.push((Right::of(Resource::TransactionalId, &id, Operation::Write), "use transactions"));
+        acls.push((Right::of(Resource::TransactionalId, &id, Operation::Write), "use transactions"));
     }
-    rights
+    acls
 }
 
 fn property(topology: &Topology, key: &str, default: String) -> String {

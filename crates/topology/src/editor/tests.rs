@@ -71,6 +71,8 @@ fn completes_keys_values_and_names_in_yaml_that_does_not_parse() {
         ("consumers:\n  c:\n    topics:\n    - ‸\ntopics: { later: {} }", "later", "order"),
         ("environments:\n  e:\n    services: { ‸\nproducers: { web: {} }", "web: ", "orders: "),
         ("environments: { e: { cluster: { ‸, provider: kafka } } }", "coordination: ", "ephemeral: "),
+        ("connectors:\n  c: { class: C, reads: [‸", "orders", "order"),
+        ("environments:\n  e:\n    connectors: { ‸\nconnectors: { cdc: {} }", "cdc: ", "orders: "),
         ("access:\n  grants:\n    - principal: User:a\n      ‸", "read: ", "principal: "),
     ] {
         let items = completions(ROOT, team);

@@ -99,7 +99,9 @@ impl ConfigText {
     /// Whether it reveals a secret as the value of `key`: the key is that of a secret, or a URL or a JAAS configuration
     /// has a password.
     pub fn reveals_secret(&self, key: &str) -> bool {
-        let mut options = self.0.split("password=").skip(1).map(|rest| rest.trim_start_matches(['"', '\'', '\\']));
+        let lower = self.0.to_ascii_lowercase();
+        let options = ["password=", "secret="].into_iter().flat_map(|name| lower.split(name).skip(1));
+        let mut options = options.map(|rest| rest.trim_start_matches(['"', '\'', '\\']));
         let has_password = options.any(|rest| !rest.is_empty() && !rest.starts_with(['$', ';', '&', ' ']));
         let is_flag = matches!(self.0.as_str(), "true" | "false");
         // The colon of a reference would be taken for the one that precedes a password.
@@ -170,6 +172,7 @@ mod tests {
             ("connection.uri", "mongodb://app:hunter2@db", true),
             ("connection.uri", "mongodb://${env:USER}:${env:PASSWORD}@db", false),
             ("sasl.jaas.config", r#"Plain required username="${USER}" password="hunter2";"#, true),
+            ("sasl.jaas.config", r#"OAuth required clientId="${ID}" clientSecret="hunter2";"#, true),
             ("sasl.jaas.config", r#"Plain required username="app" password="${PASSWORD}";"#, false),
         ] {
             assert_eq!(ConfigText::new(value).reveals_secret(key), expected, "{key}: {value}");

@@ -79,7 +79,7 @@ impl Topology {
         named.unwrap_or_else(|| by_default().expect("letters, digits and `-` are allowed"))
     }
 
-    /// Whether the workers write the records of every source in transactions, which one source can require.
+    /// Whether the workers write the records of every source in transactions. They must, if one source requires it.
     pub fn has_transactional_sources(&self) -> bool {
         self.worker_property("exactly.once.source.support") == Some("enabled")
             || self.existing_connectors().any(|connector| connector.setting("exactly.once.support") == Some("required"))

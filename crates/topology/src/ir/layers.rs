@@ -162,7 +162,7 @@ impl Topology {
         }
         for (index, (connector, own)) in self.connectors.iter_mut().zip(&self.layers.connectors).enumerate() {
             let overridden = overrides.connectors.get(&ConnectorId(index)).map(|entry| &entry.value);
-            connector.configure(&Vec::from_iter([own].into_iter().chain(overridden)));
+            connector.configure(&[own].into_iter().chain(overridden).collect::<Vec<_>>());
             connector.exists = !overrides.namespace.absent_connectors.contains_key(&ConnectorId(index));
         }
     }

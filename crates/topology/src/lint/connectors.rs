@@ -170,8 +170,9 @@ pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Di
 
 fn undeclared_outputs(topology: &Topology, source: &Connector) -> Vec<Diagnostic> {
     // Debezium matches the names of tables without regard to case.
-    let is_same =
-        |key: &str, one: &str, other: &str| one == other || (key.ends_with(".list") && one.eq_ignore_ascii_case(other));
+    let is_same = |key: &str, one: &str, other: &str| {
+        one == other || (key.ends_with(".include.list") && one.eq_ignore_ascii_case(other))
+    };
     let mut implied = implied_topics(&source.class.value, |key| source.setting(key));
     implied.retain(|(key, name)| source.writes().all(|topic| !is_same(key, topology[topic.value].name.as_str(), name)));
     let finding = |(key, name): (&str, String)| {

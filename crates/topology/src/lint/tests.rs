@@ -2,6 +2,7 @@
 //! and the fix of each rule.
 
 mod boundaries;
+mod connectors;
 mod environments;
 mod expressions;
 mod formats;

@@ -14,7 +14,7 @@ const BENCHMARKS: [(&str, &[&str]); 12] = [
     ("schema", &["engine", "against"]),
     ("registry", &["start", "failover", "lookups", "registrations"]),
     ("console", &["polling", "memory", "graph", "scan", "kafka"]),
-    ("provision", &["kafka"]),
+    ("provision", &["resources", "connectors", "kafka"]),
     ("up", &[]),
 ];
 

@@ -22,6 +22,8 @@ pub(crate) struct ConnectionCredentials {
     registry: Option<(String, Credentials)>,
     /// The Connect cluster, if there is one.
     pub(crate) connect: Option<std::sync::Arc<ConnectSettings>>,
+    /// Whether connectors are left out of plans.
+    pub(crate) skips_connectors: bool,
     /// The TLS tunnel, which is started on first need and shared by the clones of a connection.
     #[cfg(feature = "tls")]
     pub(crate) tunnel: std::sync::Arc<std::sync::OnceLock<crate::client::cluster::tunnel::Tunnel>>,

@@ -90,6 +90,17 @@ impl Connection {
         self
     }
 
+    /// Leaves connectors out of plans, so that everything else can be applied while no worker runs.
+    #[must_use]
+    pub fn skipping_connectors(mut self) -> Self {
+        self.passwords.connection.skips_connectors = true;
+        self
+    }
+
+    pub(crate) fn skips_connectors(&self) -> bool {
+        self.passwords.connection.skips_connectors
+    }
+
     pub(crate) fn connect_settings(&self) -> Option<&ConnectSettings> {
         self.passwords.connection.connect.as_deref()
     }

@@ -50,7 +50,7 @@ pub(crate) async fn apply<'a>(
         });
         let mut is_unresponsive = true;
         for (&(step, change), result) in
-            batch.iter().zip(Transport::concurrently(MAX_REQUESTS, Vec::from_iter(writes)).await)
+            batch.iter().zip(Transport::concurrently(MAX_REQUESTS, writes.collect::<Vec<_>>()).await)
         {
             is_unresponsive &= matches!(result, Err(Failure { is_unresponsive: true, .. }));
             match result {
@@ -90,7 +90,7 @@ impl Write {
         if let Some(other) = planned.find(|planned| url.as_ref().is_some_and(|url| url != *planned)) {
             return Err(refused(format!("the step is for the Connect cluster at {other}")));
         }
-        let raw = self.change.after.as_ref().map(|after| self.values.to_raw(after)).transpose().map_err(refused)?;
+        let raw = self.change.after.as_ref().map(|after| self.values.raw_config(after)).transpose().map_err(refused)?;
         let mut retries = self.client.retries();
         loop {
             let current = self.client.info(&name).map_err(|error| self.failure(&error))?.map(|info| info.config);

@@ -269,11 +269,15 @@ impl ConnectClient {
 
     /// Removes from a worker's message the values of variables, the secrets of a configuration, and passwords in URLs.
     pub(super) fn redact(&self, message: &str, config: &RawConfig) -> String {
-        let variables = self.variables.iter().map(|(value, placeholder)| (value.as_str(), placeholder.as_str()));
-        let secrets = config.iter().filter(|(key, value)| ConfigText::escaped(value).reveals_secret(key));
-        let secrets = secrets.map(|(_, value)| (value.as_str(), "<secret>")).chain(variables);
-        let known = secrets.filter(|(value, _)| !value.is_empty());
-        topology::mask_passwords(&known.fold(message.to_owned(), |text, (value, shown)| replaced(&text, value, shown)))
+        let mut text = message.to_owned();
+        for (_, secret) in config.iter().filter(|(key, value)| ConfigText::escaped(value).reveals_secret(key)) {
+            let is_long = secret.len() >= MIN_REDACTED_BYTES;
+            text = if is_long { text.replace(secret, "<secret>") } else { words_replaced(&text, secret, "<secret>") };
+        }
+        for (value, placeholder) in self.variables.iter().filter(|(value, _)| !value.is_empty()) {
+            text = words_replaced(&text, value, placeholder);
+        }
+        topology::mask_passwords(&text)
     }
 }
 
@@ -294,12 +298,16 @@ pub(super) fn path(name: &str, part: &str) -> String {
     format!("/connectors/{}{part}", encode(name))
 }
 
-fn replaced(message: &str, secret: &str, shown: &str) -> String {
+/// Replaces a secret wherever it is not part of a longer word.
+fn words_replaced(message: &str, secret: &str, shown: &str) -> String {
+    let continues =
+        |one: Option<char>, next: Option<char>| [one, next].iter().all(|c| c.is_some_and(char::is_alphanumeric));
     let (mut redacted, mut copied) = (String::new(), 0);
     for (start, _) in message.match_indices(secret) {
         let (before, after) = (&message[..start], &message[start + secret.len()..]);
-        let is_word = !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric);
-        if is_word || secret.len() >= MIN_REDACTED_BYTES {
+        if !(continues(before.chars().next_back(), secret.chars().next())
+            || continues(secret.chars().next_back(), after.chars().next()))
+        {
             redacted.extend([&message[copied..start], shown]);
             copied = start + secret.len();
         }

@@ -18,7 +18,7 @@ use crate::resource::ownership::Claims;
 use crate::resource::run::Run;
 use crate::resource::state::{Desired, Observed};
 
-pub(super) const NO_WORKERS: &str = "the environment has no Connect cluster, or its worker is not running";
+pub(super) const NO_WORKERS: &str = "the environment has no Connect cluster, or `topology up` does not run its worker";
 
 /// What is known of a connector before it is read.
 #[derive(Default)]
@@ -88,7 +88,7 @@ async fn observe(
     mut wanted: BTreeMap<String, Wanted>,
     (observed, claims): (&mut Observed, &mut Claims),
 ) -> Result<(), Error> {
-    if wanted.is_empty() {
+    if wanted.is_empty() || connection.skips_connectors() {
         return Ok(());
     }
     for (name, wanted) in &mut wanted {
@@ -141,7 +141,9 @@ fn read(
                 }))
             }
             (None, Some(earlier)) => Some(
-                values.to_raw(earlier).map(|_| ConnectorDefinition { url: client.recorded_url(), ..earlier.clone() }),
+                values
+                    .raw_config(earlier)
+                    .map(|_| ConnectorDefinition { url: client.recorded_url(), ..earlier.clone() }),
             ),
             (None, None) => None,
         };

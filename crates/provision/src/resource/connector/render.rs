@@ -11,7 +11,7 @@ pub(crate) fn write(text: &mut String, step: &Step, change: &SetConnector, paint
     match (&change.before, &change.after) {
         (_, None) => line(text, 4, &step.reason),
         (None, Some(after)) => {
-            attributes(text, after.config.iter().map(|(key, value)| (key.as_str(), value.to_string())))
+            attributes(text, after.config.iter().map(|(key, value)| (key.as_str(), value.to_string())));
         }
         _ if change.restarts() => line(text, 4, format!("restart, because {}", step.reason)),
         (Some(before), Some(after)) => {

@@ -1,10 +1,10 @@
 //! Waits until the connectors that were written run, have failed, or are gone.
 //!
 //! A status lags behind a change, and says nothing of the configuration that it belongs to. A task is also `RUNNING` before
-//! it has done anything. So a status counts only once it has stayed the same for [`SETTLING_TIME`].
+//! it has done anything. So a status counts only once it has stayed the same for [`SETTLING_POLLS`].
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::client::ConnectClient;
 use super::model::SetConnector;
@@ -15,7 +15,8 @@ use crate::model::run::Outcome;
 use crate::resource::journal::Journal;
 use crate::resource::step::Step;
 
-const SETTLING_TIME: Duration = Duration::from_secs(3);
+/// Three seconds. Polls are counted, because one that waits for a rebalance has not seen the new tasks meanwhile.
+const SETTLING_POLLS: u32 = 12;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// What a status says of a change.
@@ -34,7 +35,8 @@ struct Waiting<'a> {
     step: &'a Step,
     change: &'a SetConnector,
     progress: Progress,
-    since: Instant,
+    /// The number of polls since `progress` has changed.
+    polls: u32,
     /// Whether a failure may be one from before the change.
     needs_restart: bool,
 }
@@ -50,7 +52,7 @@ pub(super) async fn wait<'a>(
 ) {
     let begin = |(step, change): (&'a Step, &'a SetConnector)| {
         let progress = Progress::Pending("it has no status".to_owned());
-        Waiting { step, change, progress, since: Instant::now(), needs_restart: !change.adds() }
+        Waiting { step, change, progress, polls: 0, needs_restart: !change.adds() }
     };
     let mut waiting: Vec<Waiting<'a>> = written.into_iter().map(begin).collect();
     let timeout = client.transport.timeout * 3;
@@ -100,9 +102,8 @@ impl Waiting<'_> {
             progress =
                 Progress::Pending(restarted.map_or_else(|error| error.to_string(), |()| "it is restarting".to_owned()));
         }
-        if progress != self.progress {
-            (self.progress, self.since) = (progress, Instant::now());
-        }
+        self.polls = if progress == self.progress { self.polls + 1 } else { 0 };
+        self.progress = progress;
     }
 
     fn progress_in(&self, statuses: &Statuses) -> Progress {
@@ -125,7 +126,7 @@ impl Waiting<'_> {
         match &self.progress {
             Progress::Pending(_) => None,
             Progress::Suspended(state) => Some(Outcome::Done { note: Some(format!("the connector stays {state}")) }),
-            _ if self.since.elapsed() < SETTLING_TIME => None,
+            _ if self.polls < SETTLING_POLLS => None,
             Progress::Running | Progress::Gone => Some(Outcome::Done { note: None }),
             Progress::Failed(failure) => Some(Outcome::Failed {
                 why: failure.clone(),

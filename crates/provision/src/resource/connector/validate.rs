@@ -55,7 +55,7 @@ pub(crate) async fn validate(
     let mut values = Values::new(cluster_id, client.lookup.clone());
     for (change, after) in changes {
         let name = &change.connector;
-        match (class_problem(name, after, &classes), values.to_raw(after)) {
+        match (class_problem(name, after, &classes), values.raw_config(after)) {
             (Some(problem), _) => problems.push(problem),
             (None, Err(why)) => {
                 problems.push(problem(

@@ -61,7 +61,7 @@ impl Values {
     }
 
     /// The configuration to send. Fails unless every variable still has the value that the definition records.
-    pub(super) fn to_raw(&mut self, definition: &ConnectorDefinition) -> Result<RawConfig, String> {
+    pub(super) fn raw_config(&mut self, definition: &ConnectorDefinition) -> Result<RawConfig, String> {
         let raw = |(key, value): (&String, &ConnectorValue)| {
             let text = value.written.as_ref().ok_or_else(|| format!("the value of `{key}` is not recorded"))?;
             let filled = self.filled(key, text)?;

@@ -127,6 +127,28 @@ access: { users: { log: { password: \"${LOG}\" } }, quotas: [{ user: log, consum
 }
 
 #[test]
+fn a_connector_crosses_boundaries_as_a_service_does() {
+    let connector = |keys: &str| format!("{OWN}connectors: {{ copy: {{ class: C, {keys} }} }}\n");
+    assert_eq!(messages(STRICT, &connector("reads: [payments]"), &[]), [""; 0]);
+    for (keys, expected) in [
+        ("writes: [payments]", "lets connector `copy` write to topic `payments`"),
+        ("reads: [payments], principal: \"User:x\"", "lets the principal of connector `copy` read topic `payments`"),
+        ("reads: [audits], principal: \"User:shop-ledger\"", "runs connector `copy` as principal `User:shop-ledger`"),
+    ] {
+        let found = messages("", &connector(keys), &[]);
+        assert!(matches!(&found[..], [one] if one.contains(expected)), "{keys}: {found:?}");
+    }
+    let theirs = "connectors: { copy: { class: C, reads: [payments] } }\n";
+    for (audit, expected) in [
+        ("environments: { prod: { connectors: { copy: { tasks: 2 } } } }".to_owned(), "overrides connector `copy`"),
+        (consumer("principal: \"User:shop-connect\""), "`User:shop-connect` of the Connect workers"),
+    ] {
+        let found = messages(theirs, &audit, &[]);
+        assert!(matches!(&found[..], [one] if one.contains(expected)), "{audit}: {found:?}");
+    }
+}
+
+#[test]
 fn a_user_and_a_service_of_different_files_with_one_principal_are_both_reported() {
     let found = messages("", &consumer("principal: \"User:auditor\""), &[]);
     let is_both =

@@ -1,0 +1,157 @@
+//! Tests of connectors: their findings, their derived configuration, and what follows from their topics.
+
+use crate::graph::{Entry, data_flow, impact};
+use crate::testing::{load_section, render};
+use crate::{Topology, access, check, cost};
+
+const TOPICS: &str = "allow: { topic::unused: test, topic::no-consumer: test, topic::no-producer: test }
+schemas: { order: schemas/order.avsc, note: titled.json }
+topics:
+  lines: { key: long, value: string }
+  orders: { value: order }
+  notes: { value: note, framing: none }
+  db.public.users: { value: bytes }
+";
+const SOURCE: &str = "class: FileStreamSource, writes: [lines]";
+const SINK: &str = "class: FileStreamSink, reads: [lines]";
+const DEBEZIUM: &str = "class: io.debezium.connector.postgresql.PostgresConnector, writes: [db.public.users]";
+const JSON: &str = "value.converter: org.apache.kafka.connect.json.JsonConverter";
+
+fn manifest(connector: &str, rest: &str) -> String {
+    format!("{TOPICS}connectors:\n  one: {{ {connector} }}\n{rest}")
+}
+
+fn codes(text: &str) -> Vec<&'static str> {
+    check(&load_section(text)).iter().map(|finding| finding.code).filter(|code| *code != "allow::unused").collect()
+}
+
+fn selected(text: &str, environment: &str) -> Topology {
+    let mut topology = load_section(text).topology.unwrap();
+    topology.select(Some(environment));
+    topology
+}
+
+#[test]
+fn a_connector_is_checked_against_its_topics() {
+    let debezium = |keys: &str| format!("{DEBEZIUM}, config: {{ topic.prefix: db, {keys} }}");
+    let notes = |direction: &str, keys: &str| format!("class: C, {direction}: [notes], config: {{ {JSON}, {keys} }}");
+    let plain = "value.converter.schemas.enable: false";
+    for (connector, expected) in [
+        (format!("{SOURCE}, config: {{ topic: lines, topics: any, a: '${{A}}${{env:A}}$${{a}}' }}"), None),
+        (format!("{SOURCE}, config: {{ topic: line }}"), Some("undeclared-topic")),
+        (format!("{SOURCE}, config: {{ topic: line, transforms: t, transforms.t.type: a.Router }}"), None),
+        (debezium(r"table.include.list: 'PUBLIC\.users, other.*'"), None),
+        (debezium("table.include.list: 'public.users,public.carts'"), Some("undeclared-topic")),
+        (debezium("heartbeat.interval.ms: 1000"), Some("undeclared-topic")),
+        (format!("{SINK}, config: {{ topics.regex: 'l.*' }}"), None),
+        (format!("{SINK}, config: {{ topics.regex: '.*es' }}"), Some("undeclared-topic")),
+        (format!("{SINK}, config: {{ topics: lines }}"), Some("misplaced-key")),
+        (format!("{SOURCE}, group: a"), Some("misplaced-key")),
+        (format!("{SINK}, config: {{ a: '${{A:-1}}' }}"), Some("placeholder")),
+        (format!("{SINK}, config: {{ a: '${{A' }}"), Some("placeholder")),
+        (format!("{SINK}, config: {{ key.converter: StringConverter }}"), Some("converter")),
+        (format!("{SINK}, config: {{ key.converter: com.example.StringConverter }}"), None),
+        ("class: C, reads: [orders]".to_owned(), Some("converter")),
+        ("class: C, reads: [orders], config: { value.converter: ByteArray }".to_owned(), None),
+        (format!("{DEBEZIUM}, config: {{ {plain} }}"), Some("converter")),
+        (notes("reads", "a: b"), Some("converter")),
+        (notes("reads", plain), None),
+        (notes("reads", "value.converter.schema.content: '{}'"), None),
+        (notes("writes", "value.converter.schema.content: '{}'"), Some("converter")),
+        (notes("writes", plain), Some("null-replaced")),
+    ] {
+        let found = codes(&manifest(&connector, ""));
+        let found: Vec<&str> = found.iter().map(|code| code.trim_start_matches("connector::")).collect();
+        assert_eq!(found, Vec::from_iter(expected), "{connector}");
+    }
+}
+
+#[test]
+fn a_literal_password_is_an_error_that_does_not_show_it() {
+    for entry in ["database.password: hunter2", "url: 'jdbc:postgresql://db/a?password=hunter2'"] {
+        let loaded = load_section(&manifest(&format!("{DEBEZIUM}, config: {{ {entry} }}"), ""));
+        let text = render(&loaded.sources, &check(&loaded));
+        assert!(text.contains("error[connector::written-secret]") && !text.contains("hunter2"), "{text}");
+    }
+}
+
+#[test]
+fn each_environment_is_checked_with_its_overrides() {
+    let two =
+        format!("  two: {{ {DEBEZIUM}, config: {{ slot.name: two }} }}\nenvironments:\n  dev: {{ cluster: {{}} }}\n");
+    let prod = |keys: &str| codes(&manifest(DEBEZIUM, &format!("{two}  prod: {{ cluster: {{}}, {keys} }}\n")));
+    assert_eq!(prod(""), [""; 0]);
+    assert_eq!(prod("connectors: { one: { config: { slot.name: two } } }"), ["connector::shared-slot"]);
+    assert_eq!(prod("connectors: { one: { config: { slot.name: two, database.port: 1 } } }"), [""; 0]);
+    assert_eq!(prod("connectors: { on: { tasks: 2 } }"), ["reference::unresolved"]);
+    assert_eq!(
+        prod("connect: { url: 'http://connect', username: a, password: '${A}' }"),
+        ["cluster::unencrypted-credentials"]
+    );
+    let avro = "environments: { a: { cluster: {}, connect: { config: { value.converter: AvroConverter } } } }";
+    assert_eq!(codes(&manifest("class: C, reads: [orders]", avro)), [""; 0]);
+}
+
+#[test]
+fn policies_restrict_connectors() {
+    let policy = |rules: &str, exemptions: &str| {
+        let policy =
+            format!("policies: {{ p: {{ reason: R., connectors: {{ {rules} }}, exemptions: [{exemptions}] }} }}");
+        codes(&manifest(&format!("{SINK}, tasks: 4, config: {{ errors.tolerance: '${{T}}' }}"), &policy))
+    };
+    for rules in
+        ["require: [owner]", "class: [Other]", "tasks: { max: 2 }", "config: { errors.tolerance: { not: all } }"]
+    {
+        assert_eq!(policy(rules, ""), ["policy::violation"], "{rules}");
+        assert_eq!(policy(rules, "{ connector: one, reason: R. }"), [""; 0], "{rules}");
+    }
+    assert_eq!(policy("class: FileStreamSink, tasks: { max: 4 }, principal: 'User:shop-connect'", ""), [""; 0]);
+}
+
+#[test]
+fn a_prefix_reaches_the_names_the_topics_and_the_acls() {
+    let rest = format!(
+        "  two: {{ {SINK}, dead_letters: db.public.users, principal: 'User:two' }}
+  three: {{ {SINK}, environments: [other] }}
+access: {{}}
+environments:
+  dev: {{ cluster: {{}}, prefix: dev., connect: {{ principal: 'User:workers' }}, connectors: {{ two: {{ tasks: 2 }} }} }}
+  other: {{ cluster: {{}} }}"
+    );
+    let topology = selected(&manifest(SOURCE, &rest), "dev");
+    let config = |name: &str| -> Vec<String> {
+        let config = topology.connector_config(topology.connector(name).unwrap(), &topology.environments[0]);
+        config.iter().map(|(key, value)| format!("{key}={}", value.written())).collect()
+    };
+    for (name, entry) in [
+        ("one", "key.converter=org.apache.kafka.connect.converters.LongConverter"),
+        ("one", "transforms.topologyPrefix.replacement=dev.$1"),
+        ("dev.two", "topics=dev.lines"),
+        ("two", "errors.deadletterqueue.topic.name=dev.db.public.users"),
+        ("two", "tasks.max=2"),
+    ] {
+        assert!(config(name).contains(&entry.to_owned()), "{entry}: {:?}", config(name));
+    }
+    let acls: Vec<String> = access::declared(&topology).iter().map(|declared| declared.acl.to_string()).collect();
+    let expected = [
+        "User:workers may write topic dev.lines",
+        "User:two may read topic dev.lines",
+        "User:two may write topic dev.db.public.users",
+        "User:two may read group connect-dev.two",
+        "User:two may delete group connect-dev.two",
+    ];
+    assert_eq!(acls, expected);
+    assert_eq!(topology.group_on_cluster("connect-two"), "connect-dev.two");
+}
+
+#[test]
+fn connectors_are_nodes_of_diagrams_and_readers_in_estimates() {
+    let topology = selected(&manifest(SOURCE, &format!("  two: {{ {SINK} }}")), "local");
+    let edges: Vec<_> =
+        data_flow(&topology).edges.into_iter().map(|edge| format!("{} {}", edge.from, edge.to)).collect();
+    assert_eq!(edges, ["connector_1 topic_1", "topic_1 connector_2"]);
+    let source = Entry::all(&topology).find(|entry| entry.name(&topology) == "one").unwrap();
+    let affected: Vec<String> = impact(&topology, source).nodes().map(|node| node.label[0].clone()).collect();
+    assert_eq!(affected, ["lines", "one", "two"]);
+    assert_eq!(cost::Load::of(&topology).topics[0].groups, 1);
+}

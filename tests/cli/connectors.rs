@@ -1,0 +1,6 @@
+//! Tests Kafka Connect connectors.
+
+mod faults;
+mod import;
+mod project;
+mod worker;

@@ -1,0 +1,216 @@
+//! Tests what a real worker does not do on demand: it masks passwords, rebalances, loses responses, hangs or is down.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fs;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use broker::Cluster;
+use provision::{Connection, Parallelism, Plan, Timeouts};
+use serde_json::{Value, json};
+use topology_tests::admin::block_on;
+use topology_tests::binary::assert_contains;
+use topology_tests::mock_server::{MockServer, Request, Response};
+use topology_tests::ports;
+
+use super::project::{Project, SECRET};
+
+const DECLARED: &str = "topics: { lines: { value: bytes } }
+connectors: { copy: { class: Copy, reads: [lines], config: { password: '${SECRET}' } } }";
+
+/// What happens to a write.
+#[derive(Clone, Copy)]
+enum Fault {
+    /// It is refused because of a rebalance.
+    Rebalance,
+    /// It is made, and reported as failed.
+    ErrorAfterwards,
+    /// It is made, and the connection is closed.
+    LostResponse,
+    /// Another client creates the connector first.
+    Race,
+    /// It is made, and the worker never responds again.
+    Hang,
+}
+
+/// A worker that masks the key `password`.
+#[derive(Default)]
+struct Worker {
+    connectors: BTreeMap<String, Value>,
+    faults: VecDeque<Fault>,
+    writes: usize,
+    is_hung: bool,
+    /// The trace of a task that has failed.
+    trace: Option<String>,
+    kafka_cluster_id: Option<&'static str>,
+}
+
+impl Worker {
+    fn info(config: &Value) -> Value {
+        let mut config = config.clone();
+        config["password"] = json!("••••••••••••");
+        json!({ "config": config, "type": "sink", "tasks": [{ "task": 0 }] })
+    }
+
+    fn respond(&mut self, request: &Request) -> Option<Response> {
+        let ok = |body: Value| Some(Response::new(200, body.to_string()));
+        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        match request.route().as_str() {
+            "GET /" => ok(json!({ "kafka_cluster_id": self.kafka_cluster_id })),
+            "GET /connector-plugins" => ok(json!([{ "class": "a.CopyConnector", "type": "sink" }])),
+            "PUT /connector-plugins/Copy/config/validate" => {
+                let keys = ["connector.class", "tasks.max", "topics", "password"];
+                ok(json!({ "configs": keys.map(|name| json!({ "definition": { "name": name, "type": "STRING" } })) }))
+            }
+            "GET /connectors" if !request.head.contains("expand") => {
+                ok(json!(self.connectors.keys().collect::<Vec<_>>()))
+            }
+            "GET /connectors" => {
+                let task = json!({ "id": 0, "state": if self.trace.is_some() { "FAILED" } else { "RUNNING" }, "trace": self.trace });
+                let status = json!({ "connector": { "state": "RUNNING" }, "tasks": [task] });
+                let entry = |(name, config): (&String, &Value)| {
+                    (name.clone(), json!({ "info": Self::info(config), "status": status }))
+                };
+                ok(Value::Object(self.connectors.iter().map(entry).collect()))
+            }
+            "GET /connectors/copy" if self.connectors.contains_key("copy") => ok(Self::info(&self.connectors["copy"])),
+            "POST /connectors" => self.write(body["config"].clone()),
+            "PUT /connectors/copy/config" => self.write(body),
+            _ => Some(error(404, "not found")),
+        }
+    }
+
+    fn write(&mut self, config: Value) -> Option<Response> {
+        let fault = self.faults.pop_front();
+        match fault {
+            Some(Fault::Rebalance) => {
+                return Some(error(409, "Cannot complete request momentarily due to stale configuration"));
+            }
+            Some(Fault::Race) => {
+                self.connectors.insert("copy".into(), config);
+                return Some(error(409, "Connector copy already exists"));
+            }
+            _ => {}
+        }
+        self.connectors.insert("copy".into(), config);
+        (self.writes, self.is_hung) = (self.writes + 1, matches!(fault, Some(Fault::Hang)));
+        match fault {
+            Some(Fault::ErrorAfterwards) => {
+                Some(error(500, "Request cannot be completed because a rebalance is expected"))
+            }
+            Some(Fault::LostResponse) => None,
+            _ => Some(Response::new(201, "{}")),
+        }
+    }
+}
+
+fn error(status: u16, message: &str) -> Response {
+    Response::new(status, json!({ "error_code": status, "message": message }).to_string())
+}
+
+struct Fixture {
+    cluster: Cluster,
+    url: String,
+    worker: Arc<Mutex<Worker>>,
+    project: Project,
+}
+
+impl Fixture {
+    fn new(faults: &[Fault]) -> Self {
+        let worker = Arc::new(Mutex::new(Worker { faults: faults.iter().copied().collect(), ..Worker::default() }));
+        let shared = Arc::clone(&worker);
+        let MockServer { url, .. } = MockServer::start(move |request| {
+            let mut worker = shared.lock().expect("no handler panics");
+            let (response, is_hung) = (worker.respond(request), worker.is_hung);
+            drop(worker);
+            if is_hung {
+                std::thread::sleep(Duration::from_mins(1));
+            }
+            response
+        });
+        let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+        let project = Project::new("shop", &cluster.bootstrap_servers(), &format!("connect: {{ url: \"{url}\" }}"));
+        project.declare(DECLARED);
+        Self { cluster, url, worker, project }
+    }
+
+    fn worker(&self) -> MutexGuard<'_, Worker> {
+        self.worker.lock().expect("no handler panics")
+    }
+}
+
+#[test]
+fn a_write_is_retried_through_a_rebalance_and_made_once() {
+    for last in [Fault::ErrorAfterwards, Fault::LostResponse] {
+        let fixture = Fixture::new(&[Fault::Rebalance, Fault::Rebalance, last]);
+        fixture.project.expect("apply --yes", 0, &["2 of 2 steps done"]);
+        fixture.project.expect("drift --detailed-exitcode", 0, &["2 of 2"]);
+        assert_eq!(fixture.worker().writes, 1);
+    }
+}
+
+#[test]
+fn a_masked_password_differs_only_when_its_variable_does() {
+    let mut fixture = Fixture::new(&[]);
+    fixture.project.expect("plan --output saved.json", 0, &["password         ${SECRET}"]);
+    assert!(!fs::read_to_string(fixture.project.path("saved.json")).unwrap().contains(SECRET));
+    fixture.project.secret = "hunter2-second";
+    fixture.project.expect("apply saved.json", 1, &["the plan is stale"]);
+    fixture.project.expect("apply --yes", 0, &[]);
+    fixture.project.expect("plan --detailed-exitcode", 0, &[]);
+
+    fixture.project.secret = SECRET;
+    fixture.project.expect("apply --yes", 0, &["password  ${SECRET} (the variable has another value)"]);
+    fixture.project.expect("plan --detailed-exitcode", 0, &[]);
+    fixture.project.expect(&fixture.project.undo(), 0, &["the variable has another value than it had"]);
+    fixture.project.expect("tail __topology_claims --from earliest --until-end", 0, &["hash"]);
+    let worker = fixture.worker();
+    assert_eq!((worker.writes, &worker.connectors["copy"]["password"]), (2, &json!(SECRET)));
+    drop(worker);
+
+    fixture.worker().trace = Some(format!("Outer\n\tat a\nCaused by: Denied: {SECRET} at db://app:hunter2@db\n\tat b"));
+    fixture.project.expect(
+        "drift --detailed-exitcode",
+        2,
+        &["task 0 has failed: Denied: ${SECRET} at db://<secret>@db"],
+    );
+}
+
+#[test]
+fn a_connector_that_another_client_creates_meanwhile_stays_theirs() {
+    let fixture = Fixture::new(&[Fault::Race]);
+    fixture.project.expect("apply --yes", 3, &["another client has created it since the plan"]);
+    let plan = fixture.project.expect("plan --destroy", 0, &["- topic lines"]);
+    assert!(!plan.contains("connector copy") && fixture.worker().writes == 0, "{plan}");
+}
+
+#[test]
+fn a_worker_that_hangs_leaves_a_connector_that_the_next_plan_owns() {
+    let fixture = Fixture::new(&[Fault::Hang]);
+    fixture.project.expect("plan --output saved.json", 0, &[]);
+    let plan = Plan::from_json(&fs::read_to_string(fixture.project.path("saved.json")).unwrap()).unwrap();
+    let timeouts = Timeouts { request: Duration::from_secs(2), call: Duration::from_secs(3) };
+    let connection = Connection::local(vec![fixture.cluster.bootstrap_servers()], None).with_timeouts(timeouts);
+    let connection =
+        connection.with_connect_at(fixture.url.as_str(), |name| (name == "SECRET").then(|| SECRET.to_owned()));
+    let report = block_on(provision::apply(&connection, &plan, Parallelism::default(), |_| {})).unwrap();
+    assert_contains(&report.to_text(false), &["timed out; the change may have been made"]);
+    fixture.worker().is_hung = false;
+    fixture.project.expect("plan --destroy", 0, &["- connector copy"]);
+}
+
+#[test]
+fn workers_that_are_down_or_use_another_cluster_are_refused() {
+    let fixture = Fixture::new(&[]);
+    fixture.worker().kafka_cluster_id = Some("other");
+    fixture.project.expect("apply --yes", 1, &["the Connect workers use Kafka cluster `other`"]);
+
+    let [port] = ports::free();
+    let connect = format!("connect: {{ url: \"http://127.0.0.1:{port}\", username: app, password: \"${{SECRET}}\" }}");
+    let project = Project::new("shop", &fixture.cluster.bootstrap_servers(), &connect);
+    project.declare(DECLARED);
+    project.expect("apply --yes", 3, &["Kafka Connect at http://127.0.0.1:", "refused", "--skip-connectors"]);
+    project.expect("apply --yes --skip-connectors", 0, &["+ topic lines", "1 of 1 steps done"]);
+    project.declare("topics: { lines: { value: bytes } }");
+    project.expect("plan --detailed-exitcode", 0, &[]);
+}

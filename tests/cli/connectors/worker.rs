@@ -1,0 +1,3 @@
+//! Tests connectors on a real worker.
+
+mod provisioning;
