@@ -110,7 +110,7 @@ impl Write {
             }
             let Err(refusal) = self.send(raw.as_ref()) else { break };
             let is_lost = matches!(refusal.status, 0 | 502 | 504);
-            self.may_be_written |= is_lost || refusal.status >= 500;
+            self.may_be_written |= (is_lost && refusal.reason != Reason::Refused) || refusal.status >= 500;
             let is_transient = is_rebalancing(&refusal) || is_lost || refusal.is_absent();
             if !is_transient || !retries.wait_blocking() {
                 let refusal = self.client.redacted(refusal, raw.as_ref().unwrap_or(&RawConfig::new()));
