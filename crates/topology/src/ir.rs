@@ -22,6 +22,7 @@ mod config_text;
 mod connector;
 mod connect;
 mod source_topics;
+mod sink;
 mod language;
 mod setting;
 mod workload;

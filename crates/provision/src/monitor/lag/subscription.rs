@@ -19,13 +19,17 @@ pub struct Subscription {
 }
 
 impl Subscription {
-    /// The subscriptions of all consumers and processors, in manifest order.
+    /// The subscriptions of all consumers and processors, and then of all sink connectors, in manifest order.
     pub fn all(topology: &Topology) -> Vec<Self> {
         let of = |service: &Service| {
             let reading = service.reading()?;
             let topics = service.reads_as_group().map(|topic| topology[topic.value].name.to_string());
             Some(Self { group: reading.group.clone(), start: reading.start, topics: topics.collect() })
         };
-        topology.services.iter().filter_map(of).collect()
+        let sinks = topology.sinks().map(|(sink, group)| {
+            let topics = sink.reads().map(|topic| topology[topic.value].name.to_string());
+            Self { group, start: topology.sink_start(sink), topics: topics.collect() }
+        });
+        topology.services.iter().filter_map(of).chain(sinks).collect()
     }
 }

@@ -4,6 +4,7 @@
 //! timestamp. Those statuses need a wait that was observed. This module does no I/O and reads no clock.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -113,6 +114,7 @@ pub struct Progress {
     partitions: Vec<PartitionProgress>,
     /// The time and the total lag of each poll in the window.
     lags: VecDeque<(u64, u64)>,
+    commit_interval_ms: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -134,6 +136,7 @@ struct PartitionProgress {
     /// An end offset that the group has not reached, and the poll that saw it.
     target: (i64, u64),
     is_late: bool,
+    commit_interval_ms: u64,
 }
 
 /// What the last conclusive poll saw, besides the state.
@@ -162,6 +165,11 @@ enum Overdue {
 }
 
 impl Progress {
+    /// Sets how long the group waits between commits even if it keeps up. That wait is no sign of a stall. Default: 0.
+    pub fn set_commit_interval(&mut self, interval: Duration) {
+        self.commit_interval_ms = u32::try_from(interval.as_millis()).unwrap_or(u32::MAX).into();
+    }
+
     /// Adds the poll at `at_ms`, and fills in the status and the time lag of each partition. `delayed` names the topics
     /// in which records are meant to wait.
     pub fn assess(&mut self, at_ms: u64, status: &GroupStatus, backlog: &mut GroupBacklog, delayed: &BTreeSet<String>) {
@@ -199,10 +207,12 @@ impl Progress {
     /// Records the total lag, and returns whether it was always higher in the last third of the window than in the first.
     fn add_lag(&mut self, at: u64, status: &GroupStatus, backlog: &GroupBacklog) -> bool {
         let lag = backlog.comparable_lag(status);
-        self.lags.retain(|(time, _)| time + WINDOW_MS >= at);
+        // The lag rises between commits, so each third must include one.
+        let window = WINDOW_MS + 3 * self.commit_interval_ms;
+        self.lags.retain(|(time, _)| time + window >= at);
         self.lags.extend(lag.map(|lag| (at, lag)));
-        let before = self.lags.iter().filter(|(time, _)| time + WINDOW_MS * 2 / 3 <= at).map(|(_, lag)| lag).max();
-        let after = self.lags.iter().filter(|(time, _)| time + WINDOW_MS / 3 >= at).map(|(_, lag)| lag).min();
+        let before = self.lags.iter().filter(|(time, _)| time + window * 2 / 3 <= at).map(|(_, lag)| lag).max();
+        let after = self.lags.iter().filter(|(time, _)| time + window / 3 >= at).map(|(_, lag)| lag).min();
         before.zip(after).is_some_and(|(before, after)| after > before)
     }
 
@@ -218,6 +228,7 @@ impl Progress {
                 self.partitions.insert(index, new);
                 index
             });
+        self.partitions[index].commit_interval_ms = self.commit_interval_ms;
         &mut self.partitions[index]
     }
 }
@@ -225,6 +236,11 @@ impl Progress {
 impl PartitionProgress {
     fn key(&self) -> (&str, i32) {
         (&self.topic, self.number)
+    }
+
+    /// The part of a wait that the commit interval does not explain.
+    fn excess(&self, wait_ms: u64) -> u64 {
+        wait_ms.saturating_sub(self.commit_interval_ms)
     }
 
     fn add(&mut self, at: u64, end: i64, partition: &PartitionLag, backlog: &Backlog) {
@@ -273,17 +289,17 @@ impl PartitionProgress {
             (self.target, self.is_late) = ((readable_end, at), false);
         } else if is_reached {
             // The group reached the target at some time since the previous poll, so it was late only if that poll saw it so.
-            self.is_late &= at.saturating_sub(self.target.1) >= LATE_MS;
+            self.is_late &= self.excess(at.saturating_sub(self.target.1)) >= LATE_MS;
             self.target = (readable_end, at);
         } else {
-            self.is_late |= at.saturating_sub(self.target.1) >= LATE_MS;
+            self.is_late |= self.excess(at.saturating_sub(self.target.1)) >= LATE_MS;
         }
     }
 
     /// Whether the log may never be read, and offsets that were appended to it have waited for `STALL_MS`.
     fn has_grown(&self, at: u64, backlog: &Backlog) -> bool {
         matches!(backlog.problem, Some(ReadProblem::Unauthorized | ReadProblem::Format))
-            && self.growth.1.is_some_and(|grown_at| at.saturating_sub(grown_at) >= STALL_MS)
+            && self.growth.1.is_some_and(|grown_at| self.excess(at.saturating_sub(grown_at)) >= STALL_MS)
     }
 
     fn time_lag(&self, at: u64, partition: &PartitionLag, backlog: &Backlog) -> Quantity {
@@ -299,8 +315,9 @@ impl PartitionProgress {
     }
 
     fn overdue(&self, at: u64, backlog: &Backlog, time_lag: Quantity) -> Overdue {
-        let is_recent = backlog.next.is_some() && time_lag.accuracy != Accuracy::AtLeast && time_lag.value < STALL_MS;
-        if at.saturating_sub(self.since) >= STALL_MS {
+        let is_recent =
+            backlog.next.is_some() && time_lag.accuracy != Accuracy::AtLeast && self.excess(time_lag.value) < STALL_MS;
+        if self.excess(at.saturating_sub(self.since)) >= STALL_MS {
             Overdue::Yes
         } else if self.has_changed || is_recent {
             Overdue::No

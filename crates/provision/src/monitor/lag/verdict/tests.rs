@@ -150,3 +150,25 @@ fn offsets_that_cannot_be_read_but_grow_without_a_commit_are_a_problem() {
         assert_eq!(verdicts(poll).last(), Some(&(70, verdict)));
     }
 }
+
+#[test]
+fn a_group_that_commits_once_a_minute_is_judged_by_that_interval() {
+    // 10 records arrive for each poll, and every 30th poll sees a commit.
+    let verdicts = |records_per_commit: i64| {
+        let mut progress = Progress::default();
+        progress.set_commit_interval(Duration::from_mins(1));
+        let verdict = |poll: i64| {
+            let (at, (status, backlog)) =
+                (START + poll.unsigned_abs() * POLL_MS, group(poll / 30 * records_per_commit, poll * 10, None));
+            let mut backlog = GroupBacklog::new(vec![backlog]);
+            progress.assess(at, &status, &mut backlog, &BTreeSet::new());
+            backlog.verdict()
+        };
+        let mut verdicts: Vec<Verdict> = (0..300).map(verdict).collect();
+        verdicts.dedup();
+        verdicts
+    };
+    assert_eq!(verdicts(300), [Verdict::KeepsUp]);
+    assert_eq!(verdicts(20), [Verdict::KeepsUp, Verdict::FallsBehind]);
+    assert_eq!(verdicts(0), [Verdict::KeepsUp, Verdict::Stalled]);
+}
