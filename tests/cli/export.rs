@@ -1,6 +1,7 @@
 //! Tests the deployment files that `topology export` writes.
 
 mod api_server;
+mod connect;
 mod console;
 mod deployments;
 mod environments;
@@ -152,9 +153,12 @@ fn kubernetes_compose_keda_and_strimzi_schemas_accept_the_exports() {
         (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("a temporary directory"));
     let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
     let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
-    let logins = fixture();
-    for (folder, environment) in systems.into_iter().chain([(&*logins, "strimzi-tls")]) {
-        let to = exports.path().join(environment);
+    let (logins, connectors) = (fixture(), manifest(connect::CONNECTORS));
+    let of_connectors = ["local", "strimzi", "mtls"].map(|environment| (connectors.path(), environment));
+    for (index, (folder, environment)) in
+        systems.into_iter().chain([(&*logins, "strimzi-tls")]).chain(of_connectors).enumerate()
+    {
+        let to = exports.path().join(format!("{index}-{environment}"));
         for format in [&["kubernetes", "--namespace", "shop", "--allow-from", "monitoring"][..], &["compose"]] {
             exported(folder, &[format, &["--env", environment, "-o", &to.to_string_lossy()]].concat());
         }
@@ -174,7 +178,7 @@ fn kubernetes_compose_keda_and_strimzi_schemas_accept_the_exports() {
             &["Deployment", "StatefulSet", "Service", "Job", "NetworkPolicy", "PodDisruptionBudget", "compose"][..],
         ),
         (keda, &["ScaledObject", "TriggerAuthentication"]),
-        (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"]),
+        (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser", "KafkaConnect", "KafkaConnector"]),
     ];
     for (output, kinds) in kinds {
         assert!(kinds.iter().all(|kind| output.split_whitespace().any(|word| word == *kind)), "{kinds:?}: {output}");

@@ -42,6 +42,9 @@ pub(crate) enum ExportCommand {
         /// Write `console.Dockerfile` instead, which builds the image of the console.
         #[arg(long)]
         console: bool,
+        /// Write `connect.Dockerfile` instead, which builds the image of the Kafka Connect workers with their plugins.
+        #[arg(long, conflicts_with = "console")]
+        connect: bool,
         #[command(flatten)]
         image: ExportImage,
         #[command(flatten)]

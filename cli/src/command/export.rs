@@ -49,11 +49,16 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             warn_of_external_topics(topology, environment, scope);
             warn_of_stale_files(&exported.files, output, scope);
         }
-        ExportCommand::Dockerfile { console: true, image, output } => {
+        ExportCommand::Dockerfile { connect: true, image, output, .. } => {
+            let files = dockerfile::connect(topology, &project.root, image.name.as_ref()).map_err(unsupported)?;
+            // On stdout, the ignore file would corrupt the Dockerfile.
+            put(if output.folder.is_some() { &files } else { &files[..1] }, output, scope)?;
+        }
+        ExportCommand::Dockerfile { console: true, image, output, .. } => {
             let (file, context) = console_dockerfile(&project, topology, image.name.as_ref())?;
             put_dockerfile(file, (topology, &project.root, &context), output, scope)?;
         }
-        ExportCommand::Dockerfile { console: false, image, output } => {
+        ExportCommand::Dockerfile { image, output, .. } => {
             service_dockerfiles(&project, topology, (image.name.as_ref(), output), scope)?;
         }
         ExportCommand::Compose { console, credentials, image, output, previous } => {

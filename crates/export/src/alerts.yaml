@@ -48,6 +48,24 @@ groups:
         labels: { severity: info }
         annotations: { summary: "The cluster differs from the manifest; run `topology plan` for details" }
 
+  - name: connectors
+    rules:
+      - alert: ConnectDown
+        expr: topology_connect_up == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "Kafka Connect is not responding, so connectors may not be running" }
+      - alert: ConnectorFailed
+        expr: topology_connector_status{status="failed"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "Connector {{ $labels.connector }} or one of its tasks has failed; run `topology connectors status` for the cause" }
+      - alert: ConnectorNotRunning
+        expr: sum without (status) (topology_connector_status{status!~"running|failed"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "Connector {{ $labels.connector }} is paused, stopped, pending or missing" }
+
   - name: services
     rules:
       - alert: GroupDoesNotKeepUp

@@ -1,4 +1,4 @@
-//! Renders an AsyncAPI 3 document: the topics, their schemas, and the services that produce and consume them.
+//! Renders an AsyncAPI 3 document: the topics, their schemas, and the services and connectors that use them.
 //!
 //! Internal topics are not part of the API, and are omitted.
 
@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::ir::{
-    Cluster, Environment, ExternalCluster, Granted, Payload, Registry, SchemaId, SchemaKind, SecurityProtocol, Service,
-    Side, SubjectNameStrategy, Topic, TopicId,
+    Cluster, Connector, Environment, ExternalCluster, Granted, Payload, Registry, SchemaId, SchemaKind,
+    SecurityProtocol, Service, Side, SubjectNameStrategy, Topic, TopicId,
 };
+use topology::name::GroupId;
 use topology::source::FileId;
 use topology::template::Template;
 use topology::yaml::Document;
@@ -53,7 +54,8 @@ fn document(topology: &Topology, version: &str) -> Value {
     document["channels"] =
         topology.topics().map(|(_, topic)| (topic.name.to_string(), channel(topology, topic))).collect();
     let of_services = topology.services.iter().flat_map(|service| operations(topology, service));
-    document["operations"] = of_services.chain(granted_operations(topology)).collect();
+    let of_connectors = topology.existing_connectors().flat_map(|connector| connector_operations(topology, connector));
+    document["operations"] = of_services.chain(of_connectors).chain(granted_operations(topology)).collect();
     let mut components = Map::new();
     let schemas: Map<String, Value> =
         used_schemas(topology).into_iter().map(|(id, name)| (name, schema(topology, id))).collect();
@@ -329,10 +331,22 @@ fn operations(topology: &Topology, service: &Service) -> Vec<(String, Value)> {
     for (action, topic) in reads.chain(service.writes().map(|topic| ("send", topic.value))) {
         let name = format!("{}.{action}.{}", service.name, topology[topic].name);
         if !operations.iter().any(|(known, _)| *known == name) {
-            operations.push((name, operation(topology, service, action, topic)));
+            let client = (service.name.as_str(), service.doc.as_deref(), service.group());
+            operations.push((name, operation(topology, client, action, topic)));
         }
     }
     operations
+}
+
+/// One operation for each topic that a connector reads or writes.
+fn connector_operations(topology: &Topology, connector: &Connector) -> Vec<(String, Value)> {
+    let (name, group) = (connector.name.as_str(), connector.consumer_group());
+    let reads = connector.reads().map(|topic| ("receive", topic.value));
+    let entry = |(action, topic): (&str, TopicId)| {
+        let client = (name, connector.doc.as_deref(), group.as_ref());
+        (format!("{name}.{action}.{}", topology[topic].name), operation(topology, client, action, topic))
+    };
+    reads.chain(connector.writes().map(|topic| ("send", topic.value))).map(entry).collect()
 }
 
 /// One operation for each declared topic that a grant lets a principal read, and one for each that it may write.
@@ -359,16 +373,21 @@ fn granted_operations(topology: &Topology) -> Map<String, Value> {
     operations
 }
 
-fn operation(topology: &Topology, service: &Service, action: &str, topic: TopicId) -> Value {
+fn operation(
+    topology: &Topology,
+    (name, doc, group): (&str, Option<&str>, Option<&GroupId>),
+    action: &str,
+    topic: TopicId,
+) -> Value {
     let mut operation = json!({
         "action": action,
         "channel": { "$ref": format!("#/channels/{}", topology[topic].name) },
-        "tags": [{ "name": service.name }],
+        "tags": [{ "name": name }],
     });
-    if let Some(doc) = &service.doc {
-        operation["description"] = doc.as_str().into();
+    if let Some(doc) = doc {
+        operation["description"] = doc.into();
     }
-    if let Some(group) = service.group().filter(|_| action == "receive") {
+    if let Some(group) = group.filter(|_| action == "receive") {
         let group = json!({ "type": "string", "enum": [group] });
         operation["bindings"] = json!({ "kafka": { "groupId": group, "bindingVersion": BINDING } });
     }

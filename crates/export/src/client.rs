@@ -20,6 +20,7 @@ use topology::ir::{
 };
 use topology::source::Spanned;
 
+pub(crate) use self::properties::java_escaped;
 use crate::login;
 
 /// A client property and its value.

@@ -1,10 +1,12 @@
 //! Renders a Docker Compose file with the services, plus Kafka and a registry unless the environment has external ones.
 //!
 //! * `container`: the services and the console.
+//! * `connect`: the Kafka Connect workers and the connectors.
 //! * `secrets`: their variables and mounted files.
 //! * `upgrade`: the steps from the previous export.
 
 mod container;
+mod connect;
 mod secrets;
 mod upgrade;
 
@@ -16,6 +18,7 @@ use topology::Topology;
 use topology::ir::{Cluster, Environment};
 use topology::yaml::Document;
 
+use crate::connect::Workers;
 use crate::dockerfile::BuildContext;
 use crate::image::ImagePattern;
 use crate::resources::{Resources, TopicSpec};
@@ -39,6 +42,7 @@ Runs the system in containers. Put this file and the output of `topology export 
   docker compose up --build --remove-orphans";
 const CONSOLE_NOTE: &str =
     "\nBuild the image of the console first, with the output of `topology export dockerfile --console`.";
+const CONNECT_NOTE: &str = "\nThe Connect workers also need the output of `topology export dockerfile --connect`.";
 
 /// The start of the script that creates topics. Each call of `kafka-topics.sh` takes a second, so existing topics are
 /// skipped.
@@ -62,6 +66,7 @@ struct System<'t> {
     build: &'t BuildContext,
     /// The number of broker containers.
     brokers: u32,
+    workers: Option<Workers<'t>>,
     /// Files mounted into containers.
     configs: Map<String, Json>,
     services: Map<String, Json>,
@@ -85,6 +90,8 @@ pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Up
         Cluster::External(_) => 0,
         cluster => service::brokers(cluster),
     };
+    let workers = Workers::of(topology, environment);
+    let workers = workers.map(|workers| workers.with_connectors(brokers > 0 && workers.are_deployed()));
     let (configs, services, volumes) = (Map::new(), Map::new(), Map::new());
     let mut system = System {
         topology,
@@ -94,15 +101,20 @@ pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Up
         credentials,
         build,
         brokers,
+        workers,
         configs,
         services,
         volumes,
         published: BTreeSet::new(),
     };
+    let (servers, registry) = system.addresses();
+    workers.iter().try_for_each(|workers| workers.check((&servers, &registry), &[]))?;
     system.check_secrets(console)?;
     system.kafka();
     system.registry();
+    system.kafka_connect();
     let mut warnings = login::notes(Deployment { topology, ..deployment });
+    warnings.extend(workers.iter().flat_map(|workers| workers.warnings((&servers, &registry))));
     warnings.extend(service::missing_settings(topology, environment));
     warnings.extend(login::local_registry_note(topology, environment));
     if let Some(console) = console {
@@ -124,11 +136,16 @@ pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Up
         brokers == 0 || service::has_schemas(topology) && !service::has_local_registry(topology, environment);
     let inventory = needs_apply.then(|| Inventory::of(topology, environment, resources));
     warnings.extend(upgrade::warnings(Deployment { topology, ..deployment }, &document, inventory.as_ref(), upgrade));
-    let header = format!("{HEADER}{}", if console.is_some() { CONSOLE_NOTE } else { "" });
+    let builds_workers = workers.is_some_and(|workers| workers.are_deployed() && environment.connect.image.is_none());
+    let header: String = [Some(HEADER), console.map(|_| CONSOLE_NOTE), builds_workers.then_some(CONNECT_NOTE)]
+        .into_iter()
+        .flatten()
+        .collect();
     let mut file = File::new(FILE, Document::new(document).note("", header).to_string());
     file.text.extend(inventory.as_ref().map(Inventory::comment));
     file.text += &outboxes::comment(topology);
-    Ok(Exported { files: vec![file], skipped: Vec::new(), warnings })
+    let skipped = workers.map(|workers| workers.skipped("the brokers or the workers are not part of this file"));
+    Ok(Exported { files: vec![file], skipped: skipped.unwrap_or_default(), warnings })
 }
 
 /// Escapes Compose's variable interpolation.
@@ -166,6 +183,11 @@ impl System<'_> {
             Cluster::External(cluster) => cluster.bootstrap_servers.value.join(","),
             _ => (1..=self.brokers).map(|number| format!("{}:9092", self.broker(number))).collect::<Vec<_>>().join(","),
         }
+    }
+
+    /// The bootstrap servers, and the URL of the exported registry.
+    fn addresses(&self) -> (String, String) {
+        (self.bootstrap_servers(), format!("http://{}:{REGISTRY}", self.other("registry")))
     }
 
     /// Adds the brokers and the container that creates the topics.

@@ -37,7 +37,7 @@ impl Console<'_> {
 pub(crate) fn client(topology: &Topology) -> Client<'static> {
     let name = service::free_name(topology, "console");
     let principal = format!("User:{}-{name}", crate::name::system(topology)).parse();
-    Client { name, principal: principal.expect("letters, digits and `-` are allowed"), service: None }
+    Client { name, principal: principal.expect("letters, digits and `-` are allowed"), service: None, workers: None }
 }
 
 /// The console's variables, which override the manifest's addresses and credentials.
@@ -99,6 +99,9 @@ pub(crate) fn acls(topology: &Topology, resources: &Resources) -> Vec<DeclaredAc
     // A prefixed ACL also covers the group that tracks which dead letters were replayed.
     for group in topology.services.iter().filter_map(Service::group) {
         allow(Resource::Group, group.as_str(), Pattern::Prefixed, &[Describe]);
+    }
+    for (_, group) in topology.sinks() {
+        allow(Resource::Group, group.as_str(), Pattern::Literal, &[Describe]);
     }
     acls
 }

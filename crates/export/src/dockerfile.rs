@@ -1,4 +1,6 @@
-//! Renders one Dockerfile for the services of each language, and one for the console.
+//! Renders one Dockerfile for the services of each language, one for the console, and one for Kafka Connect.
+
+pub(crate) mod connect;
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -7,6 +9,7 @@ use codegen::crates::{ServiceCrates, service_crates};
 use topology::Topology;
 use topology::ir::{Language, PasswordSource, RuntimeSource, Service};
 
+pub use self::connect::connect;
 use crate::image::{ImagePattern, image, named};
 use crate::login::{self, FileKind, LoginFile};
 use crate::shell::quoted;
@@ -25,6 +28,8 @@ pub struct BuildContext {
     pub(crate) context: String,
     /// The project directory, relative to the context; empty if they are the same.
     pub(crate) project: PathBuf,
+    /// The project directory as the caller has named it.
+    root: PathBuf,
 }
 
 impl BuildContext {
@@ -56,13 +61,17 @@ fn containing(root: &Path, paths: &[&str]) -> BuildContext {
     let above = paths.iter().map(levels).max().unwrap_or(0);
     let parts: Vec<_> = root.components().collect();
     let context = if above == 0 { ".".to_owned() } else { vec![".."; above].join("/") };
-    BuildContext { context, project: parts[parts.len().saturating_sub(above)..].iter().collect() }
+    BuildContext {
+        context,
+        project: parts[parts.len().saturating_sub(above)..].iter().collect(),
+        root: root.to_owned(),
+    }
 }
 
 /// Renders the Dockerfile of the Rust services of the project in `root`.
 pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) -> File {
     let topology = topology.as_declared();
-    let BuildContext { context, project } = self::context(topology, root);
+    let BuildContext { context, project, .. } = self::context(topology, root);
     let command = |(service, crates): (&Service, ServiceCrates)| {
         let (binary, called) = (&crates.binary, image(pattern, topology, service));
         let file = if context == "." { "" } else { "--file Dockerfile " };
@@ -92,7 +101,7 @@ pub fn of_language(topology: &Topology, language: Language, pattern: Option<&Ima
         Language::Java => include_str!("java.Dockerfile"),
     };
     let text = text.replace("{{name}}", topology.name.value.as_str()).replace("{{commands}}", &commands.join("\n"));
-    (File::new(&file, text), BuildContext { context: ".".to_owned(), project: PathBuf::new() })
+    (File::new(&file, text), containing(Path::new(""), &[]))
 }
 
 /// Renders the ignore file that accompanies the Dockerfile of a project without a `.dockerignore`.
@@ -119,7 +128,10 @@ pub fn ignore_file_for(dockerfile: &str, topology: &Topology, existing: Option<&
 
 /// The relative paths of the keys, tokens and passwords that the manifest names.
 pub fn secret_files(topology: &Topology) -> BTreeSet<String> {
-    let logins = topology.environments.iter().flat_map(|own| [login::cluster(own, ""), login::registry(own, "")]);
+    let logins = topology
+        .environments
+        .iter()
+        .flat_map(|own| [login::cluster(own, ""), login::registry(own, ""), login::connect(own)]);
     let variables: Vec<_> = logins.flatten().collect();
     let secret = login::files(&variables).filter(|file| matches!(file.kind, FileKind::Key | FileKind::Token));
     let passwords = topology.access.iter().flat_map(|access| &access.users).filter_map(|user| match &user.password {
@@ -152,7 +164,7 @@ fn pattern(path: &str) -> Option<String> {
 
 /// Renders the Dockerfile of the console. `sources` are the manifest and the files that it reads, relative to `root`.
 pub fn console(topology: &Topology, root: &Path, sources: &[&str], pattern: Option<&ImagePattern>) -> File {
-    let BuildContext { context, project } = containing(root, sources);
+    let BuildContext { context, project, .. } = containing(root, sources);
     let below = |parent: &str| quoted(format!("{parent}/{}", project.display()).trim_end_matches('/'));
     let files: BTreeSet<String> = sources.iter().map(|path| quoted(path)).collect();
     let text = include_str!("console.Dockerfile")

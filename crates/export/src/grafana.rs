@@ -20,7 +20,7 @@ const SERVICE_DOWN: &str = r#"      - alert: ServiceDown
 /// A time series panel: title, unit, query and legend format.
 type Panel = (&'static str, &'static str, &'static str, &'static str);
 
-const PANELS: [Panel; 20] = [
+const PANELS: [Panel; 21] = [
     ("Consumer lag, by group", "short", "sum by (group_id) (kminion_kafka_consumer_group_topic_lag)", "{{group_id}}"),
     ("Age of the oldest unconsumed record, by group", "s", "topology_consumer_group_oldest_seconds", "{{group_id}}"),
     (
@@ -80,6 +80,12 @@ const PANELS: [Panel; 20] = [
         "{{stage}}: {{topic}}[{{topic_partition}}]",
     ),
     ("Processes that are not ready", "short", "topology_process_ready == 0", "{{process}}"),
+    (
+        "Connectors that are not running",
+        "short",
+        r#"topology_connector_status{status!="running"}"#,
+        "{{connector}}: {{status}}",
+    ),
     ("Brokers up", "short", "topology_broker_up", "broker {{broker_id}}"),
     ("Schema registry up", "short", "topology_registry_up", "registry"),
     ("Offline partitions", "short", "topology_partitions_leaderless", "offline"),

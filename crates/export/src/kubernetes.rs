@@ -1,6 +1,7 @@
 //! Renders Kubernetes resources: a workload for each service, and the infrastructure that they need.
 //!
 //! * `strimzi`: the Kafka cluster, topics and users.
+//! * `connect`: the Kafka Connect workers and the connectors.
 //! * `workload`: Deployments and `StatefulSets`.
 //! * `scaling`: autoscaling on consumer lag with KEDA.
 //! * `registry`: a schema registry, unless the environment has an external one.
@@ -12,6 +13,7 @@
 //! * `upgrade`: the steps from the previous export.
 
 mod strimzi;
+mod connect;
 mod workload;
 mod scaling;
 mod registry;
@@ -28,10 +30,12 @@ use topology::Topology;
 use topology::ir::{Cluster, Environment};
 use topology::yaml::{Document, comment};
 
+use self::connect::KafkaConnect;
 pub use self::kustomization::{KUSTOMIZATION, is_generated, is_kustomization};
 pub use self::network::{Namespace, Placement};
 use self::strimzi::Kafka;
 use self::upgrade::Previous;
+use crate::connect::Workers;
 use crate::image::ImagePattern;
 use crate::resources::Resources;
 use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, login, name, service, text};
@@ -47,6 +51,8 @@ struct System<'t> {
     placement: Placement<'t>,
     /// The Kafka cluster, if Strimzi manages it.
     kafka: Option<Kafka>,
+    /// The Connect cluster, if there are connectors.
+    connect: Option<KafkaConnect<'t>>,
 }
 
 /// The comment at the top of a file, and its resources.
@@ -61,7 +67,7 @@ const SERVICES: &str = "services.yaml";
 type Render<'t> = fn(&System<'t>) -> Result<Content, Error>;
 
 /// Every file that an export can have, in the order in which they are applied.
-fn files<'t>() -> [(&'static str, Render<'t>); 9] {
+fn files<'t>() -> [(&'static str, Render<'t>); 10] {
     [
         ("kafka.yaml", |system| Ok(system.kafka_file())),
         ("topics.yaml", |system| Ok(system.topics_file())),
@@ -69,6 +75,7 @@ fn files<'t>() -> [(&'static str, Render<'t>); 9] {
         ("registry.yaml", System::registry_file),
         ("schemas.yaml", System::schemas_file),
         (SERVICES, System::services_file),
+        ("connect.yaml", System::connect_file),
         ("scaling.yaml", System::scaling_file),
         ("network.yaml", |system| Ok(system.network_file())),
         ("console.yaml", System::console_file),
@@ -97,13 +104,20 @@ pub fn export_over(
     let previous = Previous::read(upgrade, Deployment { topology, ..deployment }, placement.namespace);
     let resources = &previous.keep_partitions(topology, resources);
     let kafka = Kafka::of(topology, environment, placement.namespace)?;
-    let system = System { topology, environment, resources, image, credentials, console, placement, kafka };
+    let mut system =
+        System { topology, environment, resources, image, credentials, console, placement, kafka, connect: None };
+    system.connect =
+        Workers::of(topology, environment).map(|workers| KafkaConnect::of(workers, &system)).transpose()?;
     let rendered = system.render(upgrade)?;
     let mut skipped: Vec<String> = system.skipped_scaling().into_iter().chain(system.skipped_schemas()).collect();
     skipped.extend(system.skipped_settings());
     let mut warnings = login::notes(Deployment { topology, ..deployment });
     warnings.extend(service::missing_settings(topology, environment));
     warnings.extend(login::local_registry_note(topology, environment));
+    if let Some(KafkaConnect { workers, .. }) = system.connect {
+        skipped.extend(workers.skipped("Strimzi does not manage both the topics and the workers"));
+        warnings.extend(workers.warnings((&system.bootstrap_servers(), &system.registry_url())));
+    }
     match (&system.kafka, &environment.cluster) {
         (Some(kafka), Cluster::External(_)) => {
             skipped.extend(kafka.skipped_cluster().into_iter().chain(kafka.skipped_access(topology)));

@@ -6,6 +6,7 @@
 //! * [`Deployment`], [`resources`]: the inputs of the deployment formats.
 //! * `service`: the environment variables, ports and instance limits of a service, for every format.
 //! * `login`, [`Console`]: the credentials of a client, and the console, for every format.
+//! * `connect`: the Kafka Connect workers and the connectors, for every format.
 //! * [`dockerfile`], [`ImagePattern`]: the container images.
 //! * `registration`: the script that registers schemas where `topology apply` is not run.
 //! * [`kubernetes`], [`compose`], [`systemd`], [`asyncapi`], [`grafana`]: one module for each format.
@@ -17,6 +18,7 @@ pub mod resources;
 mod service;
 mod login;
 mod console;
+mod connect;
 mod image;
 pub mod dockerfile;
 mod registration;
@@ -132,6 +134,14 @@ pub enum Error {
     /// systemd would read the start of a program's name as an option, such as `+` for running as root.
     #[error("the program of `{0}` starts with `{1}`, which systemd would not read as part of its name")]
     UnsupportedProgram(ServiceName, char),
+    /// A connector, a plugin or a property of the Connect workers would not work as it is declared.
+    #[error("{problem}")]
+    UnsupportedConnect {
+        /// What would not work, and why.
+        problem: String,
+        /// The remedy.
+        help: &'static str,
+    },
 }
 
 impl Error {
@@ -139,6 +149,7 @@ impl Error {
     pub fn help(&self) -> &'static str {
         match self {
             Self::UnsupportedMechanism { .. } => "set `mechanism: scram-sha-512`",
+            Self::UnsupportedConnect { help, .. } => help,
             Self::NameCollision(_) => "rename one of the services, principals or settings",
             Self::QuotaTooLarge(_) => "lower the quota to less than 2GiB, or remove it",
             Self::ReplicatedSqlite(_) => "set `instances: 1` in this environment, or use `outbox: postgres`",

@@ -11,6 +11,7 @@ use topology::ir::{
 use topology::name::PrincipalName;
 use topology::template::Template;
 
+use crate::connect::Workers;
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::{Credentials, Deployment, console};
 
@@ -19,14 +20,15 @@ use crate::{Credentials, Deployment, console};
 pub(crate) struct Client<'t> {
     pub(crate) name: String,
     pub(crate) principal: PrincipalName,
-    /// `None` for the console.
+    /// `None` for the console and the Connect workers.
     pub(crate) service: Option<&'t Service>,
+    pub(crate) workers: Option<Workers<'t>>,
 }
 
 /// A file that a client reads in order to connect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LoginFile {
-    /// The cluster or the registry.
+    /// The cluster, the registry or Kafka Connect.
     pub(crate) scope: SecretScope,
     pub(crate) kind: FileKind,
     /// The path in the manifest. `None` for a file that Strimzi provides.
@@ -44,11 +46,20 @@ pub(crate) enum FileKind {
 
 impl<'t> Client<'t> {
     pub(crate) fn of(topology: &Topology, service: &'t Service) -> Self {
-        Self { name: service.name.to_string(), principal: topology.principal(service), service: Some(service) }
+        Self {
+            name: service.name.to_string(),
+            principal: topology.principal(service),
+            service: Some(service),
+            workers: None,
+        }
     }
 
     pub(crate) fn noun(&self) -> &'static str {
-        self.service.map_or("console", Service::noun)
+        self.service.map_or(if self.is_console() { "console" } else { "connect" }, Service::noun)
+    }
+
+    pub(crate) fn is_console(&self) -> bool {
+        self.service.is_none() && self.workers.is_none()
     }
 
     /// The client's connection variables and settings, given the addresses of the brokers and of a local registry.
@@ -58,9 +69,10 @@ impl<'t> Client<'t> {
         environment: &Environment,
         addresses: (&str, &str),
     ) -> Vec<Variable> {
-        match self.service {
-            Some(service) => service::variables(topology, environment, service, addresses),
-            None => console::variables(topology, environment, addresses),
+        match (self.service, self.workers) {
+            (Some(service), _) => service::variables(topology, environment, service, addresses),
+            (None, Some(workers)) => workers.variables(addresses),
+            (None, None) => console::variables(topology, environment, addresses),
         }
     }
 }
@@ -83,7 +95,12 @@ impl LoginFile {
             FileKind::Certificate | FileKind::Key => "tls",
             FileKind::Token => "token",
         };
-        format!("{}-{content}", if self.scope == SecretScope::Cluster { "kafka" } else { "registry" })
+        let server = match self.scope {
+            SecretScope::Cluster => "kafka",
+            SecretScope::Connect => "connect",
+            _ => "registry",
+        };
+        format!("{server}-{content}")
     }
 
     /// The name under which the operator provides the volume to a client, such as `billing-kafka-tls`.
@@ -191,10 +208,23 @@ pub(crate) fn registry(environment: &Environment, local: &str) -> Vec<Variable> 
     variables
 }
 
+/// The certificates, tokens and headers for the REST API of Kafka Connect.
+pub(crate) fn connect(environment: &Environment) -> Vec<Variable> {
+    let renamed = |variable: AuthVariable| {
+        let name = variable.name.replace("_SCHEMA_REGISTRY_", "_CONNECT_");
+        deployed(AuthVariable { name, ..variable }, SecretScope::Connect)
+    };
+    environment.authentication.connect_variables().into_iter().map(renamed).collect()
+}
+
 /// Converts an authentication variable of the manifest into the variable of a deployed client.
 fn deployed(AuthVariable { name, value, kind }: AuthVariable, scope: SecretScope) -> Variable {
     let long = name.trim_start_matches("TOPOLOGY_").to_lowercase().replace('_', "-");
-    let key = long.trim_start_matches("schema-registry-").trim_start_matches("oauth-").trim_start_matches("ssl-");
+    let key = long
+        .trim_start_matches("schema-registry-")
+        .trim_start_matches("connect-")
+        .trim_start_matches("oauth-")
+        .trim_start_matches("ssl-");
     let file = |kind| Value::File(LoginFile { scope, kind, source: Some(value.clone()) });
     let value = match (kind, key) {
         (AuthVariableKind::File, "ca-file") => file(FileKind::Ca),

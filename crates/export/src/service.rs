@@ -52,9 +52,11 @@ pub(crate) enum SecretScope {
     Cluster,
     /// The schema registry credentials.
     Registry,
+    /// The credentials for the REST API of Kafka Connect.
+    Connect,
     /// The token for `/state` and `/commands`.
     Http,
-    /// The settings of one service.
+    /// The settings of one service, or the variables of the Connect workers.
     Service,
 }
 

@@ -11,8 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use codegen::crates::service_crates;
 use codegen::languages::layout;
 use topology::Topology;
-use topology::ir::{Command, Environment, Language, Port, Service};
+use topology::ir::{Command, ConnectProvider, Environment, Language, Port, Service};
 
+use crate::connect::{self, Workers};
 use crate::login::{self, Client};
 use crate::service::{self, SecretScope, Variable};
 use crate::upgrade::{Inventory, outboxes};
@@ -85,7 +86,12 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
         format!("several units listen on port {port}: {}\n    help: run them on different hosts", units.join(", "))
     }));
     warnings.extend(system.upgrade_warnings(&files, deployment.resources, upgrade));
-    Ok(Exported { files, skipped: Vec::new(), warnings })
+    let skipped = Workers::of(topology, environment).map(|_| {
+        "the connectors and their workers, because only services get units\n    \
+         help: run the workers yourself, name them in `connect.url`, and create the connectors with `topology apply`"
+            .to_owned()
+    });
+    Ok(Exported { files, skipped: Vec::from_iter(skipped), warnings })
 }
 
 /// Fails for a command that a unit cannot run as it is written.
@@ -229,7 +235,12 @@ impl System<'_> {
              WorkingDirectory={programs}\nExecStart={programs}/topology {}",
             words.join(" ")
         );
-        self.unit(&client, "", &[vec![start], self.environment_lines(&client, Vec::from_iter(addresses))].concat())
+        let mut own = Vec::from_iter(addresses);
+        if let Some(workers) = Workers::of(self.topology, self.environment) {
+            let is_local = matches!(self.environment.connect.provider, ConnectProvider::Local);
+            own.extend(workers.console_variables(is_local.then(|| format!("http://localhost:{}", connect::PORT))));
+        }
+        self.unit(&client, "", &[vec![start], self.environment_lines(&client, own)].concat())
     }
 
     /// A unit with these lines in its `[Service]` section.

@@ -4,6 +4,7 @@ use topology::ir::Cluster;
 use topology::template::Template;
 use topology::yaml::is_printable;
 
+use crate::connect::Workers;
 use crate::login::{self, LoginFile};
 use crate::service::{self, Value, Variable};
 use crate::{Deployment, Error};
@@ -36,7 +37,8 @@ pub(crate) fn variables(Deployment { topology, environment, .. }: Deployment<'_>
     };
     let services = topology.deployed_services();
     let own = services.flat_map(|service| service::variables(topology, environment, service, (&brokers, "")));
-    own.chain(login::cluster(environment, &brokers)).chain(login::registry(environment, "")).collect()
+    let connect = Workers::of(topology, environment).into_iter().flat_map(|workers| workers.console_variables(None));
+    own.chain(login::cluster(environment, &brokers)).chain(login::registry(environment, "")).chain(connect).collect()
 }
 
 /// The template of a value that contains `${VARIABLE}`s, or that of a file's source path; `None` for other values.

@@ -43,6 +43,8 @@ fn an_api_server_and_compose_accept_every_export() {
     systems.extend(["elsewhere", "prod"].map(|environment| (secured.path().to_owned(), environment)));
     let (configured, large) = (manifest(CONFIGURED), large_schemas());
     systems.extend([(configured.path().to_owned(), "prod"), (large.path().to_owned(), "local")]);
+    let connectors = manifest(super::connect::CONNECTORS);
+    systems.extend(["local", "strimzi", "mtls"].map(|environment| (connectors.path().to_owned(), environment)));
     for (index, (project, environment)) in systems.iter().enumerate() {
         server.deploy(project, environment, &format!("system-{index}"));
         server.load_compose(&exported(project, &["compose", "--console", "--env", environment]));
@@ -116,7 +118,14 @@ impl ApiServer {
             Command::new(std::env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test soak` sets it"));
         python.arg(repository().join("tests/peers/python/keda_crds.py")).env("PYTHONPATH", self.tools.join("keda"));
         self.write("keda.crd", &output_of(&mut python).0);
-        let classes = ["kafka.Kafka", "nodepool.KafkaNodePool", "topic.KafkaTopic", "user.KafkaUser"];
+        let classes = [
+            "kafka.Kafka",
+            "nodepool.KafkaNodePool",
+            "topic.KafkaTopic",
+            "user.KafkaUser",
+            "connect.KafkaConnect",
+            "connector.KafkaConnector",
+        ];
         let script = format!(
             "java -XX:TieredStopAtLevel=1 io.strimzi.crdgenerator.CrdGenerator --target-kube 1.16+ --crd-api-version v1 \
              --api-versions v1 --storage-version v1 --yaml {}

@@ -58,7 +58,7 @@ impl ClientSettings<'_> {
             (SecretScope::Registry, Registry::External { credentials: Some((username, password)), .. }) => {
                 (username, password)
             }
-            (SecretScope::Registry | SecretScope::Http, _) => return None,
+            (SecretScope::Registry | SecretScope::Connect | SecretScope::Http, _) => return None,
             (SecretScope::Service, _) => {
                 let mut settings = self.environment.settings.iter();
                 let found = settings.find(|known| known.service == self.service.name.as_str() && known.setting == key);

@@ -97,7 +97,7 @@ fn one_line(text: &str) -> String {
 }
 
 /// Escapes a value for `java.util.Properties`, which reads ISO 8859-1.
-fn java_escaped(value: &str) -> String {
+pub(crate) fn java_escaped(value: &str) -> String {
     let unit = |(position, unit): (usize, u16)| match u8::try_from(unit) {
         Ok(b'\\') => r"\\".to_owned(),
         Ok(byte) if byte.is_ascii_graphic() || byte == b' ' && position > 0 => char::from(byte).to_string(),

@@ -58,7 +58,7 @@ impl System<'_> {
     }
 
     /// Adds the variables, the dependencies and the volumes of a client.
-    fn connect(&mut self, container: &mut Json, client: &Client<'_>) {
+    pub(super) fn connect(&mut self, container: &mut Json, client: &Client<'_>) {
         container["environment"] = self.environment_of(client);
         let mut waits = self.after_kafka();
         let schemas = self.other("schemas");

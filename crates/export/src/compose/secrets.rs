@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 use topology::template::Template;
 
-use super::{REGISTRY, System, literal, required};
+use super::{System, connect, literal, required};
+use crate::connect::Workers;
 use crate::login::{self, Client, FileKind, LoginFile};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::{Console, Deployment, Error, console, text};
@@ -15,8 +16,8 @@ const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 
 impl System<'_> {
     fn variables(&self, client: &Client<'_>) -> Vec<Variable> {
-        let registry = format!("http://{}:{REGISTRY}", self.other("registry"));
-        let mut variables = client.variables(self.topology, self.environment, (&self.bootstrap_servers(), &registry));
+        let (brokers, registry) = self.addresses();
+        let mut variables = client.variables(self.topology, self.environment, (&brokers, &registry));
         if login::uses_iam(self.environment) {
             let names = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", SESSION_TOKEN].map(str::to_owned);
             variables.extend(
@@ -26,10 +27,15 @@ impl System<'_> {
         if let Some(service) = client.service {
             variables.extend(service::container_variables(service));
             variables.extend(self.credentials.http_token(self.topology, service));
-        } else {
+        } else if client.is_console() {
             // The name of a Compose service resolves to all its replicas.
             let host = |service: &topology::ir::Service| service.name.to_string();
             variables.extend(console::service_variables(self.topology, self.credentials, host));
+            variables.extend(
+                self.workers
+                    .iter()
+                    .flat_map(|workers| workers.console_variables(workers.are_deployed().then(connect::url))),
+            );
         }
         variables
     }
@@ -76,6 +82,7 @@ impl System<'_> {
             SecretScope::Cluster => [self.credentials.owner(self.topology, client), Some("kafka")],
             SecretScope::Http => [None, Some("topology_http")],
             SecretScope::Registry => [None, Some("schema_registry")],
+            SecretScope::Connect => [None, Some("topology_connect")],
             SecretScope::Service => [Some(&client.name), None],
         }
     }
@@ -83,7 +90,8 @@ impl System<'_> {
     /// Fails if two secrets would be read from one variable.
     pub(super) fn check_secrets(&self, console: Option<Console<'_>>) -> Result<(), Error> {
         let services = self.topology.deployed_services().map(|service| Client::of(self.topology, service));
-        let clients: Vec<_> = services.chain(console.map(|_| console::client(self.topology))).collect();
+        let workers = self.workers.filter(|workers| workers.are_deployed()).map(Workers::client);
+        let clients: Vec<_> = services.chain(workers).chain(console.map(|_| console::client(self.topology))).collect();
         let mut prefixes = BTreeMap::new();
         for client in &clients {
             for variable in self.variables(client) {

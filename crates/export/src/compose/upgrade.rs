@@ -6,10 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use topology::ir::{Namespace, Service};
+use topology::ir::{Connect, Namespace, Service};
+use topology::name::ConnectorName;
 use topology::yaml;
 
+use super::connect::SCRIPT;
 use super::{FILE, FIRST_BROKER_PORT, KAFKA, REGISTRY};
+use crate::connect::{DELETION, PORT};
 use crate::service::{self, STATE};
 use crate::text::is_variable_name;
 use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
@@ -97,6 +100,13 @@ fn before(
     }
     steps.change_prefix(old.prefix(), new.prefix());
     let is_same = old.name == new.name;
+    // The workers store their connectors in Kafka, and would run them again even if they are removed now and added later.
+    let (workers, declared) = (Connect::PROCESS, new.connectors());
+    let deletions = old.connectors().into_iter().filter(|name| is_same && !declared.contains(name)).map(|name| {
+        let address = format!("$(docker compose -p {} port {workers} {PORT})", old.name);
+        format!("curl --request DELETE \"http://{address}/connectors/{name}\"")
+    });
+    steps.run(DELETION, deletions);
     let removed: Vec<&str> = old.services().filter(|name| !is_same || new.service(name).is_null()).collect();
     let successor = |name: &str| {
         let is_it = |service: &&Service| {
@@ -165,6 +175,14 @@ impl<'a> Project<'a> {
 
     fn brokers(self) -> usize {
         self.services().filter(|name| !self.service(name)["environment"]["KAFKA_NODE_ID"].is_null()).count()
+    }
+
+    /// The connectors that the project's script creates. Their names are safe in a command without quoting.
+    fn connectors(self) -> Vec<&'a str> {
+        let commands = self.services().filter_map(|name| self.service(name)["command"].as_array());
+        let scripts = commands.filter(|words| words.get(1).is_some_and(|word| word == SCRIPT));
+        let names = scripts.flat_map(|words| words.iter().skip(2)).filter_map(Json::as_str);
+        names.filter(|name| name.parse::<ConnectorName>().is_ok()).collect()
     }
 
     fn has_volume(self, name: &str) -> bool {

@@ -6,6 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::strimzi::Login;
 use super::{Kafka, System};
+use crate::connect::Workers;
 use crate::login::{self, Client, FileKind, LoginFile};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
@@ -53,9 +54,12 @@ impl System<'_> {
             Some(Login::Token) | None => {}
         }
         variables.extend(client.service.and_then(|service| self.credentials.http_token(self.topology, service)));
-        if client.service.is_none() {
+        if client.is_console() {
             let host = |service: &_| self.name(&self.discovery_name(service));
             variables.extend(console::service_variables(self.topology, self.credentials, host));
+            variables.extend(
+                self.connect.iter().flat_map(|connect| connect.workers.console_variables(connect.deployed_url())),
+            );
         }
         Ok(variables)
     }
@@ -90,17 +94,23 @@ impl System<'_> {
         }
         let owner = client.and_then(|client| self.credentials.owner(self.topology, client));
         let own = |owner: Option<&str>, suffix| owner.into_iter().chain([suffix]).collect::<Vec<_>>().join("-");
+        // Strimzi reads the CA certificates of workers only from a Secret.
+        let is_worker = client.is_some_and(|client| client.workers.is_some());
         let (suffix, key): (String, &str) = match value {
             Value::Literal(_) => return Ok(None),
             Value::Template(_, key) => (ADDRESSES.to_owned(), key),
+            Value::File(file) if is_worker && file.kind == FileKind::Ca => {
+                (own(Some("connect"), &file.volume()), file.name())
+            }
             Value::File(file) => (file.volume_for(owner), file.name()),
             Value::External(SecretScope::Cluster, key) => (own(owner, "kafka-login"), key),
             Value::External(SecretScope::Registry, key) => ("registry-login".to_owned(), key),
+            Value::External(SecretScope::Connect, key) => ("connect-login".to_owned(), key),
             Value::External(SecretScope::Http, key) => ("http-token".to_owned(), key),
             // The suffix avoids a collision with the Secret that Strimzi names after the service's user.
             Value::External(SecretScope::Service, key) => (own(client.map(|own| own.name.as_str()), "settings"), key),
         };
-        let is_public = matches!(value, Value::File(file) if file.kind == FileKind::Ca);
+        let is_public = !is_worker && matches!(value, Value::File(file) if file.kind == FileKind::Ca);
         let provider = if is_public { Provider::ConfigMap } else { Provider::Secret };
         Ok(Some(Source { provider, name: self.name(&suffix), key: key.to_owned() }))
     }
@@ -134,10 +144,14 @@ impl System<'_> {
         })
     }
 
-    /// The services and the console.
+    /// The services, the Connect workers and the console.
     fn clients(&self) -> Vec<Client<'_>> {
         let services = self.topology.deployed_services().map(|service| Client::of(self.topology, service));
-        services.chain(self.console.map(|_| console::client(self.topology))).collect()
+        let workers = self.connect.iter().map(|connect| connect.workers).filter(|workers| workers.are_deployed());
+        services
+            .chain(workers.map(Workers::client))
+            .chain(self.console.map(|_| console::client(self.topology)))
+            .collect()
     }
 
     fn objects(&self) -> Result<Objects, Error> {

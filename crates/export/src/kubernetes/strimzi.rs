@@ -21,7 +21,7 @@ use super::Namespace;
 use crate::resources::TopicSpec;
 use crate::{Error, name, service};
 
-const API: &str = "kafka.strimzi.io/v1";
+pub(super) const API: &str = "kafka.strimzi.io/v1";
 /// The annotations that stop Argo CD, Flux and Helm from deleting a resource.
 const NO_PRUNE_ANNOTATIONS: [(&str, &str); 3] = [
     ("argocd.argoproj.io/sync-options", "Prune=false,Delete=false"),

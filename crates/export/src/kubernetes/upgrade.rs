@@ -18,6 +18,7 @@ use topology::{Topology, yaml};
 use self::object::{ACTIVE, Object, PASSIVE, of_kinds};
 use super::kustomization::{self, is_kustomization};
 use super::{Content, Namespace, System};
+use crate::connect::DELETION;
 use crate::resources::Resources;
 use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
 use crate::{Deployment, Error, Upgrade, login, name};
@@ -197,6 +198,7 @@ impl<'a> Comparison<'a> {
         if let Some(old) = self.old.iter().find_map(Object::prefix) {
             steps.change_prefix(old, self.system.topology.prefix());
         }
+        self.remove_connectors(&mut steps);
         self.release_topics(&mut steps);
         self.remove_workloads(&mut steps);
         let running: Vec<Object<'a>> = self.pairs.iter().map(|[old, _]| *old).collect();
@@ -247,6 +249,15 @@ impl<'a> Comparison<'a> {
     fn references(&self) -> BTreeSet<(&'a str, &'a str)> {
         let namespace = self.system.placement.namespace.map(Namespace::as_str);
         self.old.iter().filter(|object| object.may_be_in(namespace)).flat_map(Object::references).collect()
+    }
+
+    /// Deletes connectors before their successors start, which may need the same resources, and before their workers.
+    fn remove_connectors(&self, steps: &mut Steps) {
+        steps.run(DELETION, of_kinds(&self.removed, &["KafkaConnector"]).iter().flat_map(Object::delete));
+        steps.run(
+            "Delete the Connect workers that are no longer exported. They would keep running. Their topics remain.",
+            of_kinds(&self.removed, &["KafkaConnect"]).iter().flat_map(Object::delete),
+        );
     }
 
     /// Marks removed topics as unmanaged, because Strimzi otherwise deletes a topic along with its `KafkaTopic`.

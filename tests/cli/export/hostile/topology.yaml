@@ -30,6 +30,7 @@ environments:
       bootstrap_servers: "shop-kafka-bootstrap.kafka.svc:9093,b§.example.com:9093"
       security: { protocol: sasl_ssl, mechanism: scram-sha-512, username: admin, password: "${PASSWORD§}" }
     registry: { url: "https://registry.example.com/§", username: shop, password: "${REGISTRY}", ca_file: registry-ca.crt }
+    connect: { url: "http://shop-connect-api:8083/§", image: example.com/connect, config: { "client.rack§": "a§" } }
     kubernetes:
       volume: { size: 5Gi, class: fast }
       image_pull_secrets: login
@@ -247,6 +248,8 @@ aggregates:
     kubernetes: *kubernetes
     on_error: { backoff: 1s, then: dead_letter }
     internal_topics: *retention
+connectors:
+  archive: { doc: Archives., class: Sink, reads: [names], environments: [strimzi, local], config: { "file§": "a§" } }
 access:
   grants: [{ principal: "User:analytics§", read: [orders], write: [texts], group: reports }]
   acls:

@@ -18,6 +18,8 @@ import java.util.Map;
 public class Resources {
     static final Map<String, String> SPECIFICATIONS = Map.of(
         "Kafka", "kafka.KafkaSpec",
+        "KafkaConnect", "connect.KafkaConnectSpec",
+        "KafkaConnector", "connector.KafkaConnectorSpec",
         "KafkaNodePool", "nodepool.KafkaNodePoolSpec",
         "KafkaTopic", "topic.KafkaTopicSpec",
         "KafkaUser", "user.KafkaUserSpec");

@@ -102,12 +102,19 @@ impl<'a> Object<'a> {
     pub(super) fn references(&self) -> BTreeSet<(&'a str, &'a str)> {
         let items = |list: &'a Json| list.as_array().into_iter().flatten();
         let pod = &self.spec()["template"]["spec"];
-        let variables = items(&pod["containers"][0]["env"]).map(|variable| &variable["valueFrom"]["secretKeyRef"]);
+        let (workers, login) = (&self.spec()["template"]["connectContainer"], &self.spec()["authentication"]);
+        let secrets = items(&self.spec()["tls"]["trustedCertificates"])
+            .chain([&login["passwordSecret"], &login["certificateAndKey"]]);
+        let of_workers = secrets
+            .flat_map(|secret| ["certificate", "key", "password"].map(|key| (&secret["secretName"], &secret[key])));
+        let variables = items(&pod["containers"][0]["env"])
+            .chain(items(&workers["env"]))
+            .map(|variable| &variable["valueFrom"]["secretKeyRef"]);
         let files = items(&pod["volumes"]).flat_map(|volume| {
             let source = volume.get("secret").unwrap_or(&volume["configMap"]);
             items(&source["items"]).map(move |item| (source.get("secretName").unwrap_or(&source["name"]), &item["key"]))
         });
-        let all = variables.map(|reference| (&reference["name"], &reference["key"])).chain(files);
+        let all = variables.map(|reference| (&reference["name"], &reference["key"])).chain(files).chain(of_workers);
         all.filter_map(|(name, key)| name.as_str().zip(key.as_str())).collect()
     }
 

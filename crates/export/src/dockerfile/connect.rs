@@ -1,0 +1,63 @@
+//! Renders the Dockerfile of the Kafka Connect workers, which adds the plugins of all connectors to an image of Kafka.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use topology::Topology;
+use topology::ir::{Connect, MavenArtifact, Plugin};
+
+use super::{BuildContext, containing, pattern};
+use crate::connect::unsupported;
+use crate::image::{ImagePattern, named};
+use crate::shell::quoted;
+use crate::{Error, File, text};
+
+pub(crate) const NAME: &str = "connect.Dockerfile";
+
+/// Renders the Dockerfile of the workers of the project in `root`, and its ignore file, which admits only the plugins.
+pub fn connect(topology: &Topology, root: &Path, image: Option<&ImagePattern>) -> Result<[File; 2], Error> {
+    let topology = topology.as_declared();
+    let paths = paths(topology);
+    if let Some(path) = paths.iter().find(|path| Path::new(path).is_absolute()) {
+        let problem =
+            format!("an image cannot include the plugin `{}`, because its path is absolute", path.escape_default());
+        return Err(unsupported(problem, "write the path relative to the manifest"));
+    }
+    paths.iter().try_for_each(|path| text::check_line(path, || format!("the path `{}`", path.escape_default())))?;
+    let BuildContext { context, project, .. } = containing(root, &paths);
+    let command = |(plugin, number): (&Plugin, usize)| match plugin {
+        Plugin::Maven(MavenArtifact { group, artifact, version, extension, classifier }) if extension == "jar" => {
+            let classifier = classifier.as_ref().map(|classifier| format!(" {classifier}")).unwrap_or_default();
+            format!("library /plugins/{number} {group} {artifact} {version}{classifier}\n")
+        }
+        Plugin::Maven(coordinates) => format!("archive /plugins/{number} {coordinates}\n"),
+        Plugin::Path(path) => {
+            let path = Path::new("/context").join(&project).join(path);
+            format!("copy /plugins/{number} {}\n", quoted(&path.to_string_lossy()))
+        }
+    };
+    let text = include_str!("../connect.Dockerfile")
+        .replace("{{name}}", topology.name.value.as_str())
+        .replace("{{image}}", &named(image, topology, Connect::PROCESS))
+        .replace("{{context}}", &context)
+        .replace("{{plugins}}", &plugins(topology).into_iter().zip(1..).map(command).collect::<String>());
+    let admitted: String = paths.iter().filter_map(|path| pattern(path)).map(|pattern| format!("!{pattern}")).collect();
+    Ok([File::new(NAME, text), File::new(&format!("{NAME}.dockerignore"), format!("*\n{admitted}"))])
+}
+
+/// The build context of the workers' image, given that of the project's services.
+pub(crate) fn context(topology: &Topology, services: &BuildContext) -> BuildContext {
+    containing(&services.root, &paths(topology.as_declared()))
+}
+
+/// The plugins of the connectors of all environments, so that one image runs everywhere.
+fn plugins(topology: &Topology) -> BTreeSet<&Plugin> {
+    topology.connectors.iter().flat_map(|connector| &connector.plugins).map(|plugin| &plugin.value).collect()
+}
+
+fn paths(topology: &Topology) -> Vec<&str> {
+    plugins(topology)
+        .into_iter()
+        .filter_map(|plugin| if let Plugin::Path(path) = plugin { Some(path.as_str()) } else { None })
+        .collect()
+}
