@@ -3,6 +3,7 @@
 mod access;
 mod aggregates;
 mod cluster;
+mod connectors;
 mod console;
 mod cost;
 mod dlq;
@@ -37,6 +38,7 @@ pub(crate) use self::cluster::{
     BrokerOptions, ClusterArgs, ClusterCommand, ClusterDownArgs, ClusterFaultArgs, ClusterServeArgs, ClusterStatusArgs,
     ClusterUpArgs, CoordinatorKind, DataDirArgs, FaultCommand, RequestArgs,
 };
+pub(crate) use self::connectors::{ConnectorChangeArgs, ConnectorsArgs, ConnectorsCommand, ConnectorsStatusArgs};
 pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;
 pub(crate) use self::dlq::{DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs};
@@ -171,6 +173,8 @@ pub(crate) enum Command {
     Topic(TopicArgs),
     /// Show, reset, skip, export or import consumer group offsets
     Offsets(OffsetsArgs),
+    /// Inspect, pause, resume, restart or reset Kafka Connect connectors
+    Connectors(ConnectorsArgs),
     /// Reprocess records, or rebuild the state of a processor (backfill)
     Replay(ReplayArgs),
     /// Inspect or reset the state of a stream processor
@@ -320,8 +324,8 @@ pub(crate) struct UpArgs {
     /// Do not start the web console.
     #[arg(long, env = "TOPOLOGY_NO_CONSOLE", value_parser = clap::builder::FalseyValueParser::new())]
     pub(crate) no_console: bool,
-    /// Allow the console to reset offsets, reassign partitions, restart services, produce records, replay DLQ records and
-    /// elect leaders. By default it is read-only.
+    /// Allow the console to reset offsets, reassign partitions, restart services, operate connectors, produce records,
+    /// replay DLQ records and elect leaders. By default it is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
     /// Run in the background until `topology down`.

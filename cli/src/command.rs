@@ -28,6 +28,7 @@ pub(crate) mod console;
 pub(crate) mod logs;
 pub(crate) mod topic;
 pub(crate) mod offsets;
+pub(crate) mod connectors;
 pub(crate) mod replay;
 pub(crate) mod processors;
 pub(crate) mod query;
@@ -87,6 +88,7 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Logs(args) => logs::run(&args, &scope),
         Command::Topic(args) => topic::run(args.command, &scope),
         Command::Offsets(args) => offsets::run(args.command, &scope),
+        Command::Connectors(args) => connectors::run(args.command, &scope),
         Command::Replay(args) => replay::run(&args, &scope),
         Command::Processors(args) => processors::run(args.command, &scope),
         Command::Query(args) => query::run(&args, &scope),

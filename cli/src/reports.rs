@@ -1,8 +1,13 @@
 //! Prints the reports of `operate` that several commands, or a command and the console, have in common.
 
+use operate::connectors::{
+    ConnectorChangeReport, ConnectorOffset, ConnectorOperation, ConnectorState, ConnectorSummary,
+};
 use operate::dlq::DlqReplay;
 use operate::offsets::OffsetChange;
 use operate::pause::ChangeOptions;
+use operate::text::harmless;
+use provision::lag::Quantity;
 use serde::Serialize;
 
 use crate::args::{Format, OffsetChangeArgs};
@@ -53,4 +58,55 @@ pub(crate) fn dlq_replay(DlqReplay { name, dry_run, replayed, skipped }: &DlqRep
         return text + "\n";
     }
     format!("{text}; skipped {skipped} already replayed, which `--again` includes\n")
+}
+
+/// One row for each connector, with the lag of a sink, followed by the causes of failures.
+pub(crate) fn connector_table<'a>(
+    connectors: impl Iterator<Item = (&'a ConnectorSummary, Option<Quantity>)>,
+) -> String {
+    let (mut table, mut failures) =
+        (Table::new(&["CONNECTOR", "KIND", "STATUS", "RUNNING TASKS", "LAG", "DETAIL"]), String::new());
+    for (summary, lag) in connectors {
+        table.row(vec![
+            summary.name.clone(),
+            summary.kind.clone(),
+            summary.status.as_str().to_owned(),
+            format!("{} / {}", summary.count(ConnectorState::Running), summary.tasks.len()),
+            lag.map_or_else(|| "-".to_owned(), |lag| lag.to_string()),
+            if summary.is_declared { "" } else { "not in the manifest" }.to_owned(),
+        ]);
+        let failure = summary.failure.iter().filter(|_| summary.is_declared);
+        failures.extend(failure.map(|failure| format!("{}: {failure}\n", summary.name)));
+    }
+    harmless(&if failures.is_empty() { table.to_string() } else { format!("{table}\n{failures}") })
+}
+
+/// The offsets of a connector, as the JSON objects that its class defines.
+pub(crate) fn connector_offsets(offsets: &[ConnectorOffset]) -> String {
+    let mut table = Table::new(&["PARTITION", "OFFSET"]);
+    for ConnectorOffset { partition, offset } in offsets {
+        table.row(vec![partition.to_string(), offset.to_string()]);
+    }
+    harmless(&table.to_string())
+}
+
+/// What an operation on a connector has done, or would do.
+pub(crate) fn connector_change(report: &ConnectorChangeReport) -> String {
+    let (name, status) = (&report.connector, report.status.as_str());
+    let [planned, done] = match report.operation {
+        ConnectorOperation::Pause => ["pause", "paused"],
+        ConnectorOperation::Resume => ["resume", "resumed"],
+        ConnectorOperation::Restart => ["restart the failed tasks of", "restarted the failed tasks of"],
+        ConnectorOperation::Reset => ["reset the offsets of"; 2],
+    };
+    let mut text = match (report.changed, report.dry_run) {
+        (false, _) => format!("nothing to {}: the status of {name} is {status}\n", report.operation.as_str()),
+        (true, true) => format!("would {planned} {name}\n"),
+        (true, false) => format!("{done} {name}; its status is {status}\n"),
+    };
+    text.extend(report.risk.map(|risk| format!("{risk}\n")));
+    if !report.offsets.is_empty() {
+        text += &format!("\nThe offsets before the reset:\n{}", connector_offsets(&report.offsets));
+    }
+    text
 }

@@ -65,7 +65,11 @@ impl Session {
         })?;
         let project = scope.global.project()?;
         project.topology.as_ref().map_or_else(|| project.checked(scope.terminal), Ok)?;
-        let context = ClusterContext::connect(connect::named(servers, endpoints.registry_url.as_ref())?)?;
+        let mut connection = connect::named(servers, endpoints.registry_url.as_ref())?;
+        if let Some(url) = connect::lookup("TOPOLOGY_CONNECT_URL").filter(|url| !url.is_empty()) {
+            connection = connection.with_connect_at(url.as_str(), connect::lookup);
+        }
+        let context = ClusterContext::connect(connection)?;
         Ok(Self::new(project, Target::new(None, &context.connection), context))
     }
 

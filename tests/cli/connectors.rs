@@ -3,4 +3,5 @@
 mod faults;
 mod import;
 mod project;
+mod status;
 mod worker;

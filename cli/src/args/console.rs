@@ -29,11 +29,12 @@ pub(crate) struct ConsoleArgs {
     /// Private key of the certificate (PEM).
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub(crate) tls_key: Option<PathBuf>,
-    /// Allow console users to reset offsets, reassign partitions, restart services, produce records, replay DLQ
-    /// records and elect leaders. By default the console is read-only.
+    /// Allow console users to reset offsets, reassign partitions, restart services, operate connectors, produce
+    /// records, replay DLQ records and elect leaders. By default the console is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
     /// Connect with the `TOPOLOGY_*` variables of a service instead of the environment's addresses and credentials.
+    /// Kafka Connect is at `TOPOLOGY_CONNECT_URL`.
     #[arg(long)]
     pub(crate) login_from_env: bool,
     /// Read the metrics and the state of a service at this address, such as `billing=http://billing.internal:8080`.

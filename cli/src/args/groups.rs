@@ -16,7 +16,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "Provisioning commands",
         &["plan", "apply", "drift", "runs", "undo", "adopt", "release", "destroy", "access", "doctor"],
     ),
-    ("Operations commands", &["console", "topic", "offsets", "dlq", "replay"]),
+    ("Operations commands", &["console", "topic", "offsets", "dlq", "replay", "connectors"]),
     ("Stream processing and event sourcing commands", &["processors", "query", "aggregates", "history"]),
     ("Schema commands", &["schema", "registry"]),
     ("Other commands", &["export", "graph", "cost", "lsp", "manifest-schema", "completions", "man", HELP]),

@@ -33,8 +33,8 @@ pub(crate) struct OffsetChangeArgs {
     /// Show the result without changing anything.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// If `up` runs the service, stop it first and start it again afterwards. Offsets can change only while the group
-    /// is inactive.
+    /// Stop a sink connector, or a service that `up` runs, and start it again afterwards. Offsets can change only while
+    /// the group is inactive.
     #[arg(long)]
     pub(crate) restart: bool,
     /// Output format.

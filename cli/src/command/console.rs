@@ -18,7 +18,7 @@ use crate::interrupt;
 use crate::session::{self, Session};
 
 const WRITES_NOTICE: &str = "anyone with access can reset offsets, reassign partitions, restart services, \
-                             produce records, replay dead letters and elect leaders";
+                             operate connectors, produce records, replay dead letters and elect leaders";
 
 pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     release_memory_eagerly();

@@ -1,8 +1,9 @@
-//! `status`: the state of each process, and the lag and status of each consumer group.
+//! `status`: the state of each process, the lag and status of each consumer group, and the status of each connector.
 
 use group_status::AssessedGroup;
 use launch::state::State;
 use launch::status::{ProcessStatus, Status};
+use operate::connectors::{self, ConnectorSummary};
 use operate::internal::local::{Endpoints, running};
 use operate::internal::{connect, group_status};
 use provision::ClusterLiveness;
@@ -16,6 +17,7 @@ use crate::failure::Failure;
 use crate::humanize::duration;
 use crate::interrupt;
 use crate::project::Project;
+use crate::reports::connector_table;
 use crate::table::Table;
 
 const SCOPE: &str = "`status` describes only an environment that it runs\nfor any other, `topology console` shows the \
@@ -45,13 +47,22 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
     let (status, mut groups, brokers) =
         interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
     group_status::add_history(&status, groups.as_deref_mut().unwrap_or_default());
+    let connectors = observe_connectors(&project, &status.environment);
     match args.format {
-        Format::Human => scope.terminal.result(&(text(&status, &groups) + &failed_brokers(&brokers))),
+        Format::Human => {
+            let connectors = connectors.map(|connectors| connectors_text(&connectors, &groups)).unwrap_or_default();
+            scope.terminal.result(&(text(&status, &groups) + &connectors + &failed_brokers(&brokers)));
+        }
         Format::Json => {
             let mut document = document(&status, &groups)?;
             match &brokers {
                 Ok(liveness) => document["brokers"] = json!(liveness.brokers),
                 Err(reason) => document["brokers_problem"] = json!(reason),
+            }
+            match connectors {
+                Some(Ok(connectors)) => document["connectors"] = json!(connectors),
+                Some(Err(reason)) => document["connectors_problem"] = json!(reason),
+                None => {}
             }
             scope.terminal.result(&format!("{document:#}\n"));
         }
@@ -64,6 +75,9 @@ type Groups = Result<Vec<AssessedGroup>, String>;
 
 /// Every broker that is live or has replicas, or why they are unknown.
 type Brokers = Result<ClusterLiveness, String>;
+
+/// The status of the connectors, or why it is unavailable.
+type Connectors = Result<Vec<ConnectorSummary>, String>;
 
 /// Observes the processes, the groups and the brokers. The processes are shown even if the manifest has errors, although groups may
 /// then be missing.
@@ -84,6 +98,33 @@ async fn observe(project: &Project, state: State) -> (Status, Groups, Brokers) {
     let brokers =
         async { provision::liveness::expected_brokers(connection.as_ref()?).await.map_err(|error| error.to_string()) };
     tokio::join!(Status::observe(state), lag, brokers)
+}
+
+/// `None` if the environment has no connectors.
+fn observe_connectors(project: &Project, environment: &str) -> Option<Connectors> {
+    let topology = project.topology.as_ref()?;
+    let (selected, environment) =
+        (topology.with_environment(Some(environment)), topology.environment(Some(environment))?);
+    selected.existing_connectors().next()?;
+    let summaries = connect::connection(project, environment, connect::Overrides::default()).and_then(|connection| {
+        connectors::summaries(
+            &connectors::client(&connection.with_timeouts(provision::status::LAG_TIMEOUTS))?,
+            &selected,
+        )
+    });
+    Some(summaries.map_err(|failure| failure.problem()))
+}
+
+fn connectors_text(connectors: &Connectors, groups: &Groups) -> String {
+    let lag = |sink: &ConnectorSummary| {
+        let (status, backlog) =
+            groups.iter().flatten().find(|(status, _)| sink.group.as_ref() == Some(&status.group))?;
+        backlog.lag(status)
+    };
+    match connectors {
+        Ok(connectors) => format!("\n{}", connector_table(connectors.iter().map(|summary| (summary, lag(summary))))),
+        Err(reason) => format!("\nthe status of connectors is unavailable: {reason}\n"),
+    }
 }
 
 /// A line for each broker that is down. If the cluster cannot be reached, the line about lag has said so.

@@ -2,6 +2,7 @@
 //!
 //! The console only shows the caller's plan for an action, and has the caller perform it after a confirmation.
 
+use monitoring::connectors::ConnectorOperation;
 use monitoring::messages::{ProducePreview, ProduceRequest};
 use serde::Deserialize;
 use serde_json::Value;
@@ -76,6 +77,13 @@ pub enum Action {
         /// Limits the cancellation to one topic. Default: all topics.
         topic: Option<String>,
     },
+    /// Pauses, resumes, restarts or resets a connector.
+    Connector {
+        /// The connector.
+        name: String,
+        /// What to do.
+        operation: ConnectorOperation,
+    },
 }
 
 /// The parameters of an action, from a form or a query string.
@@ -109,7 +117,11 @@ impl ActionForm {
                 throttle: non_empty(throttle.replace(' ', "")),
             }),
             "cancel" => Some(Action::Cancel { topic: non_empty(name) }),
-            _ => None,
+            _ => {
+                let verb = what.strip_suffix("-connector")?;
+                let operation = ConnectorOperation::ALL.into_iter().find(|known| known.as_str() == verb)?;
+                Some(Action::Connector { name, operation })
+            }
         }
     }
 }

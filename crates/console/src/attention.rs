@@ -1,8 +1,9 @@
 //! The problems that the overview lists. Data that is missing or stale is a problem too, because it can hide any other.
 //!
-//! * `groups`: the problems of consumer groups.
+//! * `groups`: the problems of consumer groups; `connectors`: those of connectors.
 
 mod groups;
+mod connectors;
 
 use std::cmp::Reverse;
 
@@ -17,8 +18,15 @@ use crate::system::Comparison;
 use crate::ui::{Tone, units};
 
 /// The sources in which a problem can show.
-pub(crate) const SOURCES: [Source; 6] =
-    [Source::Liveness, Source::Comparison, Source::Layout, Source::Groups, Source::DeadLetters, Source::Services];
+pub(crate) const SOURCES: [Source; 7] = [
+    Source::Liveness,
+    Source::Comparison,
+    Source::Layout,
+    Source::Groups,
+    Source::DeadLetters,
+    Source::Services,
+    Source::Connectors,
+];
 
 /// A problem that needs attention.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -32,7 +40,7 @@ pub(crate) struct Reason {
     pub(crate) summary: String,
     /// The sentences that support it, with code between backticks.
     pub(crate) evidence: String,
-    /// The affected broker, group, service or process, if any.
+    /// The affected broker, group, service, connector or process, if any.
     #[serde(skip)]
     pub(crate) subject: Option<String>,
     /// The status of the affected group; `Unknown` for any other problem.
@@ -104,6 +112,7 @@ pub(crate) fn problems(polled: &PolledState) -> Vec<Reason> {
     let processes = polled.sample.processes.iter().flat_map(|status| &status.processes);
     reasons.extend(processes.filter_map(|process| of_process(&process.record)));
     reasons.extend(unreachable_instances(polled));
+    reasons.extend(polled.connectors().iter().filter_map(connectors::problem));
     let unlisted =
         |why: &String| Reason::new(Severity::Critical, "/groups", "some consumer groups cannot be listed", why);
     reasons.extend(polled.report.listing_problem.iter().map(unlisted));
@@ -177,6 +186,13 @@ fn missing_data(polled: &PolledState) -> impl Iterator<Item = Reason> {
             "/dead-letters",
             "dead letters cannot be counted",
             polled.dead_letters.as_ref().err(),
+        ),
+        (
+            Source::Connectors,
+            Severity::Critical,
+            "/connectors",
+            "the status of connectors is unknown",
+            polled.connectors.as_ref().err(),
         ),
     ];
     let failed = errors.into_iter().filter(|(source, ..)| polled.freshness.of(*source).failed);

@@ -80,13 +80,17 @@ impl<'a> Readers<'a> {
     }
 }
 
-/// The topics that the services read, each with the service's group.
+/// The topics that the services and the sink connectors read, each with the group that reads it.
 fn subscriptions(topology: &Topology) -> impl Iterator<Item = (String, String)> {
-    topology.services.iter().filter_map(|service| Some((service, service.group()?))).flat_map(
+    let of_sinks = topology.sinks().flat_map(move |(sink, group)| {
+        sink.reads().map(move |topic| (topology[topic.value].name.to_string(), group.to_string()))
+    });
+    let of_services = topology.services.iter().filter_map(|service| Some((service, service.group()?))).flat_map(
         move |(service, group)| {
             service.reads().map(move |topic| (topology[topic.value].name.to_string(), group.to_string()))
         },
-    )
+    );
+    of_services.chain(of_sinks)
 }
 
 fn state(status: Option<&GroupStatus>, record: &Value) -> ConsumptionState {

@@ -42,6 +42,8 @@ pub(crate) enum Source {
     Services,
     /// The run history, which supplies the apply markers of charts.
     Applies,
+    /// The status of connectors and their tasks.
+    Connectors,
 }
 
 /// The timing of a poll, in seconds.
@@ -57,7 +59,7 @@ struct Timing {
 }
 
 impl Source {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 8] = [
         Self::Liveness,
         Self::Comparison,
         Self::Layout,
@@ -65,6 +67,7 @@ impl Source {
         Self::DeadLetters,
         Self::Services,
         Self::Applies,
+        Self::Connectors,
     ];
 
     /// The name in JSON and in metric labels.
@@ -77,6 +80,7 @@ impl Source {
             Self::DeadLetters => "dead_letters",
             Self::Services => "services",
             Self::Applies => "applies",
+            Self::Connectors => "connectors",
         }
     }
 
@@ -90,6 +94,7 @@ impl Source {
             Self::DeadLetters => "Dead letters",
             Self::Services => "The metrics of services",
             Self::Applies => "Applies",
+            Self::Connectors => "The states of connectors",
         }
     }
 
@@ -103,6 +108,7 @@ impl Source {
             Self::DeadLetters => (5, 45, 3600, 60),
             Self::Services => (5, 5, 15, 20),
             Self::Applies => (5, 300, 300, 360),
+            Self::Connectors => (2, 15, 15, 30),
         };
         Timing { active, max, idle, max_age }
     }

@@ -58,7 +58,7 @@ pub use action::{Action, Actor};
 pub use external_url::ExternalUrl;
 pub use monitoring::Apply;
 pub use monitoring::{SchemaField, SchemaFields};
-pub use monitoring::{messages, omission, search};
+pub use monitoring::{connectors, messages, omission, search};
 pub use server::{serve, serve_at};
 pub use system::{
     Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Version, Versions, Wanted,

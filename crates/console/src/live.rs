@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use provision::GroupStatus;
 use topology::Topology;
 use topology::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, Overlay, data_flow};
-use topology::ir::Service;
+use topology::ir::{Connector, Service};
 use topology::name::{GroupId, TopicName};
 
 use crate::poller::PolledState;
@@ -36,6 +36,8 @@ impl LiveGraph {
         graph.title = format!("{}: live view", topology.name);
         let services: BTreeMap<&str, &Service> =
             topology.services.iter().map(|service| (service.name.as_str(), service)).collect();
+        let connectors: BTreeMap<&str, &Connector> =
+            topology.existing_connectors().map(|connector| (connector.name.as_str(), connector)).collect();
         let (mut topics, mut groups) = (BTreeMap::new(), BTreeMap::new());
         for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
             let (name, entry) = (node.label[0].as_str(), overlay.node(&node.id));
@@ -44,7 +46,10 @@ impl LiveGraph {
                 topics.insert(node.id.clone(), name.to_owned());
             } else if let Some(service) = services.get(name) {
                 node.mark = health::service(entry, service, polled);
-                groups.extend(service.group().map(|group| (node.id.clone(), group.as_str())));
+                groups.extend(service.group().map(|group| (node.id.clone(), group.clone())));
+            } else if let Some(connector) = connectors.get(name) {
+                node.mark = health::connector(entry, connector, polled);
+                groups.extend(connector.consumer_group().map(|group| (node.id.clone(), group)));
             } else {
                 entry.link = Some(format!("/acls?search={}", ui::encode(name)));
             }
@@ -58,7 +63,7 @@ impl LiveGraph {
             if let Some(topic) = topics.get(&edge.to) {
                 edge.amount = traffic::produced(entry, polled, topic, producers[&edge.to]);
             } else if let Some((topic, group)) = topics.get(&edge.from).zip(groups.get(&edge.to)) {
-                edge.amount = traffic::consumed(entry, polled, topic, group);
+                edge.amount = traffic::consumed(entry, polled, topic, group.as_str());
             }
         }
         Self { graph, overlay, omitted: Vec::new() }
@@ -95,7 +100,7 @@ impl LiveGraph {
         nodes
     }
 
-    /// Returns nodes for the groups that have members but belong to no service, and adds their edges to the graph.
+    /// Returns nodes for the groups that have members but belong to no service or connector, and adds their edges to the graph.
     fn undeclared_groups(
         &mut self,
         topology: &Topology,
@@ -106,7 +111,11 @@ impl LiveGraph {
         let topics: BTreeMap<String, String> = topics.map(|node| (node.label[0].clone(), node.id.clone())).collect();
         let declared: BTreeSet<&str> =
             topology.services.iter().filter_map(|service| service.group().map(GroupId::as_str)).collect();
-        let is_undeclared = |status: &&GroupStatus| status.members > 0 && !declared.contains(status.group.as_str());
+        let is_undeclared = |status: &&GroupStatus| {
+            status.members > 0
+                && !declared.contains(status.group.as_str())
+                && topology.sink_of_group(&status.group).is_none()
+        };
         let mut nodes = Vec::new();
         for (status, number) in
             self.limit(polled.sample.groups.iter().flatten().filter(is_undeclared), "undeclared group", "/groups")

@@ -4,12 +4,14 @@
 //! scrapers of the older Prometheus format read too.
 
 mod groups;
+mod connectors;
 
 use std::fmt::{self, Display};
 use std::sync::Arc;
 
 use launch::state::{Phase, ProcessRecord};
 use monitoring::Sample;
+use monitoring::connectors::ConnectorSummary;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeGaugeValue, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
@@ -39,15 +41,20 @@ pub(crate) struct Metrics {
     sample: Arc<Sample>,
     comparison: Option<Arc<Comparison>>,
     liveness: ClusterLiveness,
-    measurements: [Measurement; 4],
+    measurements: Vec<Measurement>,
     report: Arc<LagReport>,
+    /// Whether Kafka Connect responds; `None` if the manifest has no connectors.
+    is_connect_up: Option<bool>,
+    connectors: Arc<[ConnectorSummary]>,
 }
 
 impl Metrics {
     pub(crate) fn of(polled: &PolledState) -> Self {
         let (sample, comparison) = (Arc::clone(&polled.sample), polled.comparison.clone().ok());
         let sources = [Source::Liveness, Source::Comparison, Source::Layout, Source::Groups];
-        let (layout, measurements) = (Arc::clone(&polled.layout), sources.map(|source| polled.freshness.of(source)));
+        let sources = sources.into_iter().chain(polled.has_connectors().then_some(Source::Connectors));
+        let (layout, measurements) =
+            (Arc::clone(&polled.layout), sources.map(|source| polled.freshness.of(source)).collect());
         Self {
             layout,
             measurements,
@@ -55,6 +62,8 @@ impl Metrics {
             comparison,
             liveness: polled.liveness.clone(),
             report: Arc::clone(&polled.report),
+            is_connect_up: polled.has_connectors().then_some(polled.connectors.is_ok()),
+            connectors: polled.connectors.clone().unwrap_or_default(),
         }
     }
 
@@ -104,6 +113,7 @@ impl Collector for Metrics {
         if let Some(comparison) = &self.comparison {
             compared(&mut families, comparison)?;
         }
+        connectors::encode(&mut families, self.is_connect_up, &self.connectors)?;
         processes(&mut families, &self.sample)
     }
 }

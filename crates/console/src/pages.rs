@@ -5,6 +5,7 @@ pub(crate) mod action;
 pub(crate) mod broker;
 pub(crate) mod brokers;
 pub(crate) mod config;
+pub(crate) mod connectors;
 pub(crate) mod cost;
 pub(crate) mod dead_letters;
 mod size;

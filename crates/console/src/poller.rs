@@ -7,13 +7,14 @@ mod schedule;
 mod polls;
 mod cluster;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use launch::status::ProcessStatus;
 use monitoring::Sample;
+use monitoring::connectors::ConnectorSummary;
 use provision::lag::{GroupBacklog, LagReport, Progress};
 use provision::{ClusterLiveness, GroupStatus};
 use tokio::sync::oneshot;
@@ -60,6 +61,7 @@ pub(crate) struct PolledState {
     pub(crate) dead_letters: Result<usize, String>,
     /// Whether `dead_letters` is a lower bound, because a queue was not read to its end.
     pub(crate) has_more_dead_letters: bool,
+    pub(crate) connectors: Result<Arc<[ConnectorSummary]>, String>,
     groups: BTreeMap<String, TrackedGroup>,
     /// What `history` returns for an unknown group.
     empty_history: History,
@@ -97,6 +99,7 @@ impl PolledState {
             throughput: Throughput::default(),
             dead_letters: Err(NOT_READ_YET.to_owned()),
             has_more_dead_letters: false,
+            connectors: Err(NOT_READ_YET.to_owned()),
             groups,
             empty_history,
             saved_at: 0,
@@ -120,6 +123,25 @@ impl PolledState {
     /// A process that `topology up` runs.
     pub(crate) fn process(&self, name: &str) -> Option<&ProcessStatus> {
         self.sample.processes.iter().flat_map(|status| &status.processes).find(|process| process.record.name == name)
+    }
+
+    /// Whether the manifest has connectors in this environment.
+    pub(crate) fn has_connectors(&self) -> bool {
+        self.topology.as_ref().is_some_and(|topology| topology.existing_connectors().next().is_some())
+    }
+
+    /// The connectors of the latest poll; none if it failed.
+    pub(crate) fn connectors(&self) -> &[ConnectorSummary] {
+        self.connectors.as_deref().unwrap_or_default()
+    }
+
+    pub(crate) fn connector(&self, name: &str) -> Option<&ConnectorSummary> {
+        self.connectors().iter().find(|connector| connector.name == name)
+    }
+
+    /// The name of the declared sink connector that uses a consumer group.
+    pub(crate) fn sink_of_group(&self, group: &str) -> Option<&str> {
+        Some(self.topology.as_ref()?.sink_of_group(group)?.name.as_str())
     }
 
     /// Restores a saved line of history. Lines must come oldest first.
@@ -154,11 +176,15 @@ impl PolledState {
         events::changes(at, &self.sample, &sample).for_each(|event| self.events.add(event));
         self.throughput.record_counters(&mut self.series, &report);
         self.groups.values_mut().for_each(|tracked| tracked.index = None);
+        let sinks = self.topology.iter().flat_map(|topology| topology.sinks());
+        let sinks: BTreeSet<String> = sinks.map(|(_, group)| group.to_string()).collect();
+        let interval = self.topology.as_ref().map(|topology| topology.sink_commit_interval()).unwrap_or_default();
         for (index, (status, backlog)) in sample.groups.iter().flatten().zip(&mut report.groups).enumerate() {
             let tracked = match self.groups.get_mut(&status.group) {
                 Some(tracked) => tracked,
                 None => self.groups.entry(status.group.clone()).or_default(),
             };
+            tracked.progress.set_commit_interval(if sinks.contains(&status.group) { interval } else { Duration::ZERO });
             tracked.progress.assess(at, status, backlog, &sample.delayed);
             tracked.index = Some(index);
             if let Some(lag) = tracked.history.add(at, status, backlog) {

@@ -3,6 +3,7 @@
 mod acls;
 mod actions;
 mod brokers;
+mod connectors;
 mod cost;
 mod dead_letters;
 mod drift;
@@ -85,6 +86,7 @@ pub(crate) fn router(poller: Arc<Poller>, token: String, guard: Guard) -> Router
         .merge(acls::router())
         .merge(actions::router(&site))
         .merge(brokers::router())
+        .merge(connectors::router())
         .merge(cost::router())
         .merge(dead_letters::router())
         .merge(drift::router())
@@ -152,7 +154,14 @@ impl FromRequestParts<Arc<Console>> for View {
             is_manifest_stale: polled.comparison.as_ref().is_ok_and(|found| found.manifest_problem.is_some()),
         };
         let path = ui::link_path(parts.uri.path());
-        Ok(Self { site: Arc::clone(&console.site), form_token: console.token.clone(), alerts, path, query })
+        Ok(Self {
+            site: Arc::clone(&console.site),
+            form_token: console.token.clone(),
+            alerts,
+            has_connectors: polled.has_connectors(),
+            path,
+            query,
+        })
     }
 }
 

@@ -3,10 +3,12 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use monitoring::connectors::ConnectorSummary;
 use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest, is_key};
 use monitoring::omission::{Omission, OmissionReason};
 use monitoring::search::{SearchReport, SearchRequest, TailStatus, TailUpdate};
 use monitoring::{DlqSummary, ProcessDetails, RecordQuery, Sample, SearchResult, StateRequest, TailEvent};
+use provision::connect::ConnectorOffset;
 use provision::lag::LagReport;
 use provision::observed::{Controllers, Defaults, EffectiveSetting, ObservedTopic};
 use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
@@ -223,6 +225,16 @@ pub trait System: Send + Sync + 'static {
     /// Reads the metrics of every service instance. Default: no instances are known.
     fn scrape(&self) -> Vec<InstanceScrape> {
         Vec::new()
+    }
+
+    /// The status of every connector. Default: there are none.
+    fn connectors(&self) -> Result<Vec<ConnectorSummary>, String> {
+        Ok(Vec::new())
+    }
+
+    /// The offsets of a declared connector. Default: an error.
+    fn connector_offsets(&self, _connector: &str) -> Result<Vec<ConnectorOffset>, String> {
+        Err("this console cannot read the offsets of connectors".to_owned())
     }
 
     /// The latest events of one entity of an aggregate. Default: an error.

@@ -17,8 +17,8 @@ pub(crate) mod units;
 
 pub(crate) use blocks::{Tile, Tone, badge, card, card_with, empty, notice, staleness, tiles, unavailable};
 pub(crate) use links::{
-    action_link, encode, group_link, link_path, name, path, route_path, service_link, service_links, topic_link,
-    topic_links,
+    action_link, connector_link, encode, group_link, link_path, name, path, route_path, service_link, topic_link,
+    topic_links, user_links,
 };
 pub(crate) use page::{Page, Section, login, not_found};
 pub(crate) use table::Table;

@@ -4,6 +4,7 @@
 //! not link a web server. A `String` error is a message for the user.
 
 mod apply;
+pub mod connectors;
 #[doc(hidden)]
 pub mod content;
 pub mod messages;

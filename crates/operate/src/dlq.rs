@@ -77,6 +77,10 @@ impl<'c> DeadLetterQueue<'c> {
     /// Opens the queue of a service or consumer group.
     pub fn open(context: &'c ClusterContext, name: &str) -> Result<Self, Failure> {
         let owner = context.owner(name)?;
+        if context.sink_of(&owner).is_some() {
+            return Err(Failure::usage(format!("`{name}` is a sink connector, whose dead letters `dlq` cannot read"))
+                .help("read the topic of its `dead_letters` with `topology topic tail`"));
+        }
         let topic = owner.dead_letter_topic();
         let is_generated = context.service_of(&owner).is_none_or(Service::is_generated);
         Self::find(context, owner)?.ok_or_else(|| {

@@ -9,6 +9,7 @@
 //! * [`pause`]: stopping a consumer group for the duration of a change.
 //! * [`topic`]: reading and writing records; [`processor`]: internal topics, watermarks and state resets.
 //! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
+//! * [`connectors`]: the status and the offsets of connectors, and pausing, resuming, restarting or resetting them.
 //! * [`replay`]: reprocessing records; [`rebuild`]: rebuilding the state of a processor.
 //! * [`aggregates`]: the history of event-sourced aggregates, and verifying or rebuilding their state.
 //! * [`replicas`]: leader elections and partition reassignments.
@@ -33,6 +34,7 @@ pub mod topic;
 pub mod processor;
 pub mod offsets;
 pub mod dlq;
+pub mod connectors;
 pub mod replay;
 pub mod rebuild;
 pub mod aggregates;

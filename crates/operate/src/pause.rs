@@ -1,6 +1,7 @@
 //! Stops a consumer group for the duration of a change: Kafka accepts new offsets only while a group has no members.
 //!
-//! Instances that `topology up` runs on this machine can be stopped and started again. The user must stop any others.
+//! Instances that `topology up` runs on this machine can be stopped and started again, and so can a sink connector. The
+//! user must stop any others.
 
 use std::net::IpAddr;
 use std::thread;
@@ -10,6 +11,7 @@ use launch::state::{Phase, ProcessRecord, State};
 use launch::supervisor::Action;
 use provision::GroupMember;
 
+use crate::connectors::OwnedConnector;
 use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
@@ -26,7 +28,7 @@ const MANUAL_STOP_TIMEOUT: Duration = Duration::from_mins(15);
 pub struct ChangeOptions<'a> {
     /// Report the change without making it.
     pub dry_run: bool,
-    /// Stop the instances that `topology up` runs, and start them again afterwards.
+    /// Stop a sink connector, or the instances that `topology up` runs, and start them again afterwards.
     pub restart: bool,
     /// The receiver of progress events.
     pub observer: &'a dyn Observer,
@@ -42,6 +44,14 @@ pub fn while_inactive<T: Send>(
     ChangeOptions { restart, observer, .. }: ChangeOptions<'_>,
     work: impl FnOnce() -> Result<T, Failure> + Send,
 ) -> Result<T, Failure> {
+    let sink = context.sink_of(&group.owner).map(|sink| OwnedConnector::find(context, sink.name.as_str()));
+    match sink.transpose()?.flatten() {
+        Some(sink) if restart => {
+            return sink.while_stopped(observer, || wait_until_empty(context, group).and_then(|()| work()));
+        }
+        Some(_) if !group.status.consumers.is_empty() => return Err(active(group, &[])),
+        _ => {}
+    }
     let supervised = supervised(context, group)?;
     if group.status.consumers.is_empty() && (!restart || supervised.is_empty()) {
         return work();

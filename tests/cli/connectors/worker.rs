@@ -1,3 +1,4 @@
 //! Tests connectors on a real worker.
 
+mod operations;
 mod provisioning;

@@ -4,6 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use console::messages::{ProducePreview, ProduceRequest};
 use console::{Action, Actor};
+use operate::connectors::{ConnectorChange, ConnectorOperation};
 use operate::event::{Event, Observer};
 use operate::internal::console::{Mode, invalid, parse};
 use operate::monitor;
@@ -85,6 +86,12 @@ impl Adapter {
                 return Ok(reports::dlq_replay(&report));
             }
             Action::Restart { process } => return backend.restart(process, mode, transcript),
+            Action::Connector { name, operation } => {
+                let loaded = backend.loaded();
+                let change = ConnectorChange::new(&loaded.context, name, *operation)?;
+                let report = if mode == Mode::DryRun { change.plan()? } else { change.apply(transcript)? };
+                return Ok(reports::connector_change(&report));
+            }
             Action::Elect { topic } => (ReplicaOperation::Elect, topic),
             Action::Cancel { topic } => (ReplicaOperation::Cancel, topic),
             Action::Reassign { topic, brokers, throttle } => {
@@ -108,6 +115,10 @@ impl Adapter {
                 Vec::new(),
                 [service.as_str()].into_iter().chain(letter.iter().flat_map(|places| places.split(' '))).collect(),
             ),
+            Action::Connector { name, operation } => {
+                let yes = Vec::from_iter((*operation == ConnectorOperation::Reset).then(|| "--yes".to_owned()));
+                return self.command_arguments(&["connectors", operation.as_str()], yes, vec![name]);
+            }
             Action::Elect { topic } => {
                 (&["topic", "elect", "--yes"], Vec::new(), topic.iter().map(String::as_str).collect())
             }

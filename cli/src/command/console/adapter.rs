@@ -11,6 +11,7 @@ use console::{
     AclReport, Action, Actor, Apply, ClusterAcls, Coming, Letters, Now, Question, Records, SchemaFields, Subject,
     System, Told, Versions, Wanted,
 };
+use operate::connectors::{self, ConnectorOffset, ConnectorSummary};
 use operate::internal::console::{Backend, Comparison};
 use operate::monitor;
 use provision::observed::{EffectiveSetting, ObservedAccess, ObservedTopic};
@@ -204,6 +205,14 @@ impl System for Adapter {
 
     fn scrape(&self) -> Vec<InstanceScrape> {
         self.backend.scrape_instances()
+    }
+
+    fn connectors(&self) -> Result<Vec<ConnectorSummary>, String> {
+        as_text(self.backend.connectors())
+    }
+
+    fn connector_offsets(&self, connector: &str) -> Result<Vec<ConnectorOffset>, String> {
+        as_text(connectors::offsets(&self.backend.loaded().context, connector)).map(|report| report.offsets)
     }
 
     fn entity_history(&self, aggregate: &str, id: &str) -> Result<EntityHistory, String> {

@@ -25,7 +25,7 @@ pub(super) fn problem(polled: &PolledState, status: &GroupStatus) -> Option<Reas
     let mut services = polled.topology.iter().flat_map(|topology| &topology.services);
     let service = services.find(|service| service.group().map(GroupId::as_str) == Some(group));
     let service = service.map(|service| service.name.as_str());
-    let name = &ui::name(service.unwrap_or(group));
+    let name = &ui::name(service.or_else(|| polled.sink_of_group(group)).unwrap_or(group));
     if is_known && is_undecided {
         let why = polled.explanation(group).unwrap_or_default();
         let reason =

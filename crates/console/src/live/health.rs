@@ -4,9 +4,11 @@
 //! node that is missing.
 
 use launch::state::{Phase, ProcessRecord};
+use monitoring::connectors::ConnectorHealth;
 use provision::GroupStatus;
+use provision::connect::ConnectorState;
 use topology::graph::{Health, Mark, NodeOverlay};
-use topology::ir::Service;
+use topology::ir::{Connector, Service};
 
 use crate::history::Verdict;
 use crate::poller::{PolledState, Replication};
@@ -60,6 +62,25 @@ pub(super) fn service(entry: &mut NodeOverlay, service: &Service, polled: &Polle
         report(entry, Health::Unknown, "lag unknown");
     }
     is_down.then_some(Mark::Absent)
+}
+
+pub(super) fn connector(entry: &mut NodeOverlay, connector: &Connector, polled: &PolledState) -> Option<Mark> {
+    entry.link = Some(ui::path("/connectors", connector.name.as_str()));
+    let Some(summary) = polled.connector(connector.name.as_str()) else {
+        report(entry, Health::Unknown, "status unknown");
+        return None;
+    };
+    entry.detail =
+        Some(format!("{} · {}/{}", summary.kind, summary.count(ConnectorState::Running), summary.tasks.len()));
+    match summary.status {
+        ConnectorHealth::Running => entry.health = Health::Healthy,
+        ConnectorHealth::Failed | ConnectorHealth::Missing => report(entry, Health::Critical, summary.status.as_str()),
+        other => report(entry, Health::Warning, other.as_str()),
+    }
+    if let Some(group) = summary.group.as_ref().and_then(|group| polled.status(group)) {
+        lag(entry, group, polled);
+    }
+    (summary.status == ConnectorHealth::Missing).then_some(Mark::Absent)
 }
 
 /// Fills in the node of a consumer group that belongs to no service.

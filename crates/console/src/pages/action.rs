@@ -2,6 +2,7 @@
 
 use axum::response::Html;
 use maud::{Markup, html};
+use monitoring::connectors::ConnectorOperation;
 
 use crate::action::{Action, ActionForm};
 use crate::ui::{self, Page, Section, Tone, View};
@@ -54,6 +55,7 @@ fn section(action: &Action) -> Section {
     match action {
         Action::Move { .. } => Section::Groups,
         Action::Restart { .. } => Section::Services,
+        Action::Connector { .. } => Section::Connectors,
         Action::Replay { .. } => Section::DeadLetters,
         Action::Elect { .. } | Action::Reassign { .. } | Action::Cancel { .. } => Section::Brokers,
     }
@@ -68,6 +70,12 @@ fn title(action: &Action) -> String {
             format!("Replay {} dead letters of {service}", letters.split(' ').count())
         }
         Action::Replay { service, letter: Some(letter) } => format!("Replay {letter} of {service}"),
+        Action::Connector { name, operation } => match operation {
+            ConnectorOperation::Pause => format!("Pause {name}"),
+            ConnectorOperation::Resume => format!("Resume {name}"),
+            ConnectorOperation::Restart => format!("Restart the failed tasks of {name}"),
+            ConnectorOperation::Reset => format!("Reset the offsets of {name}"),
+        },
         Action::Elect { topic } => format!("Elect preferred leaders for {}", topic.as_deref().unwrap_or("every topic")),
         Action::Reassign { topic, .. } => format!("Reassign {}", topic.as_deref().unwrap_or("every topic")),
         Action::Cancel { topic } => format!("Cancel the reassignment of {}", topic.as_deref().unwrap_or("every topic")),

@@ -35,7 +35,7 @@ pub(crate) fn drift(view: &View, changes: &Changes, last_comparison: Option<&Com
             Err(why) => {
                 (ui::unavailable("The plan", why))
                 @if let Some(Comparison { plan, .. }) = last_comparison.filter(|last_comparison| !last_comparison.plan.is_empty()) {
-                    p { "The last poll found these differences. It does not compare ACLs, users or quotas, nor schemas while the registry is down." }
+                    p { "The last poll found these differences. It does not compare ACLs, users, quotas or connectors, nor schemas while the registry is down." }
                     (pending(view, plan))
                 }
             },

@@ -41,7 +41,8 @@ pub(crate) fn group(view: &View, topology: Option<&Topology>, polled: &PolledSta
     page.badge(groups::status(polled, name))
         .badge(super::muting::badge(polled, status))
         .description(
-            html! { @if let Some(service) = service { "The group of the service " (ui::service_link(service)) "." } },
+            html! { @if let Some(service) = service { "The group of the service " (ui::service_link(service)) "." }
+                @if let Some(sink) = polled.sink_of_group(name) { "The group of the connector " (ui::connector_link(sink)) "." } },
         )
         .actions(html! { (super::muting::toggle(view, polled, status)) (groups::reset_link(view, topology, name)) })
         .with_charts()

@@ -11,7 +11,7 @@ use provision::render::ids;
 use topology::Topology;
 
 use super::topics::Origin;
-use super::{brokers, muting, problems, services};
+use super::{brokers, connectors, muting, problems, services};
 use crate::attention::reasons;
 use crate::freshness::Source;
 use crate::poller::{PolledState, now};
@@ -30,7 +30,7 @@ const REGISTRY: &str = "schema_registry";
 
 /// Whether the overview includes the diagram of a system.
 pub(crate) fn fits_on_overview(topology: &Topology) -> bool {
-    topology.topics.len() + topology.services.len() <= MAX_NODES
+    topology.topics.len() + topology.services.len() + topology.existing_connectors().count() <= MAX_NODES
 }
 
 pub(crate) fn overview(
@@ -51,6 +51,7 @@ pub(crate) fn overview(
         div .columns { (throughput(&rates).render(view, polled)) (lag(polled).render(view, polled)) }
         @if let Some(topology) = topology.filter(|topology| fits_on_overview(topology)) {
             (ui::card("Services", services::table(view, topology, polled)))
+            @if polled.has_connectors() { (ui::card("Connectors", connectors::declared(view, topology, polled))) }
         }
         div .columns { (ui::card("Cluster", cluster(polled))) (chart::event_list(view, polled, None)) }
     })

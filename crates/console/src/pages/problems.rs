@@ -65,9 +65,12 @@ fn links(polled: &PolledState, reason: &Reason) -> Markup {
     let service = reason.group().and_then(|group| groups::owner(polled.topology.as_deref(), group));
     let mut links = Vec::new();
     links.extend(service.map(|service| ("View service", ui::path("/services", service.name.as_str()))));
+    let sink = reason.group().and_then(|group| polled.sink_of_group(group));
+    links.extend(sink.map(|sink| ("View connector", ui::path("/connectors", sink))));
     match (&reason.subject, reason.page) {
         (Some(group), "/groups") => links.push(("View group", ui::path("/groups", group))),
         (Some(id), "/brokers") => links.push(("View broker", ui::path("/brokers", id))),
+        (Some(name), "/connectors") => links.push(("View connector", ui::path("/connectors", name))),
         (Some(name), list) => links.push(("View service", ui::path(list, name))),
         (None, "/") => {}
         (None, "/topics") if polled.topology.is_none() => links.push(("View topics", "/topics".to_owned())),
@@ -82,6 +85,7 @@ fn page(page: &'static str) -> (&'static str, &'static str) {
         "/topics" => ("View drift", "/drift"),
         "/brokers" => ("View brokers", page),
         "/groups" => ("View groups", page),
+        "/connectors" => ("View connectors", page),
         "/schemas" => ("View schemas", page),
         "/dead-letters" => ("View dead letters", page),
         _ => ("View services", page),

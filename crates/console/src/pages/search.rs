@@ -16,6 +16,7 @@ const MAX_RESULTS: usize = 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Service,
+    Connector,
     Topic,
     Group,
     Subject,
@@ -28,6 +29,7 @@ impl Kind {
     fn describe(self, name: &str) -> (&'static str, String) {
         match self {
             Self::Service => ("Service", ui::path("/services", name)),
+            Self::Connector => ("Connector", ui::path("/connectors", name)),
             Self::Topic => ("Topic", ui::path("/topics", name)),
             Self::Group => ("Consumer group", ui::path("/groups", name)),
             Self::Subject => ("Schema", ui::path("/schemas", name)),
@@ -83,9 +85,15 @@ fn names<'a>(
         topics.map(|name| (Kind::Topic, name)).chain(subjects)
     });
     let pages = Section::MENU.into_iter().flat_map(|(_, sections)| sections);
-    let pages = pages.filter(|section| section.is_available(&view.site)).map(|section| section.entry());
+    let pages = pages.filter(|section| section.is_available(view)).map(|section| section.entry());
     services
         .map(|service| (Kind::Service, service.name.as_str()))
+        .chain(
+            topology
+                .into_iter()
+                .flat_map(Topology::existing_connectors)
+                .map(|known| (Kind::Connector, known.name.as_str())),
+        )
         .chain(cluster)
         .chain(polled.sample.groups.iter().flatten().map(|status| (Kind::Group, status.group.as_str())))
         .chain(pages.map(|(path, title, _)| (Kind::Page(path), title)))

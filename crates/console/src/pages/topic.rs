@@ -103,7 +103,7 @@ pub(crate) fn overview(
             (ui::card("In the manifest", html! {
                 dl .facts {
                     @for (label, services) in [("Producers", &users.writers), ("Consumers", &users.readers)] {
-                        @if !services.is_empty() { dt { (label) } dd { (ui::service_links(services.iter().copied())) } }
+                        @if !services.is_empty() { dt { (label) } dd { (ui::user_links(topology, services)) } }
                     }
                     @for subject in &subjects { dt { "Schema" } dd { a href=(ui::path("/schemas", subject)) { (subject) } } }
                 }

@@ -16,7 +16,7 @@ use crate::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
 use crate::{record_counts, scrape};
 
-/// The services that write and read a topic.
+/// The services and connectors that write and read a topic.
 #[derive(Debug, Default)]
 pub(super) struct Users<'a> {
     pub(super) writers: Vec<&'a str>,
@@ -121,7 +121,7 @@ fn table(
 ) -> Markup {
     let (users, now_ms) = (topology.map(users).unwrap_or_default(), now());
     let services = |row: &Row<'_>, side: for<'u> fn(&'u Users<'u>) -> &'u [&'u str]| {
-        ui::service_links(users.get(row.name).map(side).unwrap_or_default().iter().copied())
+        ui::user_links(topology, users.get(row.name).map(side).unwrap_or_default())
     };
     let mut table = Table::<Row<'_>>::new("Topics", "topic")
         .searchable(|row| row.name)
@@ -156,6 +156,14 @@ pub(super) fn users(topology: &Topology) -> BTreeMap<&str, Users<'_>> {
         }
         for topic in writes {
             users.entry(topic).or_default().writers.push(service.name.as_str());
+        }
+    }
+    for connector in topology.existing_connectors() {
+        for topic in connector.reads() {
+            users.entry(topology[topic.value].name.as_str()).or_default().readers.push(connector.name.as_str());
+        }
+        for topic in connector.writes() {
+            users.entry(topology[topic.value].name.as_str()).or_default().writers.push(connector.name.as_str());
         }
     }
     users

@@ -25,6 +25,7 @@ impl Poller {
             Source::DeadLetters => self.count_dead_letters(),
             Source::Services => self.scrape(),
             Source::Applies => self.mark_applies(),
+            Source::Connectors => self.read_connectors(),
         };
         if has_succeeded { Outcome::Read(started.elapsed()) } else { Outcome::Failed }
     }
@@ -114,6 +115,13 @@ impl Poller {
             instances.record(&topology, series, now());
         }
         true
+    }
+
+    fn read_connectors(&self) -> bool {
+        let connectors = self.system.connectors().map(Arc::from);
+        let mut polled = self.polled();
+        polled.connectors = connectors;
+        polled.connectors.is_ok()
     }
 
     fn mark_applies(&self) -> bool {

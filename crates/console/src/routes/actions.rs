@@ -1,6 +1,7 @@
 //! The action routes: GET previews an action, and POST confirms and performs it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Form;
 use axum::extract::{Path, Query, State};
@@ -11,6 +12,7 @@ use axum::routing::{any, get};
 use super::{Console, Routes, Shared, not_found};
 use crate::access::constant_time_eq;
 use crate::action::{Action, ActionForm, Actor};
+use crate::freshness::Source;
 use crate::pages::action::Proposal;
 use crate::poller::run_detached;
 use crate::ui::{Site, View};
@@ -18,7 +20,7 @@ use crate::{confirmations, pages};
 
 /// The response to an action in a read-only console.
 pub(super) const READ_ONLY: &str = "This console is read-only. Start `topology console` or `topology up` with `--allow-writes` to reset offsets, \
-     reassign partitions, restart services, produce records and replay dead letters.\n";
+     reassign partitions, restart services, operate connectors, produce records and replay dead letters.\n";
 
 pub(super) fn router(site: &Site) -> Routes {
     let handler =
@@ -66,6 +68,9 @@ async fn done(
     let write = async move {
         let confirmed = action.clone();
         let done = writer.act(move |actor| actor.act(&confirmed)).await;
+        if matches!(action, Action::Connector { .. }) {
+            writer.poller.request(Source::Connectors, Duration::ZERO);
+        }
         let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
         (status, pages::action::done(&view, &action, &done))
     };

@@ -25,10 +25,11 @@ pub(super) const LAYOUT_PAUSE: Duration = Duration::from_secs(5);
 
 /// The sources whose data a path shows.
 pub(super) fn sources(path: &str) -> &'static [Source] {
-    use Source::{Comparison, Groups, Layout, Liveness, Services};
+    use Source::{Comparison, Connectors, Groups, Layout, Liveness, Services};
     match segments(path)[..] {
         [] | ["system"] => &crate::attention::SOURCES,
-        ["graph" | "metrics"] => &[Liveness, Comparison, Layout, Groups],
+        ["graph" | "metrics"] => &[Liveness, Comparison, Layout, Groups, Connectors],
+        ["connectors", ..] => &[Groups, Connectors],
         ["brokers", ..] => &[Liveness, Layout],
         ["groups", ..] => &[Groups],
         ["services" | "processors"] | ["services", _] => &[Groups, Services],

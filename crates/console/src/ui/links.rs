@@ -1,8 +1,9 @@
-//! Links to the pages of topics, groups, services and actions.
+//! Links to the pages of topics, groups, services, connectors and actions.
 
 use maud::{Markup, html};
 use monitoring::content::quoted;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use topology::Topology;
 
 use super::View;
 
@@ -60,12 +61,20 @@ pub(crate) fn service_link(name: &str) -> Markup {
     html! { a href=(path("/services", name)) { (name) } }
 }
 
+pub(crate) fn connector_link(name: &str) -> Markup {
+    html! { a href=(path("/connectors", name)) { (self::name(name)) } }
+}
+
 pub(crate) fn topic_links<'a>(names: impl IntoIterator<Item = &'a str>) -> Markup {
     comma_separated(names.into_iter().map(topic_link))
 }
 
-pub(crate) fn service_links<'a>(names: impl IntoIterator<Item = &'a str>) -> Markup {
-    comma_separated(names.into_iter().map(service_link))
+/// Links to services and connectors of a manifest.
+pub(crate) fn user_links(topology: Option<&Topology>, names: &[&str]) -> Markup {
+    let is_connector = |name: &str| {
+        topology.is_some_and(|topology| topology.existing_connectors().any(|known| known.name.as_str() == name))
+    };
+    comma_separated(names.iter().map(|name| if is_connector(name) { connector_link(name) } else { service_link(name) }))
 }
 
 fn comma_separated(links: impl Iterator<Item = Markup>) -> Markup {

@@ -3,7 +3,7 @@
 use axum::response::Html;
 use maud::{DOCTYPE, Markup, Render, html};
 
-use super::{Site, Tone, View, badge, empty, units};
+use super::{Tone, View, badge, empty, units};
 use crate::assets;
 use crate::series::Range;
 
@@ -14,6 +14,7 @@ pub(crate) enum Section {
     Graph,
     Services,
     Processors,
+    Connectors,
     DeadLetters,
     Topics,
     Groups,
@@ -28,18 +29,19 @@ impl Section {
     /// The sidebar's entries, grouped by heading.
     pub(crate) const MENU: [(&str, &[Self]); 4] = [
         ("", &[Self::Overview, Self::Graph]),
-        ("System", &[Self::Services, Self::Processors, Self::DeadLetters]),
+        ("System", &[Self::Services, Self::Processors, Self::Connectors, Self::DeadLetters]),
         ("Kafka", &[Self::Topics, Self::Groups, Self::Schemas, Self::Brokers, Self::Acls]),
         ("Manifest", &[Self::Drift, Self::Cost]),
     ];
 
     /// Whether the section has anything to show. The sidebar and the search omit the others.
-    pub(crate) fn is_available(self, site: &Site) -> bool {
+    pub(crate) fn is_available(self, view: &View) -> bool {
         match self {
             Self::Overview | Self::Topics | Self::Groups | Self::Brokers | Self::Acls => true,
-            Self::Schemas => site.has_registry,
+            Self::Schemas => view.site.has_registry,
+            Self::Connectors => view.has_connectors,
             Self::Graph | Self::Services | Self::Processors | Self::DeadLetters | Self::Drift | Self::Cost => {
-                site.has_manifest
+                view.site.has_manifest
             }
         }
     }
@@ -53,6 +55,9 @@ impl Section {
                 ("/services", "Services", "M8 1.5l6 3.25v6.5l-6 3.25-6-3.25v-6.5zM2 4.75L8 8l6-3.25M8 8v6.5")
             }
             Self::Processors => ("/processors", "Processors", "M2 2.5h12L9.5 8v4.5l-3 1.5V8z"),
+            Self::Connectors => {
+                ("/connectors", "Connectors", "M5.5 1.5v3M10.5 1.5v3M3.5 4.5h9V7a4.5 4.5 0 01-9 0zM8 11.5v3")
+            }
             Self::DeadLetters => ("/dead-letters", "Dead letters", "M1.5 3h13v10h-13zM1.5 3.5L8 9l6.5-5.5"),
             Self::Topics => ("/topics", "Topics", "M2 3.5h12M2 8h12M2 12.5h8"),
             Self::Groups => (
@@ -219,7 +224,7 @@ fn sidebar(view: &View, current: Option<Section>) -> Markup {
             p .brand { strong title=(view.site.name) { (view.site.title) } small { @if view.site.allows_writes { "writes allowed" } @else { "read-only" } } }
             div .menu {
                 @for (heading, sections) in Section::MENU {
-                    @let sections: Vec<_> = sections.iter().filter(|section| section.is_available(&view.site)).collect();
+                    @let sections: Vec<_> = sections.iter().filter(|section| section.is_available(view)).collect();
                     @if !heading.is_empty() && !sections.is_empty() { p .menu-heading { (heading) } }
                     @for &section in sections {
                         @let (href, title, path) = section.entry();

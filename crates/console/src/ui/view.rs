@@ -41,6 +41,8 @@ pub(crate) struct View {
     /// The CSRF token for the forms of the page.
     pub(crate) form_token: String,
     pub(crate) alerts: Alerts,
+    /// Whether the current version of the manifest has connectors.
+    pub(crate) has_connectors: bool,
     /// The path, still percent-encoded.
     pub(crate) path: String,
     /// The decoded query parameters, in order.

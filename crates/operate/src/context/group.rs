@@ -7,7 +7,8 @@ use provision::GroupStatus;
 use records::offsets::Position;
 use records::partitions::PartitionId;
 use schema::suggest::nearest;
-use topology::ir::{FailureRole, Processor, Service, Start};
+use topology::Topology;
+use topology::ir::{Connector, FailureRole, Processor, Service, Start};
 use topology::name::GroupId;
 
 use super::ClusterContext;
@@ -55,7 +56,7 @@ impl Group {
 /// A consumer group id and the service that uses it.
 #[derive(Clone, Debug)]
 pub struct Owner {
-    /// The service; `None` for a group that is not in the manifest.
+    /// The service or the sink connector; `None` for a group that is not in the manifest.
     pub service: Option<String>,
     /// The group id.
     pub group: GroupId,
@@ -88,16 +89,34 @@ impl ClusterContext {
         services.filter_map(owner).collect()
     }
 
-    /// Resolves a service name or a group id, without checking that the group exists.
+    /// Like [`Self::owners`], followed by every sink connector.
+    fn owners_and_sinks(&self) -> Vec<Owner> {
+        let sinks = self.topology().into_iter().flat_map(Topology::sinks);
+        let sinks = sinks.map(|(sink, group)| Owner { service: Some(sink.name.to_string()), group });
+        self.owners().into_iter().chain(sinks).collect()
+    }
+
+    /// The sink connector that uses a group, if the manifest declares it.
+    pub(crate) fn sink_of(&self, owner: &Owner) -> Option<&Connector> {
+        self.topology()?.sink_of_group(owner.group.as_str())
+    }
+
+    /// Resolves the name of a service or a sink connector, or a group id, without checking that the group exists.
     pub fn owner(&self, name: &str) -> Result<Owner, Failure> {
-        let owners = self.owners();
-        let named = owners.iter().find(|owner| owner.name() == name);
+        let (owners, connector) =
+            (self.owners_and_sinks(), self.topology().and_then(|topology| topology.connector(name)));
+        let full_name = connector.map_or(name, |connector| connector.name.as_str());
+        let named = owners.iter().find(|owner| owner.name() == full_name);
         let id = self.topology().map_or_else(|| name.to_owned(), |topology| topology.group_on_cluster(name));
         if let Some(owner) = named.or_else(|| owners.iter().find(|owner| owner.group.as_str() == id)) {
             return Ok(owner.clone());
         }
         if self.services().iter().any(|service| service.name.as_str() == name) {
             return Err(Failure::usage(format!("`{name}` is a producer, so it has no consumer group")));
+        }
+        if connector.is_some() {
+            return Err(Failure::usage(format!("`{name}` is a source connector, so it has no consumer group"))
+                .help(format!("use `topology connectors offsets {name}` or `topology connectors reset {name}`")));
         }
         let group = GroupId::existing(&id).ok_or_else(|| self.unknown(name))?;
         Ok(Owner { service: None, group })
@@ -112,12 +131,12 @@ impl ClusterContext {
         if exists { Ok(group) } else { Err(self.unknown(name)) }
     }
 
-    /// Fetches the named group, or else the groups of all services.
+    /// Fetches the named group, or else the groups of all services and sink connectors.
     pub fn groups(&self, name: Option<&str>) -> Result<Vec<Group>, Failure> {
         if let Some(name) = name {
             return Ok(vec![self.group(name)?]);
         }
-        let owners = self.owners();
+        let owners = self.owners_and_sinks();
         if owners.is_empty() {
             return Err(Failure::usage("no service in the manifest has a consumer group").help("name a consumer group"));
         }
@@ -134,7 +153,7 @@ impl ClusterContext {
         if let Some(Err(absent)) = self.topology().map(|topology| super::require_in_environment(topology, name)) {
             return absent;
         }
-        let owners = self.owners();
+        let owners = self.owners_and_sinks();
         let known: Vec<&str> = owners.iter().map(Owner::name).collect();
         let failure = Failure::usage(format!("no service or consumer group is named `{name}`"));
         match nearest(name, &known) {
@@ -148,7 +167,8 @@ impl ClusterContext {
     /// service left one behind.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
         let mut others = self.services().iter().filter(|service| !service.is_generated());
-        if others.all(|service| service.name.as_str() != name) {
+        let is_sink = self.topology().is_some_and(|topology| topology.connector(name).is_some());
+        if !is_sink && others.all(|service| service.name.as_str() != name) {
             return Ok(());
         }
         Err(Failure::usage(format!(
@@ -182,7 +202,7 @@ impl ClusterContext {
         let service = self.service_of(&owner);
         let committed = status.partitions.iter().map(|one| ((one.topic.clone(), one.partition), one.committed));
         let committed: BTreeMap<PartitionId, Option<i64>> = committed.collect();
-        let topics = self.source_topics(service);
+        let (topics, sink) = (self.source_topics(&owner), self.topology().zip(self.sink_of(&owner)));
         let known: BTreeSet<String> = topics.iter().cloned().chain(self.internal_topics(service)).collect();
         let committed_topics = committed.keys().map(|(topic, _)| topic);
         let mut partitions = Vec::new();
@@ -193,7 +213,8 @@ impl ClusterContext {
             let is_included = |partition: &PartitionId| known.contains(topic) || committed.contains_key(partition);
             partitions.extend(of_topic.filter(is_included));
         }
-        let starts_late = service.and_then(Service::reading).is_some_and(|reading| reading.start == Start::Latest);
+        let start = service.and_then(Service::reading).map(|reading| reading.start);
+        let starts_late = start.or(sink.map(|(topology, sink)| topology.sink_start(sink))) == Some(Start::Latest);
         let bounds = self.client.bounds(&partitions)?;
         let positions = bounds.into_iter().map(|(partition, bounds)| {
             let committed = committed.get(&partition).copied().flatten();
@@ -204,9 +225,10 @@ impl ClusterContext {
         Ok(Group { owner, status, positions, topics })
     }
 
-    fn source_topics(&self, service: Option<&Service>) -> BTreeSet<String> {
-        let topics = service.into_iter().flat_map(Service::reads_as_group).zip(std::iter::repeat(self.topology()));
-        topics.filter_map(|(topic, topology)| Some(topology?[topic.value].name.to_string())).collect()
+    fn source_topics(&self, owner: &Owner) -> BTreeSet<String> {
+        let of_service = self.service_of(owner).into_iter().flat_map(Service::reads_as_group).map(|topic| topic.value);
+        let of_sink = self.sink_of(owner).into_iter().flat_map(Connector::reads).map(|topic| topic.value);
+        of_service.chain(of_sink).filter_map(|topic| Some(self.topology()?[topic].name.to_string())).collect()
     }
 
     /// The retry and repartition topics that a service reads.

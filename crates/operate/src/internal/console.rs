@@ -3,13 +3,15 @@
 //! This crate does not depend on `console`, so the command line implements that crate's traits by calling [`Backend`].
 //!
 //! * `manifest`: reloads the manifest.
-//! * `changes`: the plan, the drift and the runs; `acls`: the ACLs; `services`: the instances of services.
+//! * `changes`: the plan, the drift and the runs; `acls`: the ACLs; `services`: the instances of services;
+//!   `connectors`: their status.
 //! * `actions`: the operations that change something; `reassignment`: one that continues in the background.
 
 mod manifest;
 mod changes;
 mod acls;
 mod services;
+mod connectors;
 mod actions;
 mod reassignment;
 
@@ -18,6 +20,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use launch::state::State;
 use launch::status::Status;
 use monitoring::Sample;
+use provision::connect::ConnectClient;
 use provision::lag::LagReport;
 use provision::observed::{EffectiveSetting, ObservedTopic};
 use provision::{ClusterLiveness, ClusterPoller, Layout, LivenessPoller, Target};
@@ -57,6 +60,8 @@ pub struct Backend {
     brokers: Arc<tokio::sync::Mutex<LivenessPoller>>,
     reassignment: Mutex<Reassignment>,
     applies: Mutex<Option<changes::CachedApplies>>,
+    /// Created by the first poll of the connectors, and reused with its connections and its token.
+    connect: Mutex<Option<ConnectClient>>,
 }
 
 impl Backend {
@@ -70,6 +75,7 @@ impl Backend {
             brokers: Arc::new(tokio::sync::Mutex::new(LivenessPoller::new(connection))),
             reassignment: Mutex::default(),
             applies: Mutex::default(),
+            connect: Mutex::default(),
             loaded: Mutex::new(Arc::new(loaded)),
         })
     }

@@ -43,13 +43,17 @@ struct ObservedPartition {
     verdict: Option<Verdict>,
 }
 
-/// Polls and assesses the groups of the services.
+/// Polls and assesses the groups of the services and the sink connectors.
 pub async fn observe(connection: &Connection, topology: &Topology) -> Result<Vec<AssessedGroup>, provision::Error> {
     let (groups, report) = provision::lag::backlogs(connection, &Subscription::all(topology)).await?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let (now_ms, delayed) = (u64::try_from(now.as_millis()).unwrap_or(u64::MAX), delayed(topology));
     let assess = |(status, mut backlog): AssessedGroup| {
-        Progress::default().assess(now_ms, &status, &mut backlog, &delayed);
+        let mut progress = Progress::default();
+        if topology.sink_of_group(&status.group).is_some() {
+            progress.set_commit_interval(topology.sink_commit_interval());
+        }
+        progress.assess(now_ms, &status, &mut backlog, &delayed);
         (status, backlog)
     };
     Ok(groups.into_iter().zip(report.groups).map(assess).collect())

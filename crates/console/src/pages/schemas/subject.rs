@@ -97,7 +97,7 @@ pub(super) fn truncated(lines: usize) -> Markup {
 fn users(topology: &Topology, subject: &str) -> Markup {
     let users = topics::users(topology);
     let topics = topics_by_subject(topology).remove(subject).unwrap_or_default();
-    let services = |names: &[&str]| html! { @if names.is_empty() { "no service" } @else { (ui::service_links(names.iter().copied())) } };
+    let services = |names: &[&str]| html! { @if names.is_empty() { "no service" } @else { (ui::user_links(Some(topology), names)) } };
     html! {
         @if topics.is_empty() { "No topic of the manifest uses this subject directly." }
         @for topic in topics {

@@ -1,0 +1,74 @@
+//! Arguments of `connectors`.
+
+use clap::{Args, Subcommand};
+
+use super::{Endpoints, Format};
+
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorsArgs {
+    #[command(subcommand)]
+    pub(crate) command: ConnectorsCommand,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ConnectorsCommand {
+    /// Show the status of connectors and their tasks, and the lag of sinks
+    Status(ConnectorsStatusArgs),
+    /// Pause a connector and its tasks
+    Pause(ConnectorChangeArgs),
+    /// Resume a paused or stopped connector, and wait until its tasks run
+    Resume(ConnectorChangeArgs),
+    /// Restart the failed tasks of a connector, and wait until they run
+    Restart(ConnectorChangeArgs),
+    /// Show the committed offsets of a connector
+    Offsets(ConnectorArgs),
+    /// Delete the offsets of a connector, so that it reads everything again
+    Reset(ConnectorsResetArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorsStatusArgs {
+    /// Show only this connector, with its tasks and their stack traces. Default: all connectors.
+    #[arg(value_name = "CONNECTOR")]
+    pub(crate) connector: Option<String>,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+}
+
+/// Options of the commands that work on one connector.
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorArgs {
+    /// Name of the connector.
+    #[arg(value_name = "CONNECTOR")]
+    pub(crate) name: String,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorChangeArgs {
+    /// Show the result without changing anything.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    #[command(flatten)]
+    pub(crate) connector: ConnectorArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Stops the connector, deletes its offsets, and restores its previous state. What it has already written is not \
+                  deleted. To move a sink to another position, use `topology offsets reset`."
+)]
+pub(crate) struct ConnectorsResetArgs {
+    /// Do not prompt for confirmation.
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) change: ConnectorChangeArgs,
+}

@@ -1,0 +1,119 @@
+//! `connectors`: shows the status and the offsets of connectors, and pauses, resumes, restarts or resets them.
+
+use operate::connectors::{
+    self, ConnectorChange, ConnectorListing, ConnectorOffsets, ConnectorOperation, ConnectorSummary,
+};
+use operate::context::ClusterContext;
+use operate::text::harmless;
+use provision::lag::Quantity;
+use provision::{GroupStatus, Subscription};
+use serde_json::json;
+
+use crate::args::{ConnectorChangeArgs, ConnectorsCommand, ConnectorsStatusArgs, Format};
+use crate::command::Scope;
+use crate::exit::ExitStatus;
+use crate::failure::Failure;
+use crate::interrupt;
+use crate::reports::{self, connector_change, connector_offsets, connector_table};
+use crate::session::Session;
+use crate::table::Table;
+
+pub(crate) fn run(command: ConnectorsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
+    match command {
+        ConnectorsCommand::Status(args) => status(&args, scope)?,
+        ConnectorsCommand::Offsets(args) => {
+            let report = connectors::offsets(&Session::open(scope, &args.endpoints)?.context, &args.name)?;
+            reports::print(&report, offsets_text, args.format, scope.terminal);
+        }
+        ConnectorsCommand::Pause(args) => change(ConnectorOperation::Pause, &args, scope, |_, _| Ok(true))?,
+        ConnectorsCommand::Resume(args) => change(ConnectorOperation::Resume, &args, scope, |_, _| Ok(true))?,
+        ConnectorsCommand::Restart(args) => change(ConnectorOperation::Restart, &args, scope, |_, _| Ok(true))?,
+        ConnectorsCommand::Reset(args) => change(ConnectorOperation::Reset, &args.change, scope, |session, change| {
+            session.permit_deletion(scope.terminal)?;
+            if args.yes {
+                return Ok(true);
+            }
+            let plan = change.plan()?;
+            scope.terminal.report(&connector_change(&plan));
+            let question = format!("Reset the offsets of `{}`?", plan.connector);
+            scope.terminal.confirm(&question, "pass `--yes` to reset them without a prompt")
+        })?,
+    }
+    Ok(ExitStatus::Clean)
+}
+
+fn change(
+    operation: ConnectorOperation,
+    ConnectorChangeArgs { dry_run, connector }: &ConnectorChangeArgs,
+    scope: &Scope,
+    confirm: impl FnOnce(&Session, &ConnectorChange<'_>) -> Result<bool, Failure>,
+) -> Result<(), Failure> {
+    let (session, terminal) = (Session::open(scope, &connector.endpoints)?, scope.terminal);
+    let change = ConnectorChange::new(&session.context, &connector.name, operation)?;
+    if !dry_run && !confirm(&session, &change)? {
+        terminal.info("nothing was changed");
+        return Ok(());
+    }
+    let report = if *dry_run { change.plan()? } else { change.apply(&terminal)? };
+    reports::print(&report, connector_change, connector.format, terminal);
+    Ok(())
+}
+
+fn status(args: &ConnectorsStatusArgs, scope: &Scope) -> Result<(), Failure> {
+    let context = Session::open(scope, &args.endpoints)?.context;
+    let listing = connectors::list(&context, args.connector.as_deref())?;
+    let lags = lags(&context, &listing)?;
+    let text = match (args.format, &args.connector) {
+        (Format::Human, None) => connector_table(listing.connectors.iter().zip(lags)),
+        (Format::Human, Some(_)) => {
+            connector_table(listing.connectors.iter().zip(lags))
+                + &listing.connectors.iter().map(tasks).collect::<String>()
+        }
+        (Format::Json, _) => {
+            let mut document = json!(listing);
+            for (index, lag) in lags.into_iter().enumerate() {
+                document["connectors"][index]["lag"] = json!(lag.map(|lag| lag.value));
+                document["connectors"][index]["lag_accuracy"] = json!(lag.map(|lag| lag.accuracy));
+            }
+            reports::json(&document)
+        }
+    };
+    scope.terminal.result(&text);
+    Ok(())
+}
+
+/// The lag of each listed connector; `None` for a source, or if it is unknown.
+fn lags(
+    context: &ClusterContext,
+    ConnectorListing { connectors, .. }: &ConnectorListing,
+) -> Result<Vec<Option<Quantity>>, Failure> {
+    let mut subscriptions = context.topology().map(Subscription::all).unwrap_or_default();
+    subscriptions.retain(|known| connectors.iter().any(|sink| sink.group.as_deref() == Some(known.group.as_str())));
+    if subscriptions.is_empty() {
+        return Ok(vec![None; connectors.len()]);
+    }
+    let (groups, report) =
+        interrupt::block_on(async { Ok(provision::lag::backlogs(&context.connection, &subscriptions).await?) })?;
+    let lag = |sink: &ConnectorSummary| {
+        let index = groups.iter().position(|status: &GroupStatus| sink.group.as_ref() == Some(&status.group))?;
+        report.groups[index].lag(&groups[index])
+    };
+    Ok(connectors.iter().map(lag).collect())
+}
+
+/// The connector and its tasks, followed by their traces.
+fn tasks(summary: &ConnectorSummary) -> String {
+    let (mut table, mut traces) = (Table::new(&["TASK", "STATE", "WORKER"]), String::new());
+    for instance in summary.instances() {
+        let id = instance.id.map_or_else(|| "connector".to_owned(), |id| format!("task {id}"));
+        traces.extend(
+            instance.trace.iter().map(|trace| format!("\n{id}:\n{}\n", trace.trim_end().replace('\t', "    "))),
+        );
+        table.row(vec![id, instance.state.to_string(), instance.worker_id.as_deref().unwrap_or("-").to_owned()]);
+    }
+    if summary.connector.is_some() { harmless(&format!("\n{table}{traces}")) } else { String::new() }
+}
+
+fn offsets_text(ConnectorOffsets { connector, offsets, .. }: &ConnectorOffsets) -> String {
+    if offsets.is_empty() { format!("{connector} has committed no offsets\n") } else { connector_offsets(offsets) }
+}

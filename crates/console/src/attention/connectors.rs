@@ -1,0 +1,20 @@
+//! Describes why a declared connector needs attention.
+
+use monitoring::connectors::{ConnectorHealth, ConnectorSummary};
+
+use super::{Reason, Severity};
+
+pub(super) fn problem(connector: &ConnectorSummary) -> Option<Reason> {
+    let failure = connector.failure.as_deref().unwrap_or_default().replace('`', "'");
+    let (severity, state, cause) = match connector.status {
+        _ if !connector.is_declared => return None,
+        ConnectorHealth::Running => return None,
+        ConnectorHealth::Failed => (Severity::Critical, "has failed", failure.as_str()),
+        ConnectorHealth::Missing => (Severity::Critical, "is missing", "`topology apply` creates it"),
+        ConnectorHealth::Paused => (Severity::Warning, "is paused", "it moves no records until it is resumed"),
+        ConnectorHealth::Stopped => (Severity::Warning, "is stopped", "it moves no records until it is resumed"),
+        _ => (Severity::Warning, "is pending", "it has no tasks, or some of them are not running yet"),
+    };
+    let problem = format!("connector {} {state}", connector.name);
+    Some(Reason::new(severity, "/connectors", &problem, cause).about(&connector.name))
+}

@@ -1,0 +1,113 @@
+//! Plans and runs an operation on a connector.
+
+use provision::connect::{ConnectorOffset, ConnectorState, ConnectorStatus, reset_risk};
+use serde::Serialize;
+use topology::ir::{ConnectorKind, Start};
+
+use super::control::{OwnedConnector, is_paused, missing};
+use super::{ConnectorHealth, ConnectorOperation, sorted_offsets};
+use crate::FORMAT_VERSION;
+use crate::context::ClusterContext;
+use crate::event::Observer;
+use crate::failure::Failure;
+
+const SKIP_RISK: &str = "It continues at the end of its topics, because its `auto.offset.reset` is `latest`. The records \
+                         that it has not read yet are skipped.";
+
+/// An operation on a connector that the manifest owns.
+#[derive(Debug)]
+pub struct ConnectorChange<'c> {
+    connector: OwnedConnector<'c>,
+    operation: ConnectorOperation,
+    risk: Option<&'static str>,
+}
+
+/// What an operation has done, or would do.
+#[derive(Debug, Serialize)]
+pub struct ConnectorChangeReport {
+    format_version: u32,
+    /// The name of the connector.
+    pub connector: String,
+    /// The operation.
+    #[serde(skip)]
+    pub operation: ConnectorOperation,
+    /// Whether the change was only planned.
+    pub dry_run: bool,
+    /// Whether there was anything to do.
+    pub changed: bool,
+    /// The status afterwards; in a dry run, the current one.
+    pub status: ConnectorHealth,
+    /// The consequences of a reset, in full sentences.
+    pub risk: Option<&'static str>,
+    /// The offsets that a reset deletes.
+    pub offsets: Vec<ConnectorOffset>,
+}
+
+impl<'c> ConnectorChange<'c> {
+    /// Fails unless the manifest declares and owns the connector, and the workers have it.
+    pub fn new(context: &'c ClusterContext, name: &str, operation: ConnectorOperation) -> Result<Self, Failure> {
+        let connector = OwnedConnector::find(context, name)?.ok_or_else(|| missing(name))?;
+        let risk = match (connector.declared.kind, super::manifest(context)?.sink_start(connector.declared)) {
+            (ConnectorKind::Sink, Start::Latest) => SKIP_RISK,
+            (kind, _) => reset_risk(kind),
+        };
+        Ok(Self { connector, operation, risk: (operation == ConnectorOperation::Reset).then_some(risk) })
+    }
+
+    /// Reports what the operation would do.
+    pub fn plan(&self) -> Result<ConnectorChangeReport, Failure> {
+        let status = self.connector.status()?;
+        let is_reset = self.operation == ConnectorOperation::Reset;
+        Ok(ConnectorChangeReport {
+            format_version: FORMAT_VERSION,
+            connector: self.connector.name().to_owned(),
+            operation: self.operation,
+            dry_run: true,
+            changed: self.has_effect(&status)?,
+            status: ConnectorHealth::of(Some(&status)),
+            risk: self.risk,
+            offsets: if is_reset { self.offsets()? } else { Vec::new() },
+        })
+    }
+
+    /// Runs the operation, and waits until it has taken effect.
+    pub fn apply(&self, observer: &dyn Observer) -> Result<ConnectorChangeReport, Failure> {
+        let (connector, mut report) = (&self.connector, ConnectorChangeReport { dry_run: false, ..self.plan()? });
+        match self.operation {
+            _ if !report.changed => return Ok(report),
+            ConnectorOperation::Pause => connector.pause()?,
+            ConnectorOperation::Resume => connector.resume()?,
+            ConnectorOperation::Restart => connector.restart_failed(&connector.status()?)?,
+            ConnectorOperation::Reset => {
+                report.offsets = connector.while_stopped(observer, || {
+                    // Stopping has committed the latest offsets.
+                    let offsets = self.offsets()?;
+                    connector.client.reset_offsets(connector.name())?;
+                    Ok(offsets)
+                })?;
+            }
+        }
+        Ok(ConnectorChangeReport { status: ConnectorHealth::of(Some(&connector.status()?)), ..report })
+    }
+
+    /// Whether the operation changes a connector with this status. Fails if the workers would accept it without effect.
+    fn has_effect(&self, status: &ConnectorStatus) -> Result<bool, Failure> {
+        let (name, state) = (self.connector.name(), status.connector.state);
+        let is_suspended = |state| matches!(state, ConnectorState::Paused | ConnectorState::Stopped);
+        let is_blocked = match self.operation {
+            ConnectorOperation::Restart => return Ok(status.failure().is_some()),
+            ConnectorOperation::Reset => return Ok(true),
+            ConnectorOperation::Pause => state == ConnectorState::Failed,
+            ConnectorOperation::Resume => !is_suspended(state),
+        };
+        if let Some(failure) = status.failure().filter(|_| is_blocked) {
+            return Err(Failure::usage(format!("cannot {} connector `{name}`: {failure}", self.operation.as_str()))
+                .help(format!("fix the cause, and run `topology connectors restart {name}`; nothing was changed")));
+        }
+        Ok(if self.operation == ConnectorOperation::Pause { !is_paused(status) } else { !status.is_running() })
+    }
+
+    fn offsets(&self) -> Result<Vec<ConnectorOffset>, Failure> {
+        sorted_offsets(&self.connector.client, self.connector.name())
+    }
+}
