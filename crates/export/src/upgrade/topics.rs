@@ -44,9 +44,11 @@ impl<'a> TopicChanges<'a> {
         Self { topology, target, previous }
     }
 
-    /// A `topology` command for the deployed cluster.
+    /// A `topology` command for the deployed cluster. Its `apply` skips the connectors: either the export creates them,
+    /// or they may need the workers of the new export.
     pub(crate) fn command(&self, words: &str) -> String {
-        format!("topology {words} {}", self.target)
+        let skips = words == "apply" && self.topology.existing_connectors().next().is_some();
+        format!("topology {words}{} {}", if skips { " --skip-connectors" } else { "" }, self.target)
     }
 
     /// Whether there is a previous export whose inventory differs from `new` or is missing.
