@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use operate::internal::invocation::invocation;
+use operate::internal::local::worker::LocalWorker;
 use operate::internal::passwords;
 use operate::internal::plan::{self, PlanInputs, RefusalMarks};
 use operate::plan::PlanReport;
@@ -26,6 +27,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let project = scope.global.project()?;
     let topology = project.deployable(terminal)?;
     let environment = scope.global.environment(topology)?;
+    LocalWorker::of(&project, topology, environment).map(LocalWorker::check_running).transpose()?;
     let (connection, target) = target::connect(&project, environment, &args.execution.endpoints, scope)?;
     let connection = if args.skip_connectors { connection.skipping_connectors() } else { connection };
     let mut request = planning::request(&project, topology, environment);

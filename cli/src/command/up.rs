@@ -9,6 +9,7 @@ mod supervise;
 mod update;
 mod detach;
 mod startup;
+mod worker;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,6 +21,7 @@ use launch::{ProcessSpec, control};
 use operate::internal::invocation::invocation;
 use operate::internal::local::cluster::{self, Infrastructure};
 use operate::internal::local::services::{self, Instance, SharedInputs};
+use operate::internal::local::worker::LocalWorker;
 use operate::internal::local::{Endpoints, commands, console, ports, running, stand_ins};
 use operate::internal::plan::{self, PlanInputs};
 use operate::internal::{connect, passwords};
@@ -96,6 +98,7 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
         is_detached: args.supervise.is_some(),
         terminal: scope.terminal,
     };
+    job.worker().map(LocalWorker::check).transpose()?;
     if args.detach {
         return interrupt::runtime()?.block_on(Box::pin(detach::run(job, wait)));
     }
@@ -133,6 +136,7 @@ impl Job<'_> {
     /// Assigns the ports of all processes. `ours` are the ports that the running environment already uses.
     fn ports(&self, ours: &[u16]) -> Result<PortPlan, launch::Error> {
         let mut requests = ports::requests(self.environment, self.instances)?;
+        requests.extend(self.worker().map(LocalWorker::port_request));
         requests.extend(self.has_console.then(console::port_request));
         let folder = running::folder(self.project).environment(self.environment.name.as_str());
         launch::ports::plan(&folder, &requests, self.mode, ours)
@@ -162,7 +166,7 @@ impl Job<'_> {
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
         let external = connect::external(self.project, self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local_with_login(self.environment, endpoints));
-        let connection = connect::with_workers(connection, self.project, self.environment, None);
+        let connection = connect::with_workers(connection, self.project, self.environment);
         let request = planning::request(self.project, self.topology, self.environment);
         let mut desired = plan::goal(&request);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));

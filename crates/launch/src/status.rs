@@ -45,10 +45,11 @@ impl Status {
         let later = Sample::take();
         let now = now_millis();
         let mut endpoints = state.endpoints;
-        let consoles =
-            state.processes.values().filter(|record| record.kind == Kind::Console && !record.phase.is_over());
-        let address = |port: &Port| ("console".to_owned(), format!("http://127.0.0.1:{}", port.number));
-        endpoints.extend(consoles.flat_map(|record| &record.ports).map(address));
+        let servers = state.processes.values().filter(|record| matches!(record.kind, Kind::Console | Kind::Connect));
+        for record in servers.filter(|record| !record.phase.is_over()) {
+            let address = |port: &Port| (record.kind.as_str().to_owned(), format!("http://127.0.0.1:{}", port.number));
+            endpoints.extend(record.ports.iter().map(address));
+        }
         let observe = |record: ProcessRecord| {
             let running = record.identity.filter(|identity| identity.is_alive());
             ProcessStatus {

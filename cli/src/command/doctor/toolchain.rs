@@ -9,7 +9,7 @@ use launch::proc::identity::RunId;
 use provision::doctor::Check;
 use tokio::process::Command;
 use topology::Topology;
-use topology::ir::{Cluster, Environment, Language};
+use topology::ir::{Cluster, ConnectProvider, Environment, Language};
 
 use crate::toolchain;
 
@@ -54,6 +54,10 @@ pub(super) async fn check(topology: &Topology, environment: &Environment, root: 
     }
     if let Cluster::Kafka(cluster) = &environment.cluster {
         checks.extend(java(&cluster.version.value).await);
+    } else if matches!(environment.connect.provider, ConnectProvider::Local)
+        && topology.existing_connectors().next().is_some()
+    {
+        checks.extend(java(launch::kafka::connect::DEFAULT_VERSION).await);
     }
     checks
 }

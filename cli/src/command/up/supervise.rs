@@ -4,9 +4,11 @@ use std::time::{Duration, Instant};
 
 use launch::control;
 use launch::folder::Project as StateFolder;
+use launch::ports::PortPlan;
 use launch::run::Run;
 use launch::supervisor::{Others, Settings, Supervisor, Urgency};
-use operate::internal::local::{Endpoints, REGISTRY, cluster, console};
+use operate::internal::local::cluster::{self, Infrastructure};
+use operate::internal::local::{Endpoints, REGISTRY, console, worker};
 use operate::local::failed;
 use topology::ir::Cluster;
 
@@ -35,7 +37,11 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
         terminal.step("Stopped", &format!("{} processes left behind by a killed `up`", orphans.len()));
     }
     let supervisor = Supervisor::new(run, Settings::default());
-    let shown = job.instances.iter().map(|instance| instance.name.clone()).chain([REGISTRY.to_owned()]);
+    let shown = job
+        .instances
+        .iter()
+        .map(|instance| instance.name.clone())
+        .chain([REGISTRY, worker::PROCESS].map(str::to_owned));
     // The output of a detached supervisor is a file that is not rotated, so it omits the logs of the processes.
     let shown = shown.filter(|_| !job.is_detached);
     let lines = tokio::spawn(EventPrinter::new(terminal, shown.collect()).follow(supervisor.events()));
@@ -84,6 +90,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
             cluster::wait_for_discovery(&infrastructure.endpoints).await?;
         }
         terminal.step("Cluster", &format!("ready after {}", seconds(began.elapsed())));
+        start_worker(job, supervisor, &infrastructure, &ports).await?;
         let console = job.console(&infrastructure, &ports)?;
         supervisor.reconcile(console.into_iter().collect(), Others::Keep).await.map_err(cannot)?;
         let planned = Box::pin(job.plan(&infrastructure.endpoints)).await?;
@@ -126,6 +133,23 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     std::future::pending().await
 }
 
+async fn start_worker(
+    job: Job<'_>,
+    supervisor: &Supervisor,
+    infrastructure: &Infrastructure,
+    ports: &PortPlan,
+) -> Result<(), Failure> {
+    let began = Instant::now();
+    let others = infrastructure.processes.iter().map(|process| (&process.name, process.kind));
+    let process = job.worker_process((&infrastructure.endpoints, others), supervisor.run_id(), ports).await?;
+    let Some(process) = process else { return Ok(()) };
+    let cannot = |error: launch::Error| failed("the Connect worker could not be started", &error);
+    let changes = supervisor.reconcile(vec![process], Others::Keep).await.map_err(cannot)?;
+    supervisor.wait_ready(&changes.started, super::worker::READY_TIMEOUT).await.map_err(cannot)?;
+    job.terminal.step("Connect", &format!("ready after {}", seconds(began.elapsed())));
+    Ok(())
+}
+
 fn unready(error: &launch::Error) -> Failure {
     failed("not every service is ready; the other processes keep running", error)
         .help("fix the service and run `topology up` in another terminal; only changed services are restarted")
@@ -144,6 +168,9 @@ fn announce(
     terminal.info(&format!("{:>12} {}", "brokers", endpoints.bootstrap_servers.join(",")));
     if let Some(url) = &endpoints.registry_url {
         terminal.info(&format!("{:>12} {url}", "registry"));
+    }
+    if let Some(url) = worker::url(job.project, job.environment) {
+        terminal.info(&format!("{:>12} {url}", "connect"));
     }
     if let Some(port) = console {
         terminal.info(&format!("{:>12} http://127.0.0.1:{port}", "console"));

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use launch::Kind;
 use launch::control::Client;
 use launch::proc::identity::RunId;
 use launch::state::ProcessRecord;
 use launch::status::Status;
 use launch::supervisor::{Action, Others};
+use launch::{Kind, ProcessSpec};
 use operate::internal::local::{Endpoints, running};
 use operate::internal::plan;
 use operate::local::failed;
@@ -50,7 +50,11 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     let run = RunId::new().map_err(cannot)?;
     start_cluster(&client, &status, terminal).await?;
     let build = toolchain::build(job.project, job.topology, job.profile, &run, terminal);
-    let (planned, built) = tokio::try_join!(job.plan(&endpoints), build)?;
+    let prepare = async {
+        let worker = Box::pin(update_worker(job, &client, (&status, &endpoints), &run)).await?;
+        Ok::<_, Failure>((worker, job.plan(&endpoints).await?))
+    };
+    let ((worker, planned), built) = tokio::try_join!(prepare, build)?;
     plan::refuse_unreadable_state(&planned.plan)?;
     let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {
         let planned = Box::pin(job.plan(&endpoints)).await;
@@ -62,14 +66,15 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     };
     job.apply(&planned).await?;
 
-    let ours: Vec<u16> =
-        status.processes.iter().flat_map(|process| &process.record.ports).map(|port| port.number).collect();
+    let mut ours = ports_in_use(&status);
+    ours.extend(worker.iter().flat_map(|worker| &worker.ports).map(|port| port.number));
     let folder = running::folder(job.project).environment(name);
     let ports = job.ports(&ours).map_err(cannot)?;
     let infrastructure = job.infrastructure(&folder, &run, &ports).await?;
     let services = job.services(&built, &infrastructure, &ports)?;
     let console = job.console(&infrastructure, &ports)?;
     let mut specs = infrastructure.processes;
+    specs.extend(worker);
     specs.extend(services);
     specs.extend(console);
 
@@ -82,6 +87,30 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));
     terminal.step("Up", &format!("to date after {}", seconds(began.elapsed())));
     Ok(ExitStatus::Clean)
+}
+
+fn ports_in_use(status: &Status) -> Vec<u16> {
+    status.processes.iter().flat_map(|process| &process.record.ports).map(|port| port.number).collect()
+}
+
+/// Starts the Connect worker if it is new or down, and restarts it if its plugins, properties or variables have changed.
+async fn update_worker(
+    job: Job<'_>,
+    client: &Client,
+    (status, endpoints): (&Status, &Endpoints),
+    run: &RunId,
+) -> Result<Option<ProcessSpec>, Failure> {
+    if job.worker().is_none() {
+        return Ok(None);
+    }
+    let cannot = |error: launch::Error| failed("the Connect worker could not be started", &error);
+    let ports = job.ports(&ports_in_use(status)).map_err(cannot)?;
+    let others = status.processes.iter().map(|process| (&process.record.name, process.record.kind));
+    let worker = job.worker_process((endpoints, others), run, &ports).await?;
+    let (specs, notices) = (worker.iter().cloned().collect(), supervision::notices(job.terminal));
+    let changes = client.reconcile(specs, Others::Keep, super::worker::READY_TIMEOUT, notices).await.map_err(cannot)?;
+    supervision::report_changes(&changes, job.terminal);
+    Ok(worker)
 }
 
 /// Stops the processors whose running flow uses an internal topic that the new flow abandons, and returns whether there
@@ -112,7 +141,7 @@ async fn stop_outgoing_flows(
 /// Restarts the brokers and the registry if they have exited, because the plan needs them.
 async fn start_cluster(client: &Client, status: &Status, terminal: Terminal) -> Result<(), Failure> {
     let records = status.processes.iter().map(|process| &process.record);
-    let is_infrastructure = |kind: Kind| !matches!(kind, Kind::Service | Kind::Console);
+    let is_infrastructure = |kind: Kind| !matches!(kind, Kind::Connect | Kind::Service | Kind::Console);
     let is_down = |record: &&ProcessRecord| is_infrastructure(record.kind) && record.phase.is_over();
     let down: Vec<String> = records.filter(is_down).map(|record| record.name.clone()).collect();
     if down.is_empty() {

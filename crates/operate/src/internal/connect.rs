@@ -8,7 +8,7 @@ use provision::registry::Client;
 use topology::ir::{Cluster, Environment, Registry};
 
 use crate::failure::Failure;
-use crate::internal::local::{Endpoints, running};
+use crate::internal::local::{Endpoints, running, worker};
 use crate::internal::project::Project;
 
 /// The addresses that replace those of an environment.
@@ -65,20 +65,14 @@ pub fn connection(
     if let Some(url) = overrides.registry_url {
         connection = connection.with_registry_at(url.clone(), lookup)?;
     }
-    Ok(with_workers(connection, project, environment, None))
+    Ok(with_workers(connection, project, environment))
 }
 
-/// Adds the Connect cluster of the environment. `local_url` is the URL of the worker that `up` runs.
-pub fn with_workers(
-    connection: Connection,
-    project: &Project,
-    environment: &Environment,
-    local_url: Option<&str>,
-) -> Connection {
-    match &project.topology {
-        Some(topology) => connection.with_connect((topology, environment), (&project.root, local_url), lookup),
-        None => connection,
-    }
+/// Adds the Connect cluster of the environment, which may be the worker that `up` runs.
+pub fn with_workers(connection: Connection, project: &Project, environment: &Environment) -> Connection {
+    let Some(topology) = &project.topology else { return connection };
+    let local_url = worker::url(project, environment);
+    connection.with_connect((topology, environment), (&project.root, local_url.as_deref()), lookup)
 }
 
 /// The connection to a cluster that the command line names, without a manifest.

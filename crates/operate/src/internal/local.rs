@@ -2,6 +2,7 @@
 //!
 //! * [`ports`]: the ports to assign before any process starts.
 //! * [`cluster`]: the brokers and the registry; [`embedded`]: the embedded cluster; [`console`]: the console.
+//! * [`worker`]: the Kafka Connect worker.
 //! * [`services`]: the instances of services; [`scale`]: changing their number.
 //! * [`commands`]: the programs and variables of services with `command`; `schemas`: a digest of their schemas.
 //! * [`stand_ins`]: local substitutes for external topics.
@@ -10,6 +11,7 @@
 pub mod ports;
 pub mod cluster;
 pub mod embedded;
+pub mod worker;
 pub mod console;
 pub mod services;
 pub mod scale;

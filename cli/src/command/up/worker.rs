@@ -1,0 +1,37 @@
+//! Prepares the Connect worker. It must be ready before the plan, which validates connectors on it.
+
+use std::time::Duration;
+
+use launch::ports::PortPlan;
+use launch::proc::identity::RunId;
+use launch::{Kind, ProcessSpec};
+use operate::internal::local::Endpoints;
+use operate::internal::local::worker::{LocalWorker, PROCESS};
+
+use super::Job;
+use crate::failure::Failure;
+
+/// How long a worker may take to load its plugins and join its group.
+pub(super) const READY_TIMEOUT: Duration = Duration::from_mins(3);
+
+impl<'a> Job<'a> {
+    /// The worker, if `up` starts one.
+    pub(super) fn worker(&self) -> Option<LocalWorker<'a>> {
+        LocalWorker::of(self.project, self.topology, self.environment)
+    }
+
+    /// The worker's process, if `up` starts one. `others` has the name and the kind of each process that is running.
+    pub(super) async fn worker_process(
+        &self,
+        (endpoints, others): (&Endpoints, impl Iterator<Item = (&String, Kind)>),
+        run: &RunId,
+        ports: &PortPlan,
+    ) -> Result<Option<ProcessSpec>, Failure> {
+        let Some((worker, port)) = self.worker().zip(ports.get(PROCESS)) else { return Ok(None) };
+        let needed = others.filter(|(_, kind)| matches!(kind, Kind::Broker | Kind::Registry));
+        let mut depends_on: Vec<String> = needed.map(|(name, _)| name.clone()).collect();
+        depends_on.sort();
+        let progress = |line: &str| self.terminal.step("Connect", line);
+        Box::pin(worker.process((endpoints, depends_on), port, run, &progress)).await.map(Some)
+    }
+}
