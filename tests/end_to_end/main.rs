@@ -20,6 +20,7 @@ mod manifest_tests;
 mod operations;
 mod processors;
 mod replicas;
+mod revenue;
 mod scenario;
 mod services;
 mod shutdown;
@@ -47,6 +48,7 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
         startup::up_names_the_process_that_holds_a_port,
         startup::up_on_kafka_without_java_lists_where_it_searched,
         startup::up_reports_an_unwritable_directory,
+        startup::up_names_what_a_connect_worker_lacks,
     }
     shop {
         // These two need no running system.
@@ -109,6 +111,8 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
     parcels_kafka { formats::every_format_is_exchanged_on_apache_kafka }
     warehouse { warehouse::joins_follow_updates_of_referenced_rows }
     bank { bank::account_state_matches_its_event_history }
+    revenue { revenue::row_changes_reach_the_target_table_through_a_crash_of_the_worker }
+    revenue_kafka { revenue::connectors_resume_and_are_added_on_apache_kafka }
     handlers { handlers::exactly_once_concurrent_and_batch_handlers_keep_their_guarantees }
     storefront { storefront::an_application_produces_through_a_generated_client }
     checkouts { checkouts::a_build_reuses_no_artifact_of_another_checkout }

@@ -41,3 +41,21 @@ pub(crate) fn up_reports_an_unwritable_directory(_: &mut Scenario) {
     let outcome = binary::run(&shop, &["up"]).expect_code(3);
     assert!(outcome.stderr.contains(".topology"), "{}", outcome.transcript());
 }
+
+pub(crate) fn up_names_what_a_connect_worker_lacks(_: &mut Scenario) {
+    let empty = tempfile::tempdir().expect("a temporary directory can be created");
+    let path = empty.path().to_string_lossy().into_owned();
+    for (file, code, expected) in [
+        ("${env:NOTES_FILE}", 2, "connector `notes-in` needs the environment variable `NOTES_FILE`"),
+        ("${NOTES_FILE}", 2, "connector `notes-in` needs the environment variable `NOTES_FILE`"),
+        ("${vault:notes:file}", 1, "connector `notes-in` uses config provider `vault`"),
+        ("notes.txt", 3, "the Connect worker could not be prepared"),
+    ] {
+        let project = project::manifest(&format!(
+            "topology: desk\nversion: 1\ntopics: {{ notes: {{ key: string, value: string }} }}\nconnectors:\n  \
+             notes-in: {{ class: FileStreamSource, writes: [notes], config: {{ topic: notes, file: \"{file}\" }} }}\n"
+        ));
+        let outcome = binary::run_with(project.path(), &["up", "--any-port"], &[("PATH", &path), ("JAVA_HOME", &path)]);
+        assert_contains(&outcome.expect_code(code).stderr, &[expected]);
+    }
+}

@@ -287,7 +287,7 @@ pub(crate) fn a_relay_frozen_in_a_postgres_transaction_is_replaced() {
     fixture.wait_for_payments(0, slice::from_ref(&frozen));
 
     // A row lock blocks the relay at the last statement of a transaction, where it is frozen before it can commit.
-    let (mut holder, mut watcher) = (postgres.session(), postgres.session());
+    let (mut holder, mut watcher) = (postgres::Session::open(&postgres), postgres::Session::open(&postgres));
     holder.query("BEGIN");
     let relay_name = holder.query("SELECT name FROM topology_outbox_relay FOR UPDATE");
     poll::until("the relay waits", 60, || watcher.query(BLOCKED).pop().ok_or_else(|| frozen.output()));
@@ -310,7 +310,7 @@ pub(crate) fn reordering_the_topics_of_an_outbox_in_postgres_duplicates_nothing(
     fixture.registry.set_up(true);
 
     // The relay commits its first records in Kafka, and cannot delete their rows.
-    let mut session = postgres.session();
+    let mut session = postgres::Session::open(&postgres);
     session.query("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END'");
     session.query("CREATE TRIGGER refuse BEFORE DELETE ON topology_outbox EXECUTE FUNCTION refuse()");
     let first = fixture.start(0);

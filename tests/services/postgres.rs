@@ -1,127 +1,22 @@
-//! A private PostgreSQL server for one test, with its data and its Unix socket in a temporary directory.
-
-use std::os::unix::fs::chown;
-use std::os::unix::process::CommandExt as _;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+//! The test's own connection to a PostgreSQL server.
 
 use runtime::sqlx::{self, Connection as _, PgConnection};
-use rustix::process::{Pid, Signal, getuid, kill_process};
-use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
-use topology_tests::poll;
+pub(crate) use topology_tests::postgres::Postgres;
 
-/// The users to run the server as if the test runs as root, because PostgreSQL refuses to run as root.
-const USERS: [&str; 2] = ["postgres", "nobody"];
-
-/// A PostgreSQL server, which is stopped on drop.
-pub(crate) struct Postgres {
-    folder: TempDir,
-    user: Option<(u32, u32)>,
-    server: Option<Child>,
-    pgbouncer: Option<Child>,
-}
-
-impl Postgres {
-    pub(crate) fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary directory can be created");
-        let user = getuid().is_root().then(unprivileged);
-        if let Some((user, group)) = user {
-            chown(folder.path(), Some(user), Some(group)).expect("root can change the owner");
-        }
-        let mut postgres = Self { folder, user, server: None, pgbouncer: None };
-        let mut initdb = postgres.command("initdb");
-        initdb.args(["--username", "bank", "--auth", "trust", "--no-sync", "--encoding", "UTF8", "--pgdata"]);
-        let output = initdb.arg(postgres.data()).output().expect("PostgreSQL's `initdb` is in the path");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        postgres.serve();
-        postgres
-    }
-
-    /// Starts the server, or restarts it after [`stop`](Self::stop).
-    pub(crate) fn serve(&mut self) {
-        let mut command = self.command("postgres");
-        command.arg("-k").arg(self.folder.path()).args(["-c", "listen_addresses=", "-D"]).arg(self.data());
-        self.server = Some(command.spawn().expect("PostgreSQL's `postgres` is in the path"));
-        // The last line of this file is the server's status.
-        let state = self.folder.path().join("data/postmaster.pid");
-        poll::until("the server is ready", 60, || {
-            let state = std::fs::read_to_string(&state).map_err(|error| error.to_string())?;
-            if state.lines().last().is_some_and(|line| line.trim() == "ready") { Ok(()) } else { Err(state) }
-        });
-    }
-
-    /// Stops the server with a fast shutdown, which aborts open transactions.
-    pub(crate) fn stop(&mut self) {
-        if let Some(mut server) = self.server.take() {
-            kill_process(Pid::from_child(&server), Signal::INT).expect("the process is running");
-            server.wait().expect("the process exits");
-        }
-    }
-
-    /// Starts `pgbouncer` with its default settings in front of the server, and returns its URL.
-    pub(crate) fn start_pgbouncer(&mut self) -> String {
-        let folder = self.folder.path().display().to_string();
-        let settings = format!(
-            "[databases]\npostgres = host={folder} user=bank\n[pgbouncer]\nunix_socket_dir = {folder}\nauth_type = any\n"
-        );
-        std::fs::write(self.folder.path().join("pgbouncer.ini"), settings).expect("the directory is writable");
-        self.pgbouncer =
-            Some(self.command("pgbouncer").arg("pgbouncer.ini").spawn().expect("`pgbouncer` is on the PATH"));
-        format!("postgres://bank@localhost:6432/postgres?host={folder}")
-    }
-
-    pub(crate) fn url(&self) -> String {
-        format!("postgres://bank@localhost/postgres?host={}", self.folder.path().display())
-    }
-
-    pub(crate) fn session(&self) -> Session {
-        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
-        let connection = runtime.block_on(PgConnection::connect(&self.url())).expect("the server responds");
-        Session { connection, runtime }
-    }
-
-    fn data(&self) -> impl AsRef<Path> + AsRef<std::ffi::OsStr> {
-        self.folder.path().join("data")
-    }
-
-    fn command(&self, program: &str) -> Command {
-        let mut command = Command::new(program);
-        command.current_dir(self.folder.path()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        if let Some((user, group)) = self.user {
-            command.uid(user).gid(group);
-        }
-        command
-    }
-}
-
-impl Drop for Postgres {
-    fn drop(&mut self) {
-        if let Some(mut pgbouncer) = self.pgbouncer.take() {
-            drop(pgbouncer.kill().and_then(|()| pgbouncer.wait()));
-        }
-        self.stop();
-    }
-}
-
-/// The user id and the group id of an unprivileged user.
-fn unprivileged() -> (u32, u32) {
-    let users = std::fs::read_to_string("/etc/passwd").expect("the system has users");
-    let ids = |name: &str| {
-        let fields: Vec<&str> =
-            users.lines().map(|line| line.split(':').collect()).find(|line: &Vec<&str>| line[0] == name)?;
-        Some((fields.get(2)?.parse().ok()?, fields.get(3)?.parse().ok()?))
-    };
-    USERS.iter().find_map(|name| ids(name)).expect("there is a user without privileges")
-}
-
-/// The test's own connection to the database.
+/// A connection that stays open, with its locks.
 pub(crate) struct Session {
     connection: PgConnection,
     runtime: Runtime,
 }
 
 impl Session {
+    pub(crate) fn open(postgres: &Postgres) -> Self {
+        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
+        let connection = runtime.block_on(PgConnection::connect(&postgres.url())).expect("the server responds");
+        Self { connection, runtime }
+    }
+
     /// Runs a statement, and returns the strings in the first column of its result.
     pub(crate) fn query(&mut self, statement: &'static str) -> Vec<String> {
         let rows = sqlx::query_scalar(statement).fetch_all(&mut self.connection);

@@ -3,6 +3,7 @@
 //! A worker takes 5 CPU seconds to start, so tests that need no settings of their own use [`Connect::shared`].
 
 use std::fs::{self, File};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -99,6 +100,12 @@ impl Connect {
             watchdog.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
             Shared { cluster, connect, _watchdog: ChildGuard::spawn(&mut watchdog) }
         })
+    }
+
+    /// The JAR of `connect-file`, which is downloaded if necessary.
+    pub fn file_plugin_jar() -> PathBuf {
+        let folder = jars::fetch("tests/peers/java/connect/pom.xml", "connect-libraries");
+        folder.join(format!("connect-file-{}.jar", connect::DEFAULT_VERSION))
     }
 
     /// The base URL of the REST API.

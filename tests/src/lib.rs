@@ -13,6 +13,7 @@
 //!
 //! * [`kafka`], [`jars`]: Apache Kafka and Java libraries, to compare the product with.
 //! * [`connect`]: a Kafka Connect worker.
+//! * [`postgres`]: a PostgreSQL server.
 //! * [`browser`]: headless Chromium.
 //! * [`mock_server`]: an HTTP server whose responses the test provides.
 //! * [`late_requests`]: a Kafka proxy that delivers `EndTxn` requests late.
@@ -46,6 +47,7 @@ pub mod latin1_header;
 pub mod mock_server;
 pub mod poll;
 pub mod ports;
+pub mod postgres;
 pub mod process;
 pub mod project;
 pub mod protocol;

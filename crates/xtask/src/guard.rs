@@ -14,7 +14,7 @@ use std::fs;
 use crate::{features, shell, test};
 
 /// The projects in `examples` whose generated code and lock file are committed.
-pub(crate) const EXAMPLES: [&str; 5] = ["shop", "parcels", "warehouse", "bank", "storefront"];
+pub(crate) const EXAMPLES: [&str; 6] = ["shop", "parcels", "warehouse", "bank", "storefront", "revenue"];
 
 /// Each rule has a crate, the crates that it must not depend on even transitively, and the reason.
 const RULES: &[(&str, &[&str], &str)] = &[
