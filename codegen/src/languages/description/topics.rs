@@ -113,6 +113,8 @@ fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>])
         Payload::String => Codec::String,
         Payload::Int => Codec::Int,
         Payload::Long => Codec::Long,
+        // No generated service uses such a topic, but other programs can import the package.
+        Payload::Schema(_) if topic.is_unframed(side) => Codec::String,
         payload @ (Payload::Schema(_) | Payload::OneOf(_)) => {
             let mut alternatives: Vec<Alternative> = Vec::new();
             for id in topology.schemas_of(payload) {
