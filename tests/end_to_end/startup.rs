@@ -49,6 +49,9 @@ pub(crate) fn up_names_what_a_connect_worker_lacks(_: &mut Scenario) {
         ("${env:NOTES_FILE}", 2, "connector `notes-in` needs the environment variable `NOTES_FILE`"),
         ("${NOTES_FILE}", 2, "connector `notes-in` needs the environment variable `NOTES_FILE`"),
         ("${vault:notes:file}", 1, "connector `notes-in` uses config provider `vault`"),
+        ("${file:topology.yaml:topic}", 2, "add a line `topic=VALUE` to the file `topology.yaml`"),
+        ("${directory:.:notes}", 2, "create the file `notes` in the directory `.`"),
+        ("${file:topology.yaml:version}", 3, "the Connect worker could not be prepared"),
         ("notes.txt", 3, "the Connect worker could not be prepared"),
     ] {
         let project = project::manifest(&format!(

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology::Topology;
-use topology::ir::{ConfigPart, ConfigText, Connect, ConnectProvider, Connector, Environment};
+use topology::ir::{ConfigText, Connect, ConnectProvider, Connector, Environment};
 use topology::template::Template;
 
 use crate::image::{ImagePattern, named};
@@ -133,16 +133,10 @@ impl<'t> Workers<'t> {
         let mut references = BTreeSet::new();
         // `topology apply` substitutes the variables of the connectors that it creates.
         for (entry, is_exported) in own.chain(entries.map(|entry| (entry, self.has_connectors))) {
-            references.extend(entry.value.value.parts().into_iter().filter_map(|part| match part {
-                ConfigPart::Variable(name) if is_exported && self.address(name, addresses).is_none() => {
-                    Some(("env".to_owned(), name.to_owned()))
-                }
-                ConfigPart::Reference(text) => {
-                    let inner = text.strip_prefix("${")?.strip_suffix('}')?;
-                    Some((inner.split(':').next()?.to_owned(), inner.rsplit(':').next()?.to_owned()))
-                }
-                ConfigPart::Variable(_) | ConfigPart::Literal(_) => None,
-            }));
+            let text = &entry.value.value;
+            let variables = text.variables().filter(|name| is_exported && self.address(name, addresses).is_none());
+            references.extend(variables.map(|name| ("env".to_owned(), name.to_owned())));
+            references.extend(text.references().map(|it| (it.provider.to_owned(), it.key.to_owned())));
         }
         references
     }

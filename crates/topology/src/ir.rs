@@ -67,7 +67,7 @@ pub use authentication::{
 };
 pub(crate) use boundary::{Action, Boundaries, DelegatedScope, Delegation};
 pub use changelog::{ChangelogMode, Deletion, RowKey, Updates};
-pub use config_text::{ConfigPart, ConfigText};
+pub use config_text::{ConfigPart, ConfigReference, ConfigText};
 pub use connect::{Connect, ConnectProvider};
 pub(crate) use connector::converter_key;
 pub use connector::{ConfigEntry, Connector, ConnectorKind, ConnectorSettings, MavenArtifact, Plugin};

@@ -26,6 +26,17 @@ pub enum ConfigPart<'t> {
     Reference(&'t str),
 }
 
+/// A `${provider:key}` or `${provider:path:key}`, which a worker resolves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ConfigReference<'t> {
+    /// The name of the config provider.
+    pub provider: &'t str,
+    /// The path; empty if there is none.
+    pub path: &'t str,
+    /// The key.
+    pub key: &'t str,
+}
+
 impl ConfigText {
     /// The variable that stands for the bootstrap servers of the environment.
     pub const BOOTSTRAP_SERVERS: &str = "TOPOLOGY_BOOTSTRAP_SERVERS";
@@ -80,6 +91,16 @@ impl ConfigText {
         self.parts()
             .into_iter()
             .filter_map(|part| if let ConfigPart::Variable(name) = part { Some(name) } else { None })
+    }
+
+    /// Its references to config providers, in order.
+    pub fn references(&self) -> impl Iterator<Item = ConfigReference<'_>> {
+        self.parts().into_iter().filter_map(|part| {
+            let ConfigPart::Reference(text) = part else { return None };
+            let (provider, rest) = text.strip_prefix("${")?.strip_suffix('}')?.split_once(':')?;
+            let (path, key) = rest.split_once(':').unwrap_or(("", rest));
+            Some(ConfigReference { provider, path, key })
+        })
     }
 
     /// The value for a worker, with every variable replaced by the value that `lookup` returns.

@@ -2,7 +2,8 @@
 //!
 //! A worker leaves a reference that it cannot resolve in the value, and reports nothing. This module refuses such references.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::path::Path;
 
 use launch::distribution::Lookup;
 use launch::kafka::connect::{self as local, Artifact, WorkerSpec};
@@ -10,7 +11,8 @@ use launch::ports::{CONNECT_PORT, PortRequest};
 use launch::proc::identity::RunId;
 use launch::{Kind, ProcessSpec};
 use topology::Topology;
-use topology::ir::{ConfigPart, ConfigText, Connect, ConnectProvider, Environment, MavenArtifact, Plugin};
+use topology::ir::{ConfigReference, ConfigText, Connect, ConnectProvider, Environment, MavenArtifact, Plugin};
+use worktree::Files;
 
 use crate::failure::Failure;
 use crate::internal::connect::lookup;
@@ -29,13 +31,8 @@ pub struct LocalWorker<'a> {
     environment: &'a Environment,
 }
 
-/// A `${provider:key}` in a configuration.
-struct Reference<'a> {
-    /// The connector or the worker that has it, for messages.
-    owner: String,
-    provider: &'a str,
-    key: &'a str,
-}
+/// A reference, after the connector or the worker that has it as messages name them.
+type Reference<'a> = (String, ConfigReference<'a>);
 
 /// The URL of the worker of the running `up`, if it runs this environment and has a worker.
 pub fn url(project: &Project, environment: &Environment) -> Option<String> {
@@ -62,7 +59,9 @@ impl<'a> LocalWorker<'a> {
         let declared = self.environment.connect.config.get("config.providers");
         let declared = declared.map_or("", |names| names.value.value.written());
         let is_known = |name: &str| local::has_provider(name) || declared.split(',').any(|own| own.trim() == name);
-        if let Some(Reference { owner, provider, .. }) = self.references().find(|found| !is_known(found.provider)) {
+        if let Some((owner, ConfigReference { provider, .. })) =
+            self.references().find(|(_, it)| !is_known(it.provider))
+        {
             return Err(Failure::findings(format!(
                 "{owner} uses config provider `{provider}`, which the worker lacks"
             ))
@@ -80,25 +79,46 @@ impl<'a> LocalWorker<'a> {
                 return Err(unset(&format!("connector `{}`", connector.name), name));
             }
         }
-        self.variables().map(drop)
+        self.variables()?;
+        self.check_files()
     }
 
-    /// Fails if a connector refers to a variable that the running worker was not started with.
+    /// Fails if the running worker could not resolve a reference, such as one to a variable that it was not started with.
     pub fn check_running(self) -> Result<(), Failure> {
-        if url(self.project, self.environment).is_none()
-            || self.environment.connect.config.contains_key(local::ALLOWED_VARIABLES)
-        {
+        if url(self.project, self.environment).is_none() {
             return Ok(());
         }
         let folder = running::folder(self.project).environment(self.environment.name.as_str());
-        let names: BTreeSet<&str> = self.variable_references().map(|reference| reference.key).collect();
-        match names.into_iter().find(|name| !local::has_variable(&folder, name)) {
+        let is_limited = !self.environment.connect.config.contains_key(local::ALLOWED_VARIABLES);
+        let mut names = self.variable_references().map(|(_, reference)| reference.key);
+        match names.find(|name| is_limited && !local::has_variable(&folder, name)) {
             Some(name) => {
                 Err(Failure::environment(format!("the running Connect worker cannot resolve `${{env:{name}}}`"))
                     .help("run `topology up`, which restarts the worker with the variable and applies the manifest"))
             }
-            None => Ok(()),
+            None => self.check_files(),
         }
+    }
+
+    /// Fails if Kafka's provider `file` or `directory` would not find a key. A plan cannot tell that for a password.
+    fn check_files(self) -> Result<(), Failure> {
+        for (owner, ConfigReference { provider, path, key }) in self.references() {
+            let is_custom = self.environment.connect.config.contains_key(&format!("config.providers.{provider}.class"));
+            let place = self.project.root.join(path);
+            let (is_found, help) = match provider {
+                "file" => (has_property(&place, key), format!("add a line `{key}=VALUE` to the file `{path}`")),
+                "directory" => {
+                    (place.join(key).is_file(), format!("create the file `{key}` in the directory `{path}`"))
+                }
+                _ => continue,
+            };
+            if !is_found && !is_custom {
+                let problem =
+                    format!("{owner} refers to `${{{provider}:{path}:{key}}}`, which the worker would not find");
+                return Err(Failure::usage(problem).help(format!("{help}; a relative path starts at the manifest")));
+            }
+        }
+        Ok(())
     }
 
     /// Installs Apache Kafka and the plugins, and specifies the process, which starts after those in `depends_on`.
@@ -148,14 +168,14 @@ impl<'a> LocalWorker<'a> {
 
     /// The value of each variable that a `${env:NAME}` refers to.
     fn variables(self) -> Result<BTreeMap<String, String>, Failure> {
-        let entry = |Reference { owner, key, .. }: Reference<'a>| {
+        let entry = |(owner, ConfigReference { key, .. }): Reference<'a>| {
             Ok((key.to_owned(), lookup(key).ok_or_else(|| unset(&owner, key))?))
         };
         self.variable_references().map(entry).collect()
     }
 
     fn variable_references(self) -> impl Iterator<Item = Reference<'a>> {
-        self.references().filter(|reference| reference.provider == "env")
+        self.references().filter(|(_, reference)| reference.provider == "env")
     }
 
     fn references(self) -> impl Iterator<Item = Reference<'a>> {
@@ -163,14 +183,17 @@ impl<'a> LocalWorker<'a> {
         let configs = connectors.map(|connector| (format!("connector `{}`", connector.name), &connector.config));
         let configs = configs.chain([("the Connect worker".to_owned(), &self.environment.connect.config)]);
         configs.flat_map(|(owner, config)| {
-            config.values().flat_map(|entry| entry.value.value.parts()).filter_map(move |part| {
-                let ConfigPart::Reference(text) = part else { return None };
-                let inner = text.strip_prefix("${")?.strip_suffix('}')?;
-                let (provider, key) = (inner.split(':').next()?, inner.rsplit(':').next()?);
-                Some(Reference { owner: owner.clone(), provider, key })
-            })
+            let references = config.values().flat_map(|entry| entry.value.value.references());
+            references.map(move |reference| (owner.clone(), reference))
         })
     }
+}
+
+/// Whether a Java properties file can be read, and has a key.
+fn has_property(file: &Path, key: &str) -> bool {
+    let text = Files::NAMED.read_text(file).unwrap_or_default().replace("\\\n", "").replace('\\', "");
+    let mut rests = text.lines().filter_map(|line| line.trim_start().strip_prefix(key));
+    rests.any(|rest| rest.is_empty() || rest.starts_with(['=', ':', ' ', '\t']))
 }
 
 fn plugin(plugin: &Plugin) -> local::Plugin {
