@@ -177,6 +177,22 @@ fn a_masked_password_differs_only_when_its_variable_does() {
 }
 
 #[test]
+fn a_trace_is_shown_without_what_a_config_provider_has_resolved() {
+    let fixture = Fixture::new(&[]);
+    fixture.project.expect("apply --yes", 0, &[]);
+    for (reference, trace, shown) in [
+        ("${env:SECRET}", format!("Denied: {SECRET}"), "Denied: ${env:SECRET}"),
+        ("${vault:db:login}", "Invalid value hunter2 for db.secret".to_owned(), "a message about `db.secret`"),
+    ] {
+        let mut worker = fixture.worker();
+        worker.connectors.get_mut("copy").unwrap()["db.secret"] = json!(reference);
+        worker.trace = Some(trace);
+        drop(worker);
+        fixture.project.expect("connectors status copy", 0, &[shown]);
+    }
+}
+
+#[test]
 fn a_connector_that_another_client_creates_meanwhile_stays_theirs() {
     let fixture = Fixture::new(&[Fault::Race]);
     fixture.project.expect("apply --yes", 3, &["another client has created it since the plan"]);

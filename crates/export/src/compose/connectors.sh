@@ -20,7 +20,7 @@ for name; do
   attempts=0
   until is_ready "$name"; do
     attempts=$((attempts + 1))
-    [ "$attempts" -lt 60 ] || { echo "connector $name is not running: $(cat "$response")" >&2; exit 1; }
+    [ "$attempts" -lt 60 ] || { echo "connector $name is not running; the log of the workers has the cause" >&2; exit 1; }
     sleep 1
   done
 done

@@ -8,6 +8,7 @@ pub(crate) mod model;
 mod value;
 pub(crate) mod status;
 pub(crate) mod client;
+mod redaction;
 mod plugins;
 pub(crate) mod observe;
 pub(crate) mod diff;

@@ -131,6 +131,12 @@ impl ConfigText {
         (Self::is_secret_key(key) && self.is_literal() && !is_flag) || has_password || contains_password(&url)
     }
 
+    /// Whether a config provider may put a secret into it, as the value of `key`.
+    pub fn refers_to_secret(&self, key: &str) -> bool {
+        let resolved = |part| if let ConfigPart::Literal(text) = part { text } else { "x" };
+        self.references().next().is_some() && Self(self.parts().into_iter().map(resolved).collect()).reveals_secret(key)
+    }
+
     /// Whether the name of a configuration key says that its value is a secret.
     pub fn is_secret_key(key: &str) -> bool {
         const ENDINGS: [&str; 15] = [

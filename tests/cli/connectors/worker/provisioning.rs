@@ -105,7 +105,8 @@ connectors: { failing: { class: FileStreamSink, reads: [failing], config: { file
     project.expect("drift --detailed-exitcode", 2, &["status  running -> task 0 has failed"]);
     fs::create_dir(project.path(SECRET)).unwrap();
     project.expect("apply --yes", 0, &["restart, because task 0 has failed", "1 of 1 steps done"]);
-    project.expect("runs --format json", 0, &[]);
+    let stored = project.expect("tail __topology_claims --from earliest --until-end", 0, &["failing"]);
+    assert!(!(stored + &project.expect("runs --format json", 0, &[])).contains("NoSuchFileException"));
 
     assert_eq!(connect.request("PUT", "/connectors/failing/pause", None).0, 202);
     connect.wait_for("failing", "PAUSED");

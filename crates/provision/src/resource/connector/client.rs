@@ -10,8 +10,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::{Value, json};
-use topology::ir::ConfigText;
+use serde_json::Value;
 
 use super::status::{ConnectorOffset, ConnectorStatus};
 use crate::client::connection::Connection;
@@ -21,9 +20,6 @@ use crate::client::registry::encode;
 use crate::client::registry::transport::{Retry, Transport, joined};
 use crate::client::registry::wire::Refusal;
 use crate::model::error::{Error, Reason};
-
-/// A secret shorter than this is redacted only as a whole word, because it could match part of an ordinary word.
-const MIN_REDACTED_BYTES: usize = 8;
 
 /// The maximum number of concurrent requests.
 pub(super) const MAX_REQUESTS: usize = 8;
@@ -40,7 +36,7 @@ pub struct ConnectClient {
     has_password: bool,
     pub(super) lookup: Lookup,
     /// The value and the placeholder of each variable of the declared connectors, longest value first.
-    variables: Arc<[(String, String)]>,
+    pub(super) variables: Arc<[(String, String)]>,
 }
 
 /// An entry of an expanded list of connectors.
@@ -122,22 +118,22 @@ impl ConnectClient {
 
     /// Pauses a connector and its tasks. They pause after the call has returned.
     pub fn pause(&self, name: &str) -> Result<(), Error> {
-        self.command(("PUT", name, "/pause"), None, "pause")
+        self.command(("PUT", name, "/pause"), "pause")
     }
 
     /// Resumes a paused or stopped connector. It runs after the call has returned.
     pub fn resume(&self, name: &str) -> Result<(), Error> {
-        self.command(("PUT", name, "/resume"), None, "resume")
+        self.command(("PUT", name, "/resume"), "resume")
     }
 
     /// Stops a connector and removes its tasks. Needs Kafka 3.5.
     pub fn stop(&self, name: &str) -> Result<(), Error> {
-        self.command(("PUT", name, "/stop"), None, "stop")
+        self.command(("PUT", name, "/stop"), "stop")
     }
 
     /// Restarts the connector and the tasks that have failed. They restart after the call has returned.
     pub fn restart_failed(&self, name: &str) -> Result<(), Error> {
-        self.command(("POST", name, "/restart?includeTasks=true&onlyFailed=true"), None, "restart")
+        self.command(("POST", name, "/restart?includeTasks=true&onlyFailed=true"), "restart")
     }
 
     /// The offsets of a connector. Needs Kafka 3.5.
@@ -154,12 +150,7 @@ impl ConnectClient {
 
     /// Deletes all offsets of a stopped connector. Needs Kafka 3.6.
     pub fn reset_offsets(&self, name: &str) -> Result<(), Error> {
-        self.command(("DELETE", name, "/offsets"), None, "reset the offsets of")
-    }
-
-    /// Sets offsets of a stopped connector. Needs Kafka 3.6.
-    pub fn set_offsets(&self, name: &str, offsets: &[ConnectorOffset]) -> Result<(), Error> {
-        self.command(("PATCH", name, "/offsets"), Some(&json!({ "offsets": offsets })), "set the offsets of")
+        self.command(("DELETE", name, "/offsets"), "reset the offsets of")
     }
 
     /// The definition of every connector. Statuses are not requested with it, because a worker then omits the connectors
@@ -185,13 +176,8 @@ impl ConnectClient {
         }
     }
 
-    fn command(
-        &self,
-        (method, name, part): (&str, &str, &str),
-        body: Option<&Value>,
-        action: &str,
-    ) -> Result<(), Error> {
-        self.text(method, &path(name, part), body).map(drop).map_err(|refusal| self.error_about(name, action, refusal))
+    fn command(&self, (method, name, part): (&str, &str, &str), action: &str) -> Result<(), Error> {
+        self.text(method, &path(name, part), None).map(drop).map_err(|refusal| self.error_about(name, action, refusal))
     }
 
     /// Sends a request that may be repeated, and parses its response.
@@ -250,35 +236,6 @@ impl ConnectClient {
     pub(super) fn error_about(&self, name: &str, action: &str, refusal: Refusal) -> Error {
         self.error(&format!("{action} connector `{name}`"), refusal)
     }
-
-    /// A refusal whose reason lacks the secrets of a configuration, on one line.
-    pub(super) fn redacted(&self, mut refusal: Refusal, config: &RawConfig) -> Refusal {
-        if let Reason::Other(text) = &mut refusal.reason {
-            *text = self.redact(text, config).split_whitespace().collect::<Vec<_>>().join(" ");
-        }
-        refusal
-    }
-
-    fn redacted_status(&self, mut status: ConnectorStatus, config: &RawConfig) -> ConnectorStatus {
-        let instances = [&mut status.connector].into_iter().chain(&mut status.tasks);
-        for trace in instances.filter_map(|instance| instance.trace.as_mut()) {
-            *trace = self.redact(trace, config);
-        }
-        status
-    }
-
-    /// Removes from a worker's message the values of variables, the secrets of a configuration, and passwords in URLs.
-    pub(super) fn redact(&self, message: &str, config: &RawConfig) -> String {
-        let mut text = message.to_owned();
-        for (_, secret) in config.iter().filter(|(key, value)| ConfigText::escaped(value).reveals_secret(key)) {
-            let is_long = secret.len() >= MIN_REDACTED_BYTES;
-            text = if is_long { text.replace(secret, "<secret>") } else { words_replaced(&text, secret, "<secret>") };
-        }
-        for (value, placeholder) in self.variables.iter().filter(|(value, _)| !value.is_empty()) {
-            text = words_replaced(&text, value, placeholder);
-        }
-        topology::mask_passwords(&text)
-    }
 }
 
 impl std::fmt::Debug for ConnectClient {
@@ -296,23 +253,6 @@ pub(super) fn is_rebalancing(refusal: &Refusal) -> bool {
 
 pub(super) fn path(name: &str, part: &str) -> String {
     format!("/connectors/{}{part}", encode(name))
-}
-
-/// Replaces a secret wherever it is not part of a longer word.
-fn words_replaced(message: &str, secret: &str, shown: &str) -> String {
-    let continues =
-        |one: Option<char>, next: Option<char>| [one, next].iter().all(|c| c.is_some_and(char::is_alphanumeric));
-    let (mut redacted, mut copied) = (String::new(), 0);
-    for (start, _) in message.match_indices(secret) {
-        let (before, after) = (&message[..start], &message[start + secret.len()..]);
-        if !(continues(before.chars().next_back(), secret.chars().next())
-            || continues(secret.chars().next_back(), after.chars().next()))
-        {
-            redacted.extend([&message[copied..start], shown]);
-            copied = start + secret.len();
-        }
-    }
-    redacted + &message[copied..]
 }
 
 /// Reads a configuration. Old workers accept `null` values, which mean that a key is not set.

@@ -60,7 +60,8 @@ impl Comparison<'_> {
         let (action, reason) = match seen.map(|seen| &seen.failure) {
             None => ("create", "the manifest declares it"),
             Some(None) if is_same => return Ok(None),
-            Some(Some(failure)) if is_same => ("restart", failure.as_str()),
+            // Plans and runs store the reason, so it lacks the worker's message.
+            Some(Some(failure)) if is_same => ("restart", failure.split(':').next().unwrap_or_default()),
             Some(_) => ("update", "its configuration differs from the manifest"),
         };
         if let Some(problem) = self.other_cluster(name, declared).or_else(|| self.not_owned(name)) {

@@ -64,7 +64,7 @@ pub enum ConnectorState {
 pub struct ConnectorOffset {
     /// For a sink, `kafka_topic` and `kafka_partition`.
     pub partition: Value,
-    /// For a sink, `kafka_offset`. `null` in a request deletes the offset.
+    /// For a sink, `kafka_offset`.
     pub offset: Value,
 }
 
