@@ -166,7 +166,7 @@ impl<'t> Workers<'t> {
 
     /// The configuration of a connector, except for `name`.
     pub(crate) fn connector_config(self, connector: &Connector, addresses: (&str, &str)) -> BTreeMap<String, String> {
-        let config = self.topology.connector_config(connector, self.environment).into_iter();
+        let config = self.topology.connector_config(connector).into_iter();
         config.map(|(key, text)| (key, self.value(&text, addresses))).collect()
     }
 

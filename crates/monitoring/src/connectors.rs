@@ -15,7 +15,7 @@ pub struct ConnectorSummary {
     pub is_declared: bool,
     /// The status of the connector together with its tasks.
     pub status: ConnectorHealth,
-    /// The first failure with its cause, on one line.
+    /// The first failure with its cause, on one line. For a missing connector, that another one has its name.
     pub failure: Option<String>,
     /// The consumer group of a declared sink.
     pub group: Option<String>,
@@ -38,7 +38,7 @@ pub enum ConnectorHealth {
     Stopped,
     /// It has no tasks yet, or some are unassigned, restarting or changing their state.
     Pending,
-    /// The workers report no status for it.
+    /// The workers report no status for it, or have another connector of its name.
     Missing,
     /// It or one of its tasks has failed.
     Failed,

@@ -23,6 +23,8 @@ pub use provision::connect::{ConnectorOffset, ConnectorState};
 pub use self::change::{ConnectorChange, ConnectorChangeReport};
 pub(crate) use self::control::OwnedConnector;
 
+const NAME_TAKEN: &str = "the workers have another connector of this name; rename yours, or run `topology adopt` and `topology apply` if it is yours";
+
 /// The report of `topology connectors status`.
 #[derive(Debug, Serialize)]
 pub struct ConnectorListing {
@@ -44,18 +46,20 @@ pub struct ConnectorOffsets {
 /// Reads the status of the named connector, or else of all.
 pub fn list(context: &ClusterContext, name: Option<&str>) -> Result<ConnectorListing, Failure> {
     let named = name.map(|name| find(context, name)).transpose()?;
-    let (topology, client) = (manifest(context)?, client(&context.connection)?);
-    let connectors = match named {
-        Some(connector) => vec![summary(connector, client.status(connector.name.as_str())?)],
-        None => summaries(&client, topology)?,
-    };
+    let topology = manifest(context)?;
+    let mut connectors = summaries(&client(&context.connection)?, topology)?;
+    connectors.retain(|summary| named.is_none_or(|named| named.name.as_str() == summary.name));
     Ok(ConnectorListing { format_version: FORMAT_VERSION, connectors })
 }
 
 /// Reads the offsets that a connector has committed.
 pub fn offsets(context: &ClusterContext, name: &str) -> Result<ConnectorOffsets, Failure> {
     let connector = find(context, name)?.name.to_string();
-    let offsets = sorted_offsets(&client(&context.connection)?, &connector)?;
+    let client = client(&context.connection)?;
+    if client.statuses_for(manifest(context)?)?.get(&connector).is_some_and(Option::is_none) {
+        return Err(Failure::findings(format!("cannot show the offsets of `{connector}`: {NAME_TAKEN}")));
+    }
+    let offsets = sorted_offsets(&client, &connector)?;
     Ok(ConnectorOffsets { format_version: FORMAT_VERSION, connector, offsets })
 }
 
@@ -71,13 +75,21 @@ pub fn client(connection: &Connection) -> Result<ConnectClient, Failure> {
 
 /// The status of every connector, from one request.
 pub fn summaries(client: &ConnectClient, topology: &Topology) -> Result<Vec<ConnectorSummary>, Failure> {
-    let mut statuses = client.statuses()?;
-    let declared = topology.existing_connectors();
-    let mut summaries: Vec<_> = declared.map(|known| summary(known, statuses.remove(known.name.as_str()))).collect();
-    summaries.extend(statuses.into_iter().map(|(name, mut status)| {
+    let (mut statuses, mut summaries) = (client.statuses_for(topology)?, Vec::new());
+    for declared in topology.existing_connectors() {
+        let listed = statuses.remove(declared.name.as_str());
+        let is_taken = matches!(listed, Some(None));
+        let mut own = summary(declared, listed.flatten());
+        if is_taken {
+            (own.failure, own.group) = (Some(NAME_TAKEN.to_owned()), None);
+        }
+        summaries.push(own);
+    }
+    summaries.extend(statuses.into_iter().filter_map(|(name, status)| {
+        let mut status = status?;
         // The secrets of an undeclared connector are unknown, so its traces cannot be redacted.
         [&mut status.connector].into_iter().chain(&mut status.tasks).for_each(|instance| instance.trace = None);
-        ConnectorSummary::new(name, Some(status))
+        Some(ConnectorSummary::new(name, Some(status)))
     }));
     Ok(summaries)
 }

@@ -182,7 +182,7 @@ impl Builder<'_> {
         let principal = connector.principal.as_ref().or(self.environment.connect.principal.as_ref());
         let name = self.topology.connector_principal(connector).to_string();
         let mut values = vec![self.setting("principal", name, location(principal).map(origin))];
-        for (key, text) in self.topology.connector_config(connector, self.environment) {
+        for (key, text) in self.topology.connector_config(connector) {
             let written = connector.config.get(&key).map(|entry| entry.key);
             let value = if text.reveals_secret(&key) { "<secret>" } else { text.written() };
             let setting =

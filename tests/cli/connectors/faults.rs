@@ -152,7 +152,7 @@ fn a_write_is_retried_through_a_rebalance_and_made_once() {
 #[test]
 fn a_masked_password_differs_only_when_its_variable_does() {
     let mut fixture = Fixture::new(&[]);
-    fixture.project.expect("plan --output saved.json", 0, &["password         ${SECRET}"]);
+    fixture.project.expect("plan --output saved.json", 0, &["password           ${SECRET}"]);
     assert!(!fs::read_to_string(fixture.project.path("saved.json")).unwrap().contains(SECRET));
     fixture.project.secret = "hunter2-second";
     fixture.project.expect("apply saved.json", 1, &["the plan is stale"]);
@@ -198,6 +198,16 @@ fn a_connector_that_another_client_creates_meanwhile_stays_theirs() {
     fixture.project.expect("apply --yes", 3, &["another client has created it since the plan"]);
     let plan = fixture.project.expect("plan --destroy", 0, &["- topic lines"]);
     assert!(!plan.contains("connector copy") && fixture.worker().writes == 0, "{plan}");
+}
+
+#[test]
+fn a_connector_that_another_client_has_recreated_is_theirs() {
+    let fixture = Fixture::new(&[]);
+    fixture.project.expect("apply --yes", 0, &[]);
+    fixture.worker().connectors.insert("copy".into(), json!({ "connector.class": "Copy", "topics": "theirs" }));
+    fixture.project.expect("drift --detailed-exitcode", 2, &["deleted and recreated"]);
+    fixture.project.expect("apply --yes", 1, &["this manifest does not own it"]);
+    assert!(!fixture.project.expect("plan --destroy", 0, &["- topic lines"]).contains("- connector copy"));
 }
 
 #[test]

@@ -14,6 +14,7 @@ use topology_tests::project::manifest;
 const CONNECTORS: &str = "connectors:
   feed: { class: Feed, writes: [orders] }
   archive: { class: Archive, reads: [orders] }
+  taken: { class: Archive, reads: [orders] }
 ";
 
 /// Waits until a page of the console contains `text`, and returns the page.
@@ -35,15 +36,16 @@ fn project(cluster: &Cluster, worker: &MockServer, connectors: &str) -> tempfile
     ))
 }
 
-/// The response of a worker on which a task of `archive` and one of an undeclared connector have failed.
+/// The response of a worker on which tasks of `archive` and of two connectors of another manifest have failed.
 fn failed_connectors() -> Response {
-    let entry = |trace: &str| {
+    let entry = |manifest: &str, trace: &str| {
         let tasks = json!([{ "id": 0, "state": "RUNNING" }, { "id": 1, "state": "FAILED", "trace": trace }]);
         let status = json!({ "connector": { "state": "RUNNING" }, "tasks": tasks, "type": "sink" });
-        json!({ "status": status, "info": { "config": { "db.password": "hunter22" } } })
+        json!({ "status": status, "info": { "config": { "db.password": "hunter22", "topology.manifest": manifest } } })
     };
-    let own = entry("Outer: failed\n\tat a\nCaused by: <b>Denied</b>\u{1b}: hunter22\n\tat b");
-    Response::new(200, json!({ "archive": own, "other": entry("their secret") }).to_string())
+    let own = entry("shop", "Outer: failed\n\tat a\nCaused by: <b>Denied</b>\u{1b}: hunter22\n\tat b");
+    let theirs = entry("desk", "their secret");
+    Response::new(200, json!({ "archive": own, "other": theirs, "taken": theirs }).to_string())
 }
 
 #[test]
@@ -65,6 +67,8 @@ fn a_failed_task_is_a_problem_and_so_is_a_worker_that_does_not_respond() {
         &text,
         &["missing", "1 / 2", "not in the manifest", "archive: task 1 has failed: <b>Denied</b>: <secret>"],
     );
+    assert_contains(&text, &["taken: the workers have another connector of this name"]);
+    run(folder.path(), &["connectors", "offsets", "taken"]).expect_code(1);
     let console = Console::start(folder.path(), &[], &[]);
     let overview = page_with(&console, "/", "Connector archive has failed.");
     assert_contains(&overview, &["Connector feed is missing.", "&lt;b&gt;Denied", "href=\"/connectors/archive\""]);

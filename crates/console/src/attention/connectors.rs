@@ -10,6 +10,7 @@ pub(super) fn problem(connector: &ConnectorSummary) -> Option<Reason> {
         _ if !connector.is_declared => return None,
         ConnectorHealth::Running => return None,
         ConnectorHealth::Failed => (Severity::Critical, "has failed", failure.as_str()),
+        ConnectorHealth::Missing if !failure.is_empty() => (Severity::Critical, "is missing", failure.as_str()),
         ConnectorHealth::Missing => (Severity::Critical, "is missing", "`topology apply` creates it"),
         ConnectorHealth::Paused => (Severity::Warning, "is paused", "it moves no records until it is resumed"),
         ConnectorHealth::Stopped => (Severity::Warning, "is stopped", "it moves no records until it is resumed"),

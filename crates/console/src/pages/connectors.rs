@@ -63,7 +63,7 @@ pub(crate) fn connector(view: &View, polled: &PolledState, name: &str) -> Html<S
     let page = if group.is_some() { page.with_charts() } else { page };
     page.render(html! {
         @if let Some(failure) = &summary.failure { (ui::notice(Tone::Bad, html! { strong { "Failure: " } (failure) })) }
-        @if summary.status == ConnectorHealth::Missing {
+        @if summary.status == ConnectorHealth::Missing && summary.failure.is_none() {
             (ui::notice(Tone::Bad, html! { "The workers do not have this connector. " code { "topology apply" } " creates it." }))
         }
         (ui::tiles(tiles))
@@ -118,7 +118,7 @@ fn actions(view: &View, summary: &ConnectorSummary) -> Markup {
     let state = summary.connector.as_ref().filter(|_| summary.is_declared).map(|connector| connector.state);
     let link = |label, action| ui::action_link(view, label, action, &summary.name);
     html! {
-        @if summary.is_declared && summary.failure.is_some() { (link("Restart failed tasks", "restart-connector")) }
+        @if summary.is_declared && summary.status == ConnectorHealth::Failed { (link("Restart failed tasks", "restart-connector")) }
         @match state {
             Some(ConnectorState::Paused | ConnectorState::Stopped) => (link("Resume", "resume-connector")),
             None | Some(ConnectorState::Failed) => {},

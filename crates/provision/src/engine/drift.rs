@@ -130,6 +130,7 @@ fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &C
                 (claims.registry.is_some() && !claims.subjects.contains(name)).then_some(Fate::Gone)
             }
             Claimed::Right(acl) => acls.as_ref().is_some_and(|acls| !acls.contains(acl)).then_some(Fate::Gone),
+            _ if !claimed.is_recorded_in(claim, observed) => Some(Fate::MadeAnew),
             _ => {
                 let declared = Applied::declared(claimed, desired, observed);
                 applied_state_drift(claimed, claim.applied.as_ref(), declared.as_ref(), observed)

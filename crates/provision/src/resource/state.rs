@@ -190,7 +190,7 @@ impl Desired {
         let topology = &*topology.with_environment(Some(environment.name.as_str()));
         let mut desired =
             Self { platform: environment.profile.as_ref().map(|profile| profile.value), ..Self::of(topology) };
-        desired.connectors = DesiredConnector::all(topology, environment);
+        desired.connectors = DesiredConnector::all(topology);
         if !matches!(environment.cluster, Cluster::Embedded(_)) {
             return desired;
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use regex_lite::Regex;
 
-use crate::ir::{ConfigText, ConnectorKind, implied_topics};
+use crate::ir::{ConfigText, Connector, ConnectorKind, implied_topics};
 use crate::name::{ConnectorName, TopicName};
 use crate::yaml::Yaml;
 
@@ -103,7 +103,11 @@ impl FoundConnector {
             let value = self.setting(key).map(str::trim).filter(|value| (*instead, *value) != ("tasks", "1"));
             fields.extend(value.map(|value| ((*instead).to_owned(), Yaml::text(value))));
         }
-        let is_derived = |key: &str| key == "name" || kind.derived_keys().iter().any(|(derived, _)| *derived == key);
+        let is_derived = |key: &str| {
+            key == "name"
+                || key == Connector::MANIFEST_KEY
+                || kind.derived_keys().iter().any(|(derived, _)| *derived == key)
+        };
         let config = self.config.iter().filter(|(key, _)| !is_derived(key)).map(|(key, value)| {
             let variable = self.variable(name, key, value).map(|variable| format!("${{{variable}}}"));
             (key.clone(), Yaml::Text(variable.unwrap_or_else(|| ConfigText::escaped(value).written().to_owned())))

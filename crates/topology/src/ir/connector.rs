@@ -9,7 +9,7 @@ use std::num::NonZeroU32;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigText, ConnectorId, Environment, Payload, Side, TopicId, Topology};
+use super::{ConfigText, ConnectorId, Payload, Side, TopicId, Topology};
 use crate::name::{ConnectorName, GroupId, PrincipalName};
 use crate::source::{Location, Spanned};
 
@@ -125,6 +125,10 @@ impl ConnectorKind {
 }
 
 impl Connector {
+    /// The configuration key that names the manifest of a connector. A worker ignores it. Connectors have no id, so it tells one
+    /// from another of the same name.
+    pub const MANIFEST_KEY: &str = "topology.manifest";
+
     /// Its kind, as a noun for messages.
     pub fn noun(&self) -> &'static str {
         match self.kind {
@@ -219,11 +223,12 @@ impl Topology {
         connector.principal.as_ref().map_or_else(|| self.worker_principal(), |principal| principal.value.clone())
     }
 
-    /// The complete configuration of a connector in an environment, except for `name`.
-    pub fn connector_config(&self, connector: &Connector, environment: &Environment) -> BTreeMap<String, ConfigText> {
+    /// The complete configuration of a connector in the selected environment, except for `name`.
+    pub fn connector_config(&self, connector: &Connector) -> BTreeMap<String, ConfigText> {
         let mut derived = BTreeMap::from([
             ("connector.class".to_owned(), connector.class.value.clone()),
             ("tasks.max".to_owned(), connector.tasks.value.to_string()),
+            (Connector::MANIFEST_KEY.to_owned(), self.prefixed_name()),
         ]);
         let mut set = |key: &str, value: String| drop(derived.insert(key.to_owned(), value));
         if connector.kind == ConnectorKind::Sink && !connector.config.contains_key("topics.regex") {
@@ -239,7 +244,7 @@ impl Topology {
         for side in [Side::Key, Side::Value] {
             let key = converter_key(side);
             if let Some(class) = self.default_converter(connector, side)
-                && !environment.connect.config.contains_key(key)
+                && self.worker_property(key).is_none()
             {
                 set(key, class.to_owned());
             }

@@ -187,10 +187,10 @@ pub(super) fn own_settings(
 ) -> ConnectorSettings {
     let mut config = config(fields, findings);
     let derived = kind.unwrap_or(ConnectorKind::Source).derived_keys();
-    for (key, instead) in derived.iter().copied().chain([("name", "")]) {
+    for (key, instead) in derived.iter().copied().chain([("name", ""), (Connector::MANIFEST_KEY, "")]) {
         let Some(entry) = config.shift_remove(key) else { continue };
         let help = match instead {
-            "" => "remove it: the name is the key under `connectors`".to_owned(),
+            "" => "remove it: it follows from the names of the connector and the topology".to_owned(),
             _ => format!("remove it, and use the connector's key `{instead}`"),
         };
         findings.push(

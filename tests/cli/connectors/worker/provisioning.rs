@@ -140,7 +140,7 @@ fn the_connector_of_someone_else_is_imported_and_changes_only_after_its_adoption
     assert!(!manifest.contains(SECRET));
 
     project.expect("adopt theirs --yes", 0, &[]);
-    project.expect("plan", 0, &["api.password  <secret> -> (none)", "cannot be undone"]);
+    project.expect("plan", 0, &["api.password       <secret> -> (none)", "cannot be undone"]);
     let (third, _) = self::project("third", "");
     declare(&third);
     third.expect("apply --yes", 1, &["connector `theirs` is owned by manifest `second`"]);

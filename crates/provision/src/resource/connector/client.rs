@@ -55,7 +55,7 @@ pub(super) struct Info {
     pub(super) kind: String,
     /// The ids of its tasks.
     #[serde(default)]
-    tasks: Vec<IgnoredAny>,
+    pub(super) tasks: Vec<IgnoredAny>,
 }
 
 impl ConnectClient {
@@ -88,19 +88,14 @@ impl ConnectClient {
         self.has_password
     }
 
-    /// The status of every connector, in one request. A connector that was just created has none yet.
-    pub fn statuses(&self) -> Result<BTreeMap<String, ConnectorStatus>, Error> {
-        Ok(self.statuses_with_tasks()?.into_iter().map(|(name, (status, _))| (name, status)).collect())
-    }
-
-    /// Like [`Self::statuses`], with the number of tasks that each connector has defined.
-    pub(super) fn statuses_with_tasks(&self) -> Result<BTreeMap<String, (ConnectorStatus, usize)>, Error> {
+    /// The status and the definition of every connector, in one request. A connector that was just created has no status yet.
+    pub(super) fn statuses(&self) -> Result<BTreeMap<String, (ConnectorStatus, Info)>, Error> {
         let listed = self.request("GET", "/connectors?expand=status&expand=info", None);
         let listed: BTreeMap<String, Expanded> =
             listed.map_err(|refusal| self.error("list its connectors", refusal))?;
         let redacted = |(name, Expanded { info, status }): (String, Expanded)| {
             let info = info?;
-            Some((name, (self.redacted_status(status?, &info.config), info.tasks.len())))
+            Some((name, (self.redacted_status(status?, &info.config), info)))
         };
         Ok(listed.into_iter().filter_map(redacted).collect())
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use topology::Topology;
-use topology::ir::{ConfigText, Connector, ConnectorKind, Environment};
+use topology::ir::{ConfigText, Connector, ConnectorKind};
 
 use crate::model::reply::Reply;
 use crate::resource::Applied;
@@ -87,10 +87,9 @@ pub struct SetConnector {
 
 impl DesiredConnector {
     /// The connectors of a topology whose environment is selected.
-    pub(crate) fn all(topology: &Topology, environment: &Environment) -> BTreeMap<String, Self> {
+    pub(crate) fn all(topology: &Topology) -> BTreeMap<String, Self> {
         let desired = |connector: &Connector| {
-            let (config, unchecked_keys) =
-                (topology.connector_config(connector, environment), connector.unchecked_keys.clone());
+            let (config, unchecked_keys) = (topology.connector_config(connector), connector.unchecked_keys.clone());
             (connector.name.to_string(), Self { kind: connector.kind, config, unchecked_keys })
         };
         topology.existing_connectors().map(desired).collect()
@@ -110,6 +109,21 @@ impl ConnectorDefinition {
 
     pub(super) fn class(&self) -> &str {
         self.setting("connector.class").unwrap_or_default()
+    }
+
+    /// The manifest that has written it, if any.
+    fn manifest(&self) -> Option<&str> {
+        self.setting(Connector::MANIFEST_KEY)
+    }
+
+    /// Names the same manifest as an existing connector, if nothing else differs. Its adoption then needs no restart.
+    pub(super) fn keep_manifest_of(&mut self, seen: &Self) {
+        let (key, mut config) = (Connector::MANIFEST_KEY, self.config.clone());
+        config.remove(key);
+        config.extend(seen.config.get(key).map(|value| (key.to_owned(), value.clone())));
+        if config == seen.config {
+            self.config = config;
+        }
     }
 
     /// The consumer group of a sink with this name.
@@ -156,11 +170,13 @@ impl ObservedConnect {
         self.targets.get(name)?.as_ref().ok()
     }
 
-    /// Whether an ownership record belongs to the current connector of its name. A connector has no id, so one of another
-    /// class, or on another Connect cluster, counts as another connector.
+    /// Whether an ownership record belongs to the current connector of its name. That connector must name the record's manifest,
+    /// or still have the manifest and the class that it was adopted with.
     pub(crate) fn is_recorded_in(&self, name: &str, claim: &Claim) -> bool {
         let Some((seen, applied)) = self.get(name).zip(ConnectorDefinition::applied(claim)) else { return true };
-        seen.definition.class() == applied.class() && !seen.definition.is_elsewhere(applied)
+        let seen = &seen.definition;
+        let is_as_adopted = seen.manifest() == applied.manifest() && seen.class() == applied.class();
+        !seen.is_elsewhere(applied) && (is_as_adopted || seen.manifest() == Some(claim.manifest.as_str()))
     }
 }
 

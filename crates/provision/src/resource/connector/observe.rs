@@ -1,14 +1,15 @@
-//! Reads the connectors that a manifest declares or owns, in three requests for any number of them.
+//! Reads the connectors that a manifest declares or owns, in three requests and one for each class.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
+use topology::Topology;
 use topology::ir::ConnectorKind;
 
 use super::client::{ConnectClient, Info};
 use super::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, ObservedConnector};
 use super::status::ConnectorStatus;
-use super::value::Values;
+use super::value::{Values, is_declared};
 use crate::client::connection::Connection;
 use crate::model::error::Error;
 use crate::model::reply::Reply;
@@ -132,7 +133,7 @@ fn read(
     let (mut connectors, mut targets) = (BTreeMap::new(), BTreeMap::new());
     let mut passwords: BTreeMap<String, Option<BTreeSet<String>>> = BTreeMap::new();
     for (name, Wanted { declared, applied, earlier, later, .. }) in wanted {
-        let target = match (declared, &earlier) {
+        let mut target = match (declared, &earlier) {
             (Some(DesiredConnector { kind, config, .. }), _) => {
                 Some(values.declared(&config).map(|config| ConnectorDefinition {
                     kind,
@@ -151,8 +152,10 @@ fn read(
             let known =
                 [later.as_ref(), target.as_ref().and_then(|it| it.as_ref().ok()), applied.as_ref(), earlier.as_ref()];
             let known: Vec<&ConnectorDefinition> = known.into_iter().flatten().collect();
-            let failure =
-                statuses.get(&name).filter(|status| !status.is_suspended()).and_then(ConnectorStatus::failure);
+            let failure = statuses
+                .get(&name)
+                .filter(|(status, _)| !status.is_suspended())
+                .and_then(|(status, _)| status.failure());
             let class = info.config.get("connector.class").map_or("", String::as_str);
             let is_password = |key: &str| {
                 let keys = passwords.entry(class.to_owned()).or_insert_with(|| client.password_keys(class));
@@ -163,11 +166,28 @@ fn read(
             let config = values.observed(&info.config, (&known, trusted), is_password);
             let kind = info.direction().or(known.first().map(|known| known.kind)).unwrap_or(ConnectorKind::Source);
             let definition = ConnectorDefinition { kind, url: client.recorded_url(), config };
+            if let Some(Ok(target)) = &mut target {
+                target.keep_manifest_of(&definition);
+            }
             connectors.insert(name.clone(), ObservedConnector { definition, failure });
         }
         targets.extend(target.map(|target| (name, target)));
     }
     Ok(ObservedConnect { connectors: Reply::Told(connectors), targets, kafka_cluster_id: server.kafka_cluster_id })
+}
+
+impl ConnectClient {
+    /// The status of every connector, in one request; `None` for one that has only its name in common with a declared one.
+    ///
+    /// This needs no ownership records, which the connectors of an export lack.
+    pub fn statuses_for(&self, topology: &Topology) -> Result<BTreeMap<String, Option<ConnectorStatus>>, Error> {
+        let declared = DesiredConnector::all(topology);
+        let checked = |(name, (status, info)): (String, (ConnectorStatus, Info))| {
+            let is_shown = declared.get(&name).is_none_or(|it| is_declared(&it.config, &info.config, &self.lookup));
+            (name, is_shown.then_some(status))
+        };
+        Ok(self.statuses()?.into_iter().map(checked).collect())
+    }
 }
 
 impl Info {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::client::ConnectClient;
+use super::client::{ConnectClient, Info};
 use super::model::SetConnector;
 use super::status::{ConnectorState, ConnectorStatus};
 use crate::client::poll::Polling;
@@ -41,8 +41,8 @@ struct Waiting<'a> {
     needs_restart: bool,
 }
 
-/// The status of each connector that has one, with the number of tasks that it should have.
-type Statuses = BTreeMap<String, (ConnectorStatus, usize)>;
+/// The status of each connector that has one, with the tasks that it should have.
+type Statuses = BTreeMap<String, (ConnectorStatus, Info)>;
 
 /// Finishes each step. Those that remain fail once none has finished for three times the timeout of a request.
 pub(super) async fn wait<'a>(
@@ -60,8 +60,7 @@ pub(super) async fn wait<'a>(
     while let Some(first) = waiting.first() {
         let name = first.change.connector.clone();
         // Unlike a list of statuses, a single connector is returned only after a rebalance has finished.
-        let statuses =
-            client.blocking(move |client| client.info(&name).and_then(|_| client.statuses_with_tasks())).await;
+        let statuses = client.blocking(move |client| client.info(&name).and_then(|_| client.statuses())).await;
         for connector in &mut waiting {
             connector.update(client, &statuses).await;
         }
@@ -113,10 +112,10 @@ impl Waiting<'_> {
             None => pending("it has no status"),
             Some(_) if self.change.destroys() => pending("it still exists"),
             Some((status, _)) if status.is_suspended() => Progress::Suspended(status.connector.state),
-            Some((status, tasks)) => match status.failure() {
+            Some((status, Info { tasks, .. })) => match status.failure() {
                 Some(failure) => Progress::Failed(failure),
-                None if status.is_running() && status.tasks.len() >= *tasks => Progress::Running,
-                None if *tasks == 0 => pending("it has no tasks"),
+                None if status.is_running() && status.tasks.len() >= tasks.len() => Progress::Running,
+                None if tasks.is_empty() => pending("it has no tasks"),
                 None => pending("not all of its tasks are running"),
             },
         }

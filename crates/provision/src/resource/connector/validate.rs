@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::suggest::nearest;
-use topology::ir::{ConfigPart, ConfigText, ConnectorKind};
+use topology::ir::{ConfigPart, ConfigText, Connector, ConnectorKind};
 
 use super::client::{ConnectClient, MAX_REQUESTS, RawConfig, is_rebalancing};
 use super::diff::problem;
@@ -193,7 +193,8 @@ impl Check {
         let is_exempt = |key: &str| {
             let matches =
                 |pattern: &String| pattern.strip_suffix('*').map_or(pattern == key, |start| key.starts_with(start));
-            self.change.unchecked_keys.iter().any(matches)
+            key == Connector::MANIFEST_KEY
+                || self.change.unchecked_keys.iter().any(matches)
                 || self.change.before.as_ref().is_some_and(|it| it.config.contains_key(key))
         };
         let unknown = self.after.config.keys().filter(|key| !known.contains(key.as_str()) && !is_exempt(key));

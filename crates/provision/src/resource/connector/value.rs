@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use pbkdf2::pbkdf2_hmac;
 use sha2::Sha256;
-use topology::ir::ConfigText;
+use topology::ir::{ConfigText, Connector};
 
 use super::client::RawConfig;
 use super::model::{ConnectorDefinition, ConnectorValue};
@@ -102,16 +102,27 @@ impl Values {
             let masked = || applied?.config.get(&key).filter(|_| is_masked(&raw));
             let value = candidates().find(|value| self.is(value, &raw)).or_else(masked).cloned().unwrap_or_else(|| {
                 let text = ConfigText::escaped(&raw);
+                let is_identifying = key == "connector.class" || key == Connector::MANIFEST_KEY;
                 let is_secret = is_masked(&raw)
                     || text.reveals_secret(&key)
                     || candidates().any(|value| value.hash.is_some())
-                    || (text.is_literal() && key != "connector.class" && is_password(&key));
+                    || (text.is_literal() && !is_identifying && is_password(&key));
                 ConnectorValue { written: (!is_secret).then_some(text), hash: is_secret.then(|| self.hash(&raw)) }
             });
             (key, value)
         };
         normalized(raw).into_iter().map(value).collect()
     }
+}
+
+/// Whether a worker's configuration names the manifest of a declared one, or has all its other values as far as they are known.
+pub(super) fn is_declared(declared: &BTreeMap<String, ConfigText>, raw: &RawConfig, lookup: &Lookup) -> bool {
+    let raw = normalized(raw);
+    let agrees = |key: &str| {
+        let Some((text, raw)) = declared.get(key).zip(raw.get(key)) else { return false };
+        is_masked(raw) || text.fill(&**lookup).ok().is_none_or(|filled| filled == *raw)
+    };
+    agrees(Connector::MANIFEST_KEY) || declared.keys().all(|key| key == Connector::MANIFEST_KEY || agrees(key))
 }
 
 /// A worker's configuration without the differences that have no effect.

@@ -120,7 +120,7 @@ environments:
     );
     let topology = selected(&manifest(SOURCE, &rest), "dev");
     let config = |name: &str| -> Vec<String> {
-        let config = topology.connector_config(topology.connector(name).unwrap(), &topology.environments[0]);
+        let config = topology.connector_config(topology.connector(name).unwrap());
         config.iter().map(|(key, value)| format!("{key}={}", value.written())).collect()
     };
     for (name, entry) in [
@@ -129,6 +129,7 @@ environments:
         ("dev.two", "topics=dev.lines"),
         ("two", "errors.deadletterqueue.topic.name=dev.db.public.users"),
         ("two", "tasks.max=2"),
+        ("two", "topology.manifest=dev.shop"),
     ] {
         assert!(config(name).contains(&entry.to_owned()), "{entry}: {:?}", config(name));
     }
