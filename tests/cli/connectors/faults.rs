@@ -58,6 +58,7 @@ impl Worker {
         match request.route().as_str() {
             "GET /" => ok(json!({ "kafka_cluster_id": self.kafka_cluster_id })),
             "GET /connector-plugins" => ok(json!([{ "class": "a.CopyConnector", "type": "sink" }])),
+            "GET /connector-plugins/Copy/config" => ok(json!([{ "name": "login", "type": "PASSWORD" }])),
             "PUT /connector-plugins/Copy/config/validate" => {
                 let keys = ["connector.class", "tasks.max", "topics", "password"];
                 ok(json!({ "configs": keys.map(|name| json!({ "definition": { "name": name, "type": "STRING" } })) }))
@@ -174,6 +175,17 @@ fn a_masked_password_differs_only_when_its_variable_does() {
         2,
         &["task 0 has failed: Denied: ${SECRET} at db://<secret>@db"],
     );
+}
+
+#[test]
+fn an_adoption_stores_no_password_that_only_the_class_declares() {
+    let fixture = Fixture::new(&[]);
+    let existing = json!({ "connector.class": "Copy", "topics": "lines", "login": SECRET });
+    fixture.worker().connectors.insert("copy".into(), existing);
+    fixture.project.declare(&DECLARED.replace("config: {", &format!("config: {{ login: {SECRET},")));
+    fixture.project.expect("adopt copy --yes", 0, &[]);
+    fixture.project.expect("tail __topology_claims --from earliest --until-end", 0, &["login"]);
+    fixture.project.expect("apply --yes", 1, &["`login` is a password in plain text"]);
 }
 
 #[test]

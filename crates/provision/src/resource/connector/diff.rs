@@ -35,8 +35,8 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
             Some(Err(why)) => Err(problem(
                 name,
                 format!("connector `{name}` cannot be compared: {why}"),
-                "The worker has the value of the variable, so a plan needs it too.",
-                "set the variable, or write `${env:NAME}` so that the worker reads its own",
+                "A plan needs the value of every variable, and stores the configuration as it is written.",
+                "write `${NAME}` and set the variable, or write `${env:NAME}` so that the worker reads its own",
             )),
         };
         match outcome {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use topology::Topology;
-use topology::ir::ConnectorKind;
+use topology::ir::{ConfigText, ConnectorKind};
 
 use super::client::{ConnectClient, Info};
 use super::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, ObservedConnector};
@@ -132,14 +132,21 @@ fn read(
     let (infos, statuses) = (client.infos()?, client.statuses()?);
     let (mut connectors, mut targets) = (BTreeMap::new(), BTreeMap::new());
     let mut passwords: BTreeMap<String, Option<BTreeSet<String>>> = BTreeMap::new();
+    let mut is_password = |class: &str, key: &str| {
+        let keys = passwords.entry(class.to_owned()).or_insert_with(|| client.password_keys(class));
+        keys.as_ref().map(|keys| keys.contains(key))
+    };
     for (name, Wanted { declared, applied, earlier, later, .. }) in wanted {
-        let mut target = match (declared, &earlier) {
+        let mut target = match (&declared, &earlier) {
             (Some(DesiredConnector { kind, config, .. }), _) => {
-                Some(values.declared(&config).map(|config| ConnectorDefinition {
-                    kind,
-                    url: client.recorded_url(),
-                    config,
-                }))
+                // An adoption or a restart stores the configuration without a validation, which would find the password.
+                let class = config.get("connector.class").map_or("", ConfigText::written);
+                let mut literal = config.iter().filter(|(_, text)| infos.contains_key(&name) && text.is_literal());
+                let config = match literal.find(|(key, _)| is_password(class, key.as_str()) == Some(true)) {
+                    Some((key, _)) => Err(format!("`{key}` is a password in plain text")),
+                    None => values.declared(config),
+                };
+                Some(config.map(|config| ConnectorDefinition { kind: *kind, url: client.recorded_url(), config }))
             }
             (None, Some(earlier)) => Some(
                 values
@@ -157,13 +164,13 @@ fn read(
                 .filter(|(status, _)| !status.is_suspended())
                 .and_then(|(status, _)| status.failure());
             let class = info.config.get("connector.class").map_or("", String::as_str);
-            let is_password = |key: &str| {
-                let keys = passwords.entry(class.to_owned()).or_insert_with(|| client.password_keys(class));
-                keys.as_ref().is_none_or(|keys| keys.contains(key))
+            let is_secret = |key: &str| {
+                let written = declared.as_ref().and_then(|declared| declared.config.get(key));
+                written.is_some_and(|text| text.variables().next().is_some()) || is_password(class, key).unwrap_or(true)
             };
             // A masked password may be the cause of a failure, so it is then sent again.
             let trusted = applied.as_ref().filter(|_| failure.is_none() || later.is_some());
-            let config = values.observed(&info.config, (&known, trusted), is_password);
+            let config = values.observed(&info.config, (&known, trusted), is_secret);
             let kind = info.direction().or(known.first().map(|known| known.kind)).unwrap_or(ConnectorKind::Source);
             let definition = ConnectorDefinition { kind, url: client.recorded_url(), config };
             if let Some(Ok(target)) = &mut target {
