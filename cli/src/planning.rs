@@ -67,3 +67,9 @@ pub(crate) fn incomplete(what: &str) -> Failure {
 pub(crate) fn find_run<'r>(runs: &'r Runs, name: &str) -> Result<&'r Run, Failure> {
     runs.find(name).map_err(|error| Failure::usage(error.to_string()).help(error.help()))
 }
+
+/// The connection for `--skip-connectors`. The plan does not mention what it omits, so this says it.
+pub(crate) fn without_connectors(connection: Connection, terminal: Terminal) -> Connection {
+    terminal.report("connectors are neither compared nor changed, because of `--skip-connectors`");
+    connection.skipping_connectors()
+}

@@ -65,6 +65,9 @@ pub(crate) struct PlanArgs {
     /// Preview the changes that `destroy` would make.
     #[arg(long, group = "deletes")]
     pub(crate) destroy: bool,
+    /// Compare everything except connectors, without contacting Kafka Connect.
+    #[arg(long, conflicts_with_all = ["output", "delete", "destroy"])]
+    pub(crate) skip_connectors: bool,
 }
 
 #[derive(Debug, Args)]

@@ -27,9 +27,10 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let project = scope.global.project()?;
     let topology = project.deployable(terminal)?;
     let environment = scope.global.environment(topology)?;
-    LocalWorker::of(&project, topology, environment).map(LocalWorker::check_running).transpose()?;
+    let worker = LocalWorker::of(&project, topology, environment).filter(|_| !args.skip_connectors);
+    worker.map(LocalWorker::check_running).transpose()?;
     let (connection, target) = target::connect(&project, environment, &args.execution.endpoints, scope)?;
-    let connection = if args.skip_connectors { connection.skipping_connectors() } else { connection };
+    let connection = if args.skip_connectors { planning::without_connectors(connection, terminal) } else { connection };
     let mut request = planning::request(&project, topology, environment);
     // Deletions in a saved plan are recomputed with the options that it was saved with.
     request.deletion = match &saved {

@@ -26,6 +26,8 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let environment = scope.global.environment(topology)?;
     let (connection, target) =
         target::connect(&project, environment, &args.endpoints, scope).inspect_err(show_findings)?;
+    let connection =
+        if args.skip_connectors { planning::without_connectors(connection, scope.terminal) } else { connection };
     let mut request = planning::request(&project, topology, environment);
     request.deletion = (args.destroy || args.deletion.delete)
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });

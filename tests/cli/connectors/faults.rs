@@ -249,6 +249,7 @@ fn workers_that_are_down_or_use_another_cluster_are_refused() {
     project.declare(DECLARED);
     project.expect("apply --yes", 3, &["Kafka Connect at http://127.0.0.1:", "refused", "--skip-connectors"]);
     project.expect("apply --yes --skip-connectors", 0, &["+ topic lines", "1 of 1 steps done"]);
+    project.expect("plan --detailed-exitcode --skip-connectors", 0, &["neither compared nor changed"]);
     project.declare("topics: { lines: { value: bytes } }");
     project.expect("plan --detailed-exitcode", 0, &[]);
 }

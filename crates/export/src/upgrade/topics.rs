@@ -44,10 +44,10 @@ impl<'a> TopicChanges<'a> {
         Self { topology, target, previous }
     }
 
-    /// A `topology` command for the deployed cluster. Its `apply` skips the connectors: either the export creates them,
+    /// A `topology` command for the deployed cluster. It skips the connectors: either the export creates them,
     /// or they may need the workers of the new export.
     pub(crate) fn command(&self, words: &str) -> String {
-        let skips = words == "apply" && self.topology.existing_connectors().next().is_some();
+        let skips = matches!(words, "plan" | "apply") && self.topology.existing_connectors().next().is_some();
         format!("topology {words}{} {}", if skips { " --skip-connectors" } else { "" }, self.target)
     }
 
