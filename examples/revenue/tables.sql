@@ -9,6 +9,14 @@ CREATE TABLE orders (
 ALTER TABLE orders REPLICA IDENTITY FULL;
 CREATE PUBLICATION revenue FOR TABLE orders;
 
+-- A truncation names no rows, so they would stay in the topic and in the totals.
+CREATE FUNCTION refuse_truncate() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    RAISE EXCEPTION 'Debezium does not capture TRUNCATE' USING HINT = 'Use DELETE.';
+END
+$$;
+CREATE TRIGGER refuse_truncate BEFORE TRUNCATE ON orders EXECUTE FUNCTION refuse_truncate();
+
 CREATE TABLE totals (
     customer text   PRIMARY KEY,
     orders   bigint NOT NULL,

@@ -111,6 +111,7 @@ impl Revenue {
         self.change("INSERT INTO orders VALUES (4, 'zoë', 'paid', 9007199254740993)");
         self.change("UPDATE orders SET status = 'paid' WHERE id = 2");
         assert_eq!(self.wait_for_totals(), "ada|2|1500\nbob|1|450\nzoë|1|9007199254740993\n");
+        self.change("DO $$ BEGIN TRUNCATE orders; EXCEPTION WHEN raise_exception THEN NULL; END $$");
         self.change("DELETE FROM orders WHERE id = 3");
         self.change("UPDATE orders SET id = 5, customer = 'eve' WHERE id = 1");
         assert_eq!(self.wait_for_totals(), "ada|1|300\neve|1|1200\nzoë|1|9007199254740993\n");
