@@ -1,7 +1,8 @@
 //! Runs a real Kafka Connect worker, with the plugin `connect-file`.
 //!
-//! A worker takes 5 CPU seconds to start, so tests that need no settings of their own use [`Connect::shared`].
+//! A worker takes 5 CPU seconds to start, so tests use [`Connect::shared`].
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -33,7 +34,6 @@ const LOGGING: &str = "logger.worker.name=org.apache.kafka.connect.runtime.Worke
 #[derive(Debug)]
 pub struct Connect {
     process: ChildGuard,
-    spec: ProcessSpec,
     port: u16,
     folder: TempDir,
 }
@@ -57,11 +57,6 @@ impl Connect {
 
     /// Starts a worker, and waits until it is healthy. All workers on one cluster form one group.
     pub fn start(bootstrap_servers: &str) -> Self {
-        Self::start_with(bootstrap_servers, &[], &[])
-    }
-
-    /// Like [`start`](Self::start), with additional properties and environment variables.
-    pub fn start_with(bootstrap_servers: &str, properties: &[(&str, &str)], variables: &[(&str, &str)]) -> Self {
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let defaults = [
             ("key.converter", STRING_CONVERTER),
@@ -78,11 +73,11 @@ impl Connect {
             group: "connect".to_owned(),
             topics: ["configs", "offsets", "status"].map(|content| format!("connect-{content}")),
             plugins: vec![file_plugin()],
-            config: defaults.iter().chain(properties).map(owned).collect(),
-            variables: variables.iter().map(owned).collect(),
+            config: defaults.iter().map(owned).collect(),
+            variables: BTreeMap::new(),
         };
         let spec = prepare(&worker, &folder);
-        let mut connect = Self { process: spawn(&spec, &folder), spec, port, folder };
+        let mut connect = Self { process: spawn(&spec, &folder), port, folder };
         connect.wait_until_healthy();
         connect
     }
@@ -118,7 +113,7 @@ impl Connect {
         self.process.pid()
     }
 
-    /// The output of all runs of the worker.
+    /// The output of the worker.
     pub fn log(&self) -> String {
         String::from_utf8_lossy(&fs::read(self.folder.path().join("log")).expect("the log exists")).into_owned()
     }
@@ -167,18 +162,6 @@ impl Connect {
     /// How often the worker has started a connector.
     pub fn starts(&self, name: &str) -> usize {
         self.log().matches(&format!("Creating connector {name} of type")).count()
-    }
-
-    /// Kills the worker with SIGKILL.
-    pub fn kill(&mut self) {
-        self.process.kill();
-    }
-
-    /// Kills the worker unless it has exited, starts it on the same port, and waits until it is healthy.
-    pub fn restart(&mut self) {
-        self.kill();
-        self.process = spawn(&self.spec, &self.folder);
-        self.wait_until_healthy();
     }
 
     fn wait_until_healthy(&mut self) {
