@@ -1,8 +1,10 @@
 //! Checks connectors for mistakes that a worker accepts: it reports such a connector as running.
 //!
 //! * [`converters`]: whether a converter fits the type of a topic.
+//! * [`schema_content`]: whether a sink's converter is given every property.
 
 mod converters;
+mod schema_content;
 
 use std::collections::BTreeMap;
 
@@ -136,6 +138,7 @@ pub(super) const RULES: &[Rule] = &[
     PLUGIN_VERSIONS,
     converters::MISMATCH,
     converters::NULL_REPLACED,
+    schema_content::LOST_PROPERTY,
 ];
 
 /// Checks the connectors in the current environments. `has_prefix` says whether those have a prefix.

@@ -5,6 +5,7 @@
 
 use schema::Format;
 
+use super::schema_content::{self, LOST_PROPERTY, Loss};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Connector, ConnectorKind, Payload, Side, Topic, Topology, converter_key};
 use crate::rule::Rule;
@@ -162,6 +163,21 @@ impl<'t> Converter<'t> {
                 format!("wraps each record in `schema` and `payload`, which topic `{}` does not have", topic.name);
             let alternative = if is_source { String::new() } else { format!(", or give it `{key}.schema.content`") };
             return Some(self.finding(&MISMATCH, &what, format!("set `{key}.schemas.enable: false`{alternative}")));
+        }
+        if !is_plain {
+            let Loss { path, needs } = schema_content::loss(self.topology, topic, self.setting("schema.content")?)?;
+            let (verb, help) = match needs {
+                Some(name) => ("change", format!("give it the type `{name}` in `{key}.schema.content`")),
+                None => (
+                    "drop",
+                    format!("add it to `{key}.schema.content`; the transformation `ReplaceField` can omit it again"),
+                ),
+            };
+            return Some(self.finding(
+                &LOST_PROPERTY,
+                &format!("would {verb} `{path}` of topic `{}`", topic.name),
+                help,
+            ));
         }
         (is_source && self.setting("replace.null.with.default").is_none()).then(|| {
             let help = format!("set `{key}.replace.null.with.default: false`, or `true` if that is intended");

@@ -36,6 +36,8 @@ fn a_connector_is_checked_against_its_topics() {
     let debezium = |keys: &str| format!("{DEBEZIUM}, config: {{ topic.prefix: db, {keys} }}");
     let notes = |direction: &str, keys: &str| format!("class: C, {direction}: [notes], config: {{ {JSON}, {keys} }}");
     let plain = "value.converter.schemas.enable: false";
+    let content =
+        |field: &str| format!(r#"value.converter.schema.content: '{{"type": "struct", "fields": [{field}]}}'"#);
     for (connector, expected) in [
         (format!("{SOURCE}, config: {{ topic: lines, topics: any, a: '${{A}}${{env:A}}$${{a}}' }}"), None),
         (format!("{SOURCE}, config: {{ topic: line }}"), Some("undeclared-topic")),
@@ -56,7 +58,9 @@ fn a_connector_is_checked_against_its_topics() {
         (format!("{DEBEZIUM}, config: {{ {plain} }}"), Some("converter")),
         (notes("reads", "a: b"), Some("converter")),
         (notes("reads", plain), None),
-        (notes("reads", "value.converter.schema.content: '{}'"), None),
+        (notes("reads", &content(r#"{"field": "text", "type": "string"}"#)), None),
+        (notes("reads", &content(r#"{"field": "text", "type": "int64"}"#)), Some("lost-property")),
+        (notes("reads", &content("")), Some("lost-property")),
         (notes("writes", "value.converter.schema.content: '{}'"), Some("converter")),
         (notes("writes", plain), Some("null-replaced")),
     ] {
