@@ -173,7 +173,10 @@ fn exports_build_and_probe_every_language() {
     );
     binary::run(root, &["export", "grafana", "grafana"]).expect_code(0);
     assert_contains(&read(root, "grafana/alerts.yaml"), &["fraud", "checkout"]);
-    assert_contains(&binary::run(root, &["access", "why", "fraud"]).expect_code(0).stdout, &["shop-fraud-dead-letters"]);
+    assert_contains(
+        &binary::run(root, &["access", "why", "fraud"]).expect_code(0).stdout,
+        &["shop-fraud-dead-letters"],
+    );
 }
 
 /// Stops the environment of a project when it is dropped.
