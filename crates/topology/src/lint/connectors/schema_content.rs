@@ -40,7 +40,7 @@ connectors:
 };
 
 /// How deep types are compared. The limit ends a schema that is its own branch.
-const MAX_DEPTH: usize = 16;
+const MAX_DEPTH: usize = 64;
 
 /// A part of a value that the converter would drop or change.
 pub(super) struct Loss {
