@@ -23,7 +23,8 @@ pub use provision::connect::{ConnectorOffset, ConnectorState};
 pub use self::change::{ConnectorChange, ConnectorChangeReport};
 pub(crate) use self::control::OwnedConnector;
 
-const NAME_TAKEN: &str = "the workers have another connector of this name; rename yours, or run `topology adopt` and `topology apply` if it is yours";
+const NAME_TAKEN: &str = "the workers have another connector of this name; rename yours, or run `topology adopt` \
+                          and `topology apply` if it is yours";
 
 /// The report of `topology connectors status`.
 #[derive(Debug, Serialize)]

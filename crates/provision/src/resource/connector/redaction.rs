@@ -1,7 +1,7 @@
 //! Removes secrets from the messages and traces of a worker, which quote the configuration.
 //!
 //! Only the worker knows what its config providers resolve. Such a secret is found by its surroundings, which can miss it, so
-//! a worker's message is never stored.
+//! a trace is never stored.
 
 use topology::ir::ConfigText;
 
