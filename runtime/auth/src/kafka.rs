@@ -11,6 +11,8 @@ mod handshake;
 mod oauthbearer;
 mod producer;
 mod rebootstrap;
+#[cfg(test)]
+mod tests;
 #[cfg(feature = "tls")]
 mod trust;
 
@@ -86,11 +88,9 @@ impl ClientConfig {
         create: impl FnOnce(&rdkafka::ClientConfig) -> KafkaResult<T>,
     ) -> KafkaResult<Authenticated<T>> {
         // Initialize OpenSSL before librdkafka does. Otherwise OpenSSL would free its global state at exit, while
-        // client threads still use it.
+        // client threads still use it. They do so without TLS too, to seed their random numbers.
         #[cfg(feature = "tls")]
-        if self.get("security.protocol").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("plaintext")) {
-            openssl::init();
-        }
+        openssl::init();
         let mut properties = self.properties.clone();
         // The Rust client sets its own log level, which hides the output of the `debug` property. The level is raised
         // only on request, because log lines queue up in a client that is rarely polled.

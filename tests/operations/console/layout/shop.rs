@@ -4,7 +4,7 @@
 
 use std::fmt::Write as _;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::thread;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant, SystemTime};
 
 use rdkafka::ClientConfig;
@@ -48,9 +48,20 @@ pub(super) fn long_key() -> String {
 
 pub(super) struct HealthyShop {
     pub(super) console: Console,
-    /// Dropping it stops the clients.
-    _traffic: Sender<()>,
+    _traffic: Traffic,
     _servers: (Registry, Cluster, TempDir),
+}
+
+/// The thread of the clients. It is joined on drop, because a client that closes while the process exits can crash it.
+struct Traffic(Option<(Sender<()>, JoinHandle<()>)>);
+
+impl Drop for Traffic {
+    fn drop(&mut self) {
+        if let Some((stop, thread)) = self.0.take() {
+            drop(stop);
+            drop(thread.join());
+        }
+    }
 }
 
 impl HealthyShop {
@@ -103,7 +114,7 @@ impl HealthyShop {
 }
 
 /// Consumes with a member of each group, and produces to the long topic, until the result is dropped.
-fn start_traffic(config: &ClientConfig) -> Sender<()> {
+fn start_traffic(config: &ClientConfig) -> Traffic {
     let member = |group: &str, topics: &[&str]| {
         let mut config = config.clone();
         config.set("group.id", group).set("client.id", "c".repeat(120)).set("auto.offset.reset", "earliest");
@@ -117,7 +128,7 @@ fn start_traffic(config: &ClientConfig) -> Sender<()> {
     members.push(member(&long_group(), &[&topic]));
     let producer: BaseProducer = config.create().expect("a valid client config");
     let (stop, stopped) = channel();
-    thread::spawn(move || {
+    let thread = thread::spawn(move || {
         let value = "v".repeat(500);
         while stopped.recv_timeout(Duration::from_millis(200)) == Err(RecvTimeoutError::Timeout) {
             producer.send(BaseRecord::to(&topic).key(&key).payload(&value)).expect("the queue has room");
@@ -127,7 +138,7 @@ fn start_traffic(config: &ClientConfig) -> Sender<()> {
             }
         }
     });
-    stop
+    Traffic(Some((stop, thread)))
 }
 
 /// Serves the metrics of a busy instance without errors, and returns its URL.
