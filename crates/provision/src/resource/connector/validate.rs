@@ -202,10 +202,24 @@ impl Check {
             let unset = known.iter().copied().filter(|other| !self.after.config.contains_key(*other));
             match nearest(key, unset) {
                 Some(other) => Some(format!("`{key}`: did you mean `{other}`?")),
-                None => FREE_PREFIXES.iter().all(|prefix| !key.starts_with(prefix)).then(|| format!("`{key}`")),
+                None => (!self.may_be_undeclared(key)).then(|| format!("`{key}`")),
             }
         });
         described.collect()
+    }
+
+    /// Whether a key may be read without being declared. Kafka's own transformations and predicates declare all their keys,
+    /// but Debezium's do not.
+    fn may_be_undeclared(&self, key: &str) -> bool {
+        let is_of_a_plugin = |list: &str| {
+            let aliases = self.after.setting(list).unwrap_or_default().split(',');
+            aliases.map(|alias| format!("{list}.{}.", alias.trim())).any(|prefix| {
+                let class = self.after.setting(&format!("{prefix}type"));
+                key.starts_with(&prefix) && class.is_some_and(|class| !class.starts_with("org.apache.kafka."))
+            })
+        };
+        FREE_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+            || ["transforms", "predicates"].into_iter().any(is_of_a_plugin)
     }
 
     /// The keys whose value still has a reference after the worker has resolved them. A worker hides that for a password.
