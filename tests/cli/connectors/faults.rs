@@ -164,7 +164,7 @@ fn a_masked_password_differs_only_when_its_variable_does() {
     fixture.project.expect("apply --yes", 0, &["password  ${SECRET} (the variable has another value)"]);
     fixture.project.expect("plan --detailed-exitcode", 0, &[]);
     fixture.project.expect(&fixture.project.undo(), 0, &["the variable has another value than it had"]);
-    fixture.project.expect("tail __topology_claims --from earliest --until-end", 0, &["hash"]);
+    fixture.project.expect("topic tail __topology_claims --from earliest --until-end", 0, &["hash"]);
     let worker = fixture.worker();
     assert_eq!((worker.writes, &worker.connectors["copy"]["password"]), (2, &json!(SECRET)));
     drop(worker);
@@ -184,7 +184,7 @@ fn an_adoption_stores_no_password_that_only_the_class_declares() {
     fixture.worker().connectors.insert("copy".into(), existing);
     fixture.project.declare(&DECLARED.replace("config: {", &format!("config: {{ login: {SECRET},")));
     fixture.project.expect("adopt copy --yes", 0, &[]);
-    fixture.project.expect("tail __topology_claims --from earliest --until-end", 0, &["login"]);
+    fixture.project.expect("topic tail __topology_claims --from earliest --until-end", 0, &["login"]);
     fixture.project.expect("apply --yes", 1, &["`login` is a password in plain text"]);
 }
 

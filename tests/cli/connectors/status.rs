@@ -50,8 +50,9 @@ fn failed_connectors() -> Response {
 
 #[test]
 fn a_failed_task_is_a_problem_and_so_is_a_worker_that_does_not_respond() {
-    let (cluster, is_down, requests) =
-        (Cluster::start(), Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let data = tempfile::tempdir().expect("a temporary directory");
+    let cluster = Cluster::in_memory(&data.path().join("data"));
+    let (is_down, requests) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
     let (switch, counter) = (Arc::clone(&is_down), Arc::clone(&requests));
     let worker = MockServer::start(move |_| {
         counter.fetch_add(1, Ordering::Relaxed);

@@ -105,7 +105,7 @@ connectors: { failing: { class: FileStreamSink, reads: [failing], config: { file
     project.expect("drift --detailed-exitcode", 2, &["status  running -> task 0 has failed"]);
     fs::create_dir(project.path(SECRET)).unwrap();
     project.expect("apply --yes", 0, &["restart, because task 0 has failed", "1 of 1 steps done"]);
-    let stored = project.expect("tail __topology_claims --from earliest --until-end", 0, &["failing"]);
+    let stored = project.expect("topic tail __topology_claims --from earliest --until-end", 0, &["failing"]);
     assert!(!(stored + &project.expect("runs --format json", 0, &[])).contains("NoSuchFileException"));
 
     assert_eq!(connect.request("PUT", "/connectors/failing/pause", None).0, 202);
@@ -116,9 +116,9 @@ connectors: { failing: { class: FileStreamSink, reads: [failing], config: { file
 #[test]
 fn the_connector_of_someone_else_is_imported_and_changes_only_after_its_adoption() {
     let (project, connect) = project("second", "");
-    let file = project.path("out");
+    let (file, password) = (project.path("out"), "hunter2-theirs");
     let theirs = json!({
-        "connector.class": Connect::FILE_SINK, "topics": "theirs", "file": file, "api.password": SECRET, "format": "${topic}",
+        "connector.class": Connect::FILE_SINK, "topics": "theirs", "file": file, "api.password": password, "format": "${topic}",
     });
     connect.put("theirs", &theirs);
     connect.wait_for("theirs", "RUNNING");
@@ -137,12 +137,12 @@ fn the_connector_of_someone_else_is_imported_and_changes_only_after_its_adoption
     assert!(output.contains("THEIRS_API_PASSWORD") && !output.contains("~ connector theirs"), "{output}");
     let manifest = fs::read_to_string(project.path("imported/topology.yaml")).unwrap();
     assert_contains(&manifest, &["reads: [theirs]", "${THEIRS_API_PASSWORD}", "$${topic}", &connect.url()]);
-    assert!(!manifest.contains(SECRET));
+    assert!(!manifest.contains(password), "{manifest}");
 
     project.expect("adopt theirs --yes", 0, &[]);
     project.expect("plan", 0, &["api.password       <secret> -> (none)", "cannot be undone"]);
     let (third, _) = self::project("third", "");
     declare(&third);
     third.expect("apply --yes", 1, &["connector `theirs` is owned by manifest `second`"]);
-    assert_eq!((&config(connect, "theirs")["api.password"], connect.starts("theirs")), (&json!(SECRET), 1));
+    assert_eq!((&config(connect, "theirs")["api.password"], connect.starts("theirs")), (&json!(password), 1));
 }
