@@ -30,7 +30,7 @@ pub(super) fn page_with(console: &Console, path: &str, text: &str) -> String {
 
 fn project(cluster: &Cluster, worker: &MockServer, connectors: &str) -> tempfile::TempDir {
     manifest(&format!(
-        "topology: shop\nversion: 1\ntopics: {{ orders: {{ key: string, value: string }} }}\n{connectors}environments:\n  prod:\n    \
+        "topology: shop\nversion: 1\ntopics: {{ orders: {{ key: string, value: string, replication_factor: 1 }} }}\n{connectors}environments:\n  prod:\n    \
          cluster: {{ provider: external, bootstrap_servers: '{}' }}\n    connect: {{ url: '{}' }}\n",
         cluster.servers, worker.url
     ))
@@ -60,6 +60,7 @@ fn a_failed_task_is_a_problem_and_so_is_a_worker_that_does_not_respond() {
     });
     let without = project(&cluster, &worker, "");
     assert!(!page_with(&Console::start(without.path(), &[], &[]), "/", "Overview").contains("/connectors"));
+    run(without.path(), &["apply", "--yes"]).expect_code(0);
     assert_eq!(requests.load(Ordering::Relaxed), 0);
 
     let folder = project(&cluster, &worker, CONNECTORS);

@@ -46,7 +46,9 @@ public class Resources {
     static void assertKnown(Object value, String path) throws Exception {
         if (value instanceof List<?> list) for (Object item : list) assertKnown(item, path);
         if (!(value instanceof UnknownPropertyPreserving part)) return;
-        if (!part.getAdditionalProperties().isEmpty()) throw new Error(path + " has no " + part.getAdditionalProperties());
+        // Some classes return null instead of an empty map.
+        Map<String, Object> unknown = part.getAdditionalProperties();
+        if (unknown != null && !unknown.isEmpty()) throw new Error(path + " has no " + unknown);
         for (Method getter : part.getClass().getMethods()) {
             if (!getter.getName().startsWith("get") || getter.getParameterCount() > 0) continue;
             var property = getter.getAnnotation(JsonProperty.class);
