@@ -3,7 +3,7 @@
 use schema::suggest::nearest;
 use topology::Topology;
 use topology::graph::{self, Entry, Graph};
-use topology::ir::TopicId;
+use topology::ir::{ConnectorId, TopicId};
 
 use crate::args::{GraphArgs, GraphFormat, GraphView};
 use crate::command::Scope;
@@ -29,7 +29,7 @@ fn draw(topology: &Topology, args: &GraphArgs, scope: &Scope) -> Result<Graph, F
     let environment = || scope.global.environment(topology);
     let graph = match (args.view, args.name.as_deref()) {
         (Some(GraphView::Lineage), Some(name)) => graph::lineage(topology, topic(topology, name)?),
-        (Some(GraphView::Impact), Some(name)) => graph::impact(topology, entry(topology, name)?),
+        (Some(GraphView::Impact), Some(name)) => impact(topology, name)?,
         (_, Some(name)) => {
             return Err(Failure::usage(format!("this view takes no name, but `{name}` was given"))
                 .help("use `--view lineage` or `--view impact`"));
@@ -48,27 +48,35 @@ fn topic(topology: &Topology, name: &str) -> Result<TopicId, Failure> {
     found.map(|(id, _)| id).ok_or_else(|| unknown("topic", name, names))
 }
 
-/// The topic, schema, service or connector with a name such as `orders`, or `topic:orders` if the name is ambiguous.
-fn entry(topology: &Topology, name: &str) -> Result<Entry, Failure> {
+/// A declaration whose impact can be shown.
+#[derive(Clone, Copy)]
+enum Changed {
+    Entry(Entry),
+    Connector(ConnectorId),
+}
+
+/// The impact of the topic, schema, service or connector with a name such as `orders`, or `topic:orders` if the name is
+/// ambiguous.
+fn impact(topology: &Topology, name: &str) -> Result<Graph, Failure> {
     let (noun, plain) = name.split_once(':').map_or((None, name), |(noun, plain)| (Some(noun), plain));
     let topic = topology.topic_on_cluster(plain);
     let connector = topology.connector(plain).map_or(plain, |connector| connector.name.as_str());
-    let wanted = |entry: &Entry| match entry {
-        Entry::Topic(_) => topic.as_str(),
-        Entry::Connector(_) => connector,
-        Entry::Schema(_) | Entry::Service(_) => plain,
+    let wanted = |changed: Changed| match changed {
+        Changed::Entry(Entry::Topic(_)) => topic.as_str(),
+        Changed::Entry(_) => plain,
+        Changed::Connector(_) => connector,
     };
-    let is_selected =
-        |entry: &Entry| entry.name(topology) == wanted(entry) && noun.is_none_or(|noun| noun == entry.noun());
-    let found: Vec<Entry> = Entry::all(topology).filter(is_selected).collect();
+    let entries = Entry::all(topology).map(|entry| (entry.noun(), entry.name(topology), Changed::Entry(entry)));
+    let connectors = topology.connectors().map(|(id, it)| ("connector", it.name.as_str(), Changed::Connector(id)));
+    let all: Vec<(&str, &str, Changed)> = entries.chain(connectors).collect();
+    let found = all.iter().filter(|(kind, own, it)| *own == wanted(*it) && noun.is_none_or(|noun| noun == *kind));
+    let found: Vec<(&str, Changed)> = found.map(|(kind, _, changed)| (*kind, *changed)).collect();
     match found[..] {
-        [] => {
-            let names = Entry::all(topology).map(|entry| entry.name(topology));
-            Err(unknown(noun.unwrap_or("topic, schema or service"), plain, names))
-        }
-        [entry] => Ok(entry),
+        [] => Err(unknown(noun.unwrap_or("topic, schema or service"), plain, all.iter().map(|(_, own, _)| *own))),
+        [(_, Changed::Entry(entry))] => Ok(graph::impact(topology, entry)),
+        [(_, Changed::Connector(id))] => Ok(graph::connector_impact(topology, id)),
         _ => {
-            let nouns: Vec<&str> = found.iter().map(|entry| entry.noun()).collect();
+            let nouns: Vec<&str> = found.iter().map(|(kind, _)| *kind).collect();
             let names: Vec<String> = nouns.iter().map(|noun| format!("`{noun}:{name}`")).collect();
             Err(Failure::usage(format!("`{name}` is the name of a {}", nouns.join(" and of a ")))
                 .help(format!("specify which one: {}", names.join(" or "))))

@@ -1,7 +1,7 @@
 //! `lint`: checks the manifest, its schemas and its tests; with `--against`, also compatibility with a git revision.
 
 use topology::compatibility::Promise;
-use topology::effective::Effective;
+use topology::effective::Resolved;
 use topology::fix::Change;
 
 use crate::args::{Emit, LintArgs, LintFormat};
@@ -74,7 +74,7 @@ fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
 /// because they help to explain those violations.
 fn emit_resolved(project: &Project, format: LintFormat, scope: &Scope) -> Result<ExitStatus, Failure> {
     let topology = project.checked(scope.terminal)?;
-    let effective = Effective::of(topology, scope.global.environment(topology)?, &project.sources);
+    let effective = Resolved::of(topology, scope.global.environment(topology)?, &project.sources);
     let text = match format {
         LintFormat::Human => effective.to_yaml(),
         LintFormat::Json => format!("{:#}\n", serde_json::json!(effective)),

@@ -169,7 +169,7 @@ fn row(process: &ProcessStatus) -> Vec<String> {
     let ports: Vec<String> = record.ports.iter().map(|port| format!("{} {}", port.label, port.number)).collect();
     vec![
         record.name.clone(),
-        record.kind.as_str().to_owned(),
+        record.role().to_owned(),
         record.phase.to_string(),
         or_dash(record.identity.map(|identity| identity.pid.to_string())),
         or_dash(process.uptime_ms.map(duration)),

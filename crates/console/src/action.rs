@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 const CANNOT_PRODUCE: &str = "this console cannot produce records";
+const CANNOT_OPERATE: &str = "this console cannot operate connectors";
 
 /// Performs actions on a system. Its methods may block. A `String` error is a message for the user.
 pub trait Actor {
@@ -19,6 +20,21 @@ pub trait Actor {
 
     /// Performs the action, and describes the result.
     fn act(&self, action: &Action) -> Result<String, String>;
+
+    /// Like [`Self::command`], for a connector. Default: none.
+    fn connector_command(&self, _action: &ConnectorAction) -> String {
+        String::new()
+    }
+
+    /// Like [`Self::plan`], for a connector. Default: an error.
+    fn plan_connector(&self, _action: &ConnectorAction) -> Result<String, String> {
+        Err(CANNOT_OPERATE.to_owned())
+    }
+
+    /// Like [`Self::act`], for a connector. Default: an error.
+    fn act_on_connector(&self, _action: &ConnectorAction) -> Result<String, String> {
+        Err(CANNOT_OPERATE.to_owned())
+    }
 
     /// A generated `key` and `value` that match the schemas of a topic. Default: an error.
     fn sample_record(&self, _topic: &str) -> Result<Value, String> {
@@ -77,13 +93,46 @@ pub enum Action {
         /// Limits the cancellation to one topic. Default: all topics.
         topic: Option<String>,
     },
-    /// Pauses, resumes, restarts or resets a connector.
-    Connector {
-        /// The connector.
-        name: String,
-        /// What to do.
-        operation: ConnectorOperation,
-    },
+}
+
+/// Pauses, resumes, restarts or resets a connector.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ConnectorAction {
+    /// The connector.
+    pub name: String,
+    /// What to do.
+    pub operation: ConnectorOperation,
+}
+
+/// An action of either kind.
+#[derive(Clone)]
+pub(crate) enum Request {
+    Action(Action),
+    Connector(ConnectorAction),
+}
+
+impl Request {
+    pub(crate) fn command(&self, actor: &dyn Actor) -> String {
+        match self {
+            Self::Action(action) => actor.command(action),
+            Self::Connector(action) => actor.connector_command(action),
+        }
+    }
+
+    pub(crate) fn plan(&self, actor: &dyn Actor) -> Result<String, String> {
+        match self {
+            Self::Action(action) => actor.plan(action),
+            Self::Connector(action) => actor.plan_connector(action),
+        }
+    }
+
+    pub(crate) fn act(&self, actor: &dyn Actor) -> Result<String, String> {
+        match self {
+            Self::Action(action) => actor.act(action),
+            Self::Connector(action) => actor.act_on_connector(action),
+        }
+    }
 }
 
 /// The parameters of an action, from a form or a query string.
@@ -103,7 +152,13 @@ pub(crate) struct ActionForm {
 
 impl ActionForm {
     /// Builds the action named `what`, or returns `None` if the name is unknown.
-    pub(crate) fn action(&self, what: &str) -> Option<Action> {
+    pub(crate) fn request(&self, what: &str) -> Option<Request> {
+        let Some(verb) = what.strip_suffix("-connector") else { return self.action(what).map(Request::Action) };
+        let operation = ConnectorOperation::ALL.into_iter().find(|known| known.as_str() == verb)?;
+        Some(Request::Connector(ConnectorAction { name: self.name.clone(), operation }))
+    }
+
+    fn action(&self, what: &str) -> Option<Action> {
         let Self { name, to, letter, brokers, throttle, .. } = self.clone();
         let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());
         match what {
@@ -117,11 +172,7 @@ impl ActionForm {
                 throttle: non_empty(throttle.replace(' ', "")),
             }),
             "cancel" => Some(Action::Cancel { topic: non_empty(name) }),
-            _ => {
-                let verb = what.strip_suffix("-connector")?;
-                let operation = ConnectorOperation::ALL.into_iter().find(|known| known.as_str() == verb)?;
-                Some(Action::Connector { name, operation })
-            }
+            _ => None,
         }
     }
 }

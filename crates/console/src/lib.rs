@@ -54,7 +54,7 @@ mod server;
 
 pub use access::Access;
 pub use acls::{AclReport, ClusterAcls};
-pub use action::{Action, Actor};
+pub use action::{Action, Actor, ConnectorAction};
 pub use external_url::ExternalUrl;
 pub use monitoring::Apply;
 pub use monitoring::{SchemaField, SchemaFields};

@@ -98,10 +98,22 @@ pub struct ProcessRecord {
     pub log: PathBuf,
 }
 
+const CONNECT: &str = "connect";
+
 impl ProcessRecord {
     /// Whether the process exited on its own with status 0, which means that its work is complete.
     pub fn has_finished(&self) -> bool {
         self.phase == Phase::Exited && self.exit_status == Some(0)
+    }
+
+    /// Whether this is the Kafka Connect worker, which is supervised like a service but belongs to none.
+    pub fn is_connect_worker(&self) -> bool {
+        self.kind == Kind::Service && self.service.is_none() && self.name == CONNECT
+    }
+
+    /// The name of its kind, or `connect` for the Connect worker.
+    pub fn role(&self) -> &'static str {
+        if self.is_connect_worker() { CONNECT } else { self.kind.as_str() }
     }
 
     /// Whether nothing needs to wait for the process: it is ready, has finished, or is the optional console.

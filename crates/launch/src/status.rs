@@ -45,9 +45,10 @@ impl Status {
         let later = Sample::take();
         let now = now_millis();
         let mut endpoints = state.endpoints;
-        let servers = state.processes.values().filter(|record| matches!(record.kind, Kind::Console | Kind::Connect));
+        let servers =
+            state.processes.values().filter(|record| record.kind == Kind::Console || record.is_connect_worker());
         for record in servers.filter(|record| !record.phase.is_over()) {
-            let address = |port: &Port| (record.kind.as_str().to_owned(), format!("http://127.0.0.1:{}", port.number));
+            let address = |port: &Port| (record.role().to_owned(), format!("http://127.0.0.1:{}", port.number));
             endpoints.extend(record.ports.iter().map(address));
         }
         let observe = |record: ProcessRecord| {

@@ -178,7 +178,6 @@ pub(crate) fn payload(topic: &ir::Topic, side: ir::Side) -> Payload {
         ir::Payload::String => Payload::String,
         ir::Payload::Int => Payload::Int,
         ir::Payload::Long => Payload::Long,
-        ir::Payload::Schema(_) if topic.is_unframed(side) => Payload::Json,
         ir::Payload::Schema(_) | ir::Payload::OneOf(_) => Payload::Schema,
     }
 }

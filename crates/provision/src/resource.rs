@@ -145,7 +145,7 @@ impl Claimed {
             Self::Topic(_) | Self::Subject(_) | Self::Right(_) => None,
             Self::User(_) => Some(Notice::UsersNotCompared { why }),
             Self::Quota(_) => Some(Notice::QuotasNotCompared { why }),
-            Self::Connector(_) => Some(Notice::ConnectorsNotCompared { why }),
+            Self::Connector(_) => Some(connector::diff::not_compared(why)),
         }
     }
 

@@ -94,6 +94,8 @@ pub struct RecordTypes<'a> {
     pub requires_key: bool,
     /// Whether a null value is an error.
     pub requires_value: bool,
+    /// Whether the value is JSON without a schema id.
+    pub is_unframed: bool,
 }
 
 /// Deserializes keys and values, and caches their schemas.
@@ -147,6 +149,11 @@ impl<S: Schemas> Decoder<S> {
         let Some(bytes) = bytes else { return Ok(Part::Null) };
         let reading = self.reading(Deserializer::Auto, payload, Slot::Value(None), bytes)?;
         Ok(self.content(&reading, Some(bytes)).part())
+    }
+
+    /// Deserializes a value that is JSON without a schema id.
+    pub fn read_unframed(&self, bytes: Option<&[u8]>) -> Part {
+        bytes.map_or(Part::Null, |bytes| self.content(&Reading::unframed(bytes), Some(bytes)).part())
     }
 
     /// Deserializes the key of a record.

@@ -108,7 +108,7 @@ impl Encoder {
             Serializer::Protobuf { id, document, message } => (*id, protobuf::write(document, message, value)?),
             Serializer::Json { id, validator, .. } => {
                 validator.check(value)?;
-                let payload = plain::write(Payload::Json, value)?;
+                let payload = value.to_string().into_bytes();
                 let Some(id) = id else { return Ok(payload) };
                 (*id, payload)
             }

@@ -6,7 +6,6 @@ use codec::dynamic::whole_number;
 use serde_json::Value;
 
 use crate::validation::{ValidationError, describe_value};
-use crate::{json_text, precision};
 
 /// The type of a key or value, as the manifest declares it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +22,6 @@ pub enum Payload {
     Long,
     /// A value with a schema, in the Schema Registry wire format.
     Schema,
-    /// A JSON document without a schema id.
-    Json,
     /// Undeclared. The wire format is detected; otherwise valid UTF-8 is a string, and anything else is bytes.
     Unknown,
 }
@@ -39,7 +36,6 @@ pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, ValidationEr
         Payload::Int => i32::from_be_bytes(bytes.try_into().map_err(|_| sized("an int", 4))?).into(),
         Payload::Long => i64::from_be_bytes(bytes.try_into().map_err(|_| sized("a long", 8))?).into(),
         Payload::Schema => return Err(not_framed()),
-        Payload::Json => precision::parse(bytes).map_err(|error| json_text::malformed(&error))?,
         Payload::Nothing | Payload::Unknown => match std::str::from_utf8(bytes) {
             Ok(text) => text.into(),
             Err(_) => BASE64.encode(bytes).into(),
@@ -71,7 +67,6 @@ pub(crate) fn write(payload: Payload, value: &Value) -> Result<Vec<u8>, Validati
         Payload::Long => Ok(whole_number(value).ok_or_else(|| mismatch("a 64-bit integer"))?.to_be_bytes().to_vec()),
         Payload::String => Ok(value.as_str().ok_or_else(|| mismatch("a string"))?.as_bytes().to_vec()),
         Payload::Nothing => Err(mismatch("null")),
-        Payload::Json => Ok(value.to_string().into_bytes()),
         Payload::Schema | Payload::Unknown => Ok(match value {
             Value::String(text) => text.as_bytes().to_vec(),
             other => other.to_string().into_bytes(),

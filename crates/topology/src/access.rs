@@ -26,12 +26,20 @@ pub struct Need {
     pub right: Right,
     /// The service that needs the ACL; `None` if the ACL comes from a grant or from Kafka Connect.
     pub service: Option<ServiceName>,
-    /// Whether the ACL comes from a grant.
-    pub is_grant: bool,
     /// Why the ACL is needed, as a phrase for messages.
     pub reason: String,
     /// The location in the manifest that causes the ACL.
     pub place: Location,
+}
+
+/// The [`reason`](Need::reason) of every ACL of a grant, and of no other.
+const GRANTED: &str = "declared in the manifest";
+
+impl Need {
+    /// Whether the ACL comes from a grant.
+    pub fn is_grant(&self) -> bool {
+        self.reason == GRANTED
+    }
 }
 
 /// An ACL with the manifest location that causes it.
@@ -74,14 +82,7 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
     for grant in topology.access.iter().flat_map(|access| &access.grants) {
         let mut grants = |right, place| {
             let principal = grant.principal.value.clone();
-            needs.push(Need {
-                principal,
-                right,
-                service: None,
-                is_grant: true,
-                reason: "declared in the manifest".to_owned(),
-                place,
-            });
+            needs.push(Need { principal, right, service: None, reason: GRANTED.to_owned(), place });
         };
         for (topics, operation) in [(&grant.read, Operation::Read), (&grant.write, Operation::Write)] {
             for topic in topics {
@@ -116,7 +117,7 @@ impl Collector<'_, '_> {
         let Self { service, principal, .. } = self;
         let reason = format!("{} `{}` {activity}", service.noun(), service.name);
         let (principal, service) = (principal.clone(), Some(service.name.clone()));
-        self.needs.push(Need { principal, right, service, is_grant: false, reason, place });
+        self.needs.push(Need { principal, right, service, reason, place });
     }
 }
 

@@ -67,8 +67,6 @@ pub struct Converted {
     pub users: usize,
     /// The number of quotas.
     pub quotas: usize,
-    /// The number of connectors.
-    pub connectors: usize,
     /// The skipped items, in source order.
     pub left_out: Vec<LeftOut>,
     /// The values that could not be read, in source order. Lint reports each of them as an error in the manifest.
@@ -113,6 +111,30 @@ pub fn convert(
     files: Vec<(String, Vec<u8>)>,
     read: &dyn Fn(&str) -> io::Result<Vec<u8>>,
 ) -> Result<Converted, Unreadable> {
+    convert_detailed(tool, name, files, read).map(|conversion| conversion.converted)
+}
+
+/// The result of [`convert_detailed`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Conversion {
+    /// The project.
+    pub converted: Converted,
+    /// The number of its connectors.
+    pub connectors: usize,
+}
+
+/// Like [`convert`], and also counts the connectors.
+///
+/// # Errors
+///
+/// As for [`convert`].
+pub fn convert_detailed(
+    tool: Tool,
+    name: &TopologyName,
+    files: Vec<(String, Vec<u8>)>,
+    read: &dyn Fn(&str) -> io::Result<Vec<u8>>,
+) -> Result<Conversion, Unreadable> {
     let (mut sources, mut draft) = (Sources::default(), Draft::default());
     let beginning = match read_all(tool, files, (&mut sources, read), &mut draft) {
         Ok(beginning) => beginning,
@@ -135,16 +157,16 @@ pub fn convert(
     }
     draft.omissions.sort_by_key(|omission| omission.place);
     let access = &draft.found.access;
-    Ok(Converted {
+    let converted = Converted {
         files: imported.files,
         topics: draft.found.topics.len(),
         acls: details.acls.len(),
         users: access.users.len(),
         quotas: access.quotas.len(),
-        connectors: details.connectors.len(),
         left_out: draft.omissions.into_iter().map(|omission| to_skipped(omission, &sources)).collect(),
         unresolved,
-    })
+    };
+    Ok(Conversion { converted, connectors: details.connectors.len() })
 }
 
 /// Reads a file that another one refers to.

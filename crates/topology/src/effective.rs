@@ -11,7 +11,7 @@ use crate::ir::{
 };
 use crate::source::{Location, Sources, Spanned};
 
-/// The effective values of one environment.
+/// The effective values of one environment. [`Resolved`] adds its connectors.
 #[derive(Clone, Debug, Serialize)]
 pub struct Effective {
     /// The version of this document's format.
@@ -26,6 +26,15 @@ pub struct Effective {
     pub internal_topics: Vec<Entry>,
     /// The services.
     pub services: Vec<Entry>,
+}
+
+/// The effective values of one environment, including its connectors.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Resolved {
+    /// The cluster, the topics and the services.
+    #[serde(flatten)]
+    pub effective: Effective,
     /// The connectors, with the configuration that a worker gets.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub connectors: Vec<Entry>,
@@ -72,19 +81,22 @@ impl Effective {
             topics: topology.topics().map(|(id, topic)| builder.topic(id, topic)).collect(),
             internal_topics: topology.services.iter().flat_map(|service| builder.internal_topics(service)).collect(),
             services: ids.zip(&topology.services).map(|(id, service)| builder.service(id, service)).collect(),
-            connectors: topology.connectors().map(|(id, connector)| builder.connector(id, connector)).collect(),
         }
     }
 
     /// The values as YAML, each with its origin in a comment.
     pub fn to_yaml(&self) -> String {
+        self.yaml_with(&[])
+    }
+
+    fn yaml_with(&self, connectors: &[Entry]) -> String {
         let mut text = format!("environment: {}\ncluster:\n", self.environment);
         write_values(&mut text, "  ", &self.cluster);
         let sections = [
-            ("topics", &self.topics),
-            ("internal_topics", &self.internal_topics),
-            ("services", &self.services),
-            ("connectors", &self.connectors),
+            ("topics", self.topics.as_slice()),
+            ("internal_topics", self.internal_topics.as_slice()),
+            ("services", self.services.as_slice()),
+            ("connectors", connectors),
         ];
         for (key, entries) in sections.into_iter().filter(|(_, entries)| !entries.is_empty()) {
             text += &format!("{key}:\n");
@@ -94,6 +106,21 @@ impl Effective {
             }
         }
         text
+    }
+}
+
+impl Resolved {
+    /// The effective values of an environment.
+    pub fn of(topology: &Topology, environment: &Environment, sources: &Sources) -> Self {
+        let effective = Effective::of(topology, environment, sources);
+        let topology = &*topology.with_environment(Some(environment.name.as_str()));
+        let builder = Builder { topology, environment, sources };
+        Self { effective, connectors: topology.connectors().map(|(id, it)| builder.connector(id, it)).collect() }
+    }
+
+    /// The values as YAML, each with its origin in a comment.
+    pub fn to_yaml(&self) -> String {
+        self.effective.yaml_with(&self.connectors)
     }
 }
 

@@ -43,7 +43,7 @@ pub use flow::flow;
 pub use overlay::{EdgeOverlay, Health, NodeOverlay, Overlay};
 pub use page::{SCRIPT, STYLE};
 pub use system::system;
-pub use trace::{Entry, impact, lineage};
+pub use trace::{Entry, connector_impact, impact, lineage};
 
 /// Nodes in groups, and the edges between them.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use console::messages::{ProducePreview, ProduceRequest};
-use console::{Action, Actor};
+use console::{Action, Actor, ConnectorAction};
 use operate::connectors::{ConnectorChange, ConnectorOperation};
 use operate::event::{Event, Observer};
 use operate::internal::console::{Mode, invalid, parse};
@@ -44,11 +44,24 @@ impl Actor for Adapter {
     }
 
     fn plan(&self, action: &Action) -> Result<String, String> {
-        self.transcribe(action, Mode::DryRun)
+        self.transcribe(Mode::DryRun, |mode, transcript| self.run(action, mode, transcript))
     }
 
     fn act(&self, action: &Action) -> Result<String, String> {
-        self.transcribe(action, Mode::Execute)
+        self.transcribe(Mode::Execute, |mode, transcript| self.run(action, mode, transcript))
+    }
+
+    fn connector_command(&self, action: &ConnectorAction) -> String {
+        let yes = Vec::from_iter((action.operation == ConnectorOperation::Reset).then(|| "--yes".to_owned()));
+        command_line(&self.command_arguments(&["connectors", action.operation.as_str()], yes, vec![&action.name]))
+    }
+
+    fn plan_connector(&self, action: &ConnectorAction) -> Result<String, String> {
+        self.transcribe(Mode::DryRun, |mode, transcript| self.run_on_connector(action, mode, transcript))
+    }
+
+    fn act_on_connector(&self, action: &ConnectorAction) -> Result<String, String> {
+        self.transcribe(Mode::Execute, |mode, transcript| self.run_on_connector(action, mode, transcript))
     }
 
     fn sample_record(&self, topic: &str) -> Result<Value, String> {
@@ -67,9 +80,13 @@ impl Actor for Adapter {
 
 impl Adapter {
     /// Runs an action, and returns its events followed by its report or its failure.
-    fn transcribe(&self, action: &Action, mode: Mode) -> Result<String, String> {
+    fn transcribe(
+        &self,
+        mode: Mode,
+        run: impl FnOnce(Mode, &Transcript) -> Result<String, Failure>,
+    ) -> Result<String, String> {
         let transcript = Transcript::default();
-        match as_text(self.backend.run_action(mode, || self.run(action, mode, &transcript)))? {
+        match as_text(self.backend.run_action(mode, || run(mode, &transcript)))? {
             Ok(report) => Ok(transcript.finish(&report)),
             Err(failure) => Err(transcript.finish(&failure.render(false))),
         }
@@ -86,12 +103,6 @@ impl Adapter {
                 return Ok(reports::dlq_replay(&report));
             }
             Action::Restart { process } => return backend.restart(process, mode, transcript),
-            Action::Connector { name, operation } => {
-                let loaded = backend.loaded();
-                let change = ConnectorChange::new(&loaded.context, name, *operation)?;
-                let report = if mode == Mode::DryRun { change.plan()? } else { change.apply(transcript)? };
-                return Ok(reports::connector_change(&report));
-            }
             Action::Elect { topic } => (ReplicaOperation::Elect, topic),
             Action::Cancel { topic } => (ReplicaOperation::Cancel, topic),
             Action::Reassign { topic, brokers, throttle } => {
@@ -105,6 +116,18 @@ impl Adapter {
         backend.change_replicas(&operation, topic.as_ref(), mode, |plan| transcript.push(&plan.to_text(false)))
     }
 
+    fn run_on_connector(
+        &self,
+        action: &ConnectorAction,
+        mode: Mode,
+        transcript: &Transcript,
+    ) -> Result<String, Failure> {
+        let loaded = self.backend.loaded();
+        let change = ConnectorChange::new(&loaded.context, &action.name, action.operation)?;
+        let report = if mode == Mode::DryRun { change.plan()? } else { change.apply(transcript)? };
+        Ok(reports::connector_change(&report))
+    }
+
     /// The arguments of the equivalent command.
     fn arguments(&self, action: &Action) -> Vec<String> {
         let (command, options, names): (&[&str], Vec<String>, Vec<&str>) = match action {
@@ -115,10 +138,6 @@ impl Adapter {
                 Vec::new(),
                 [service.as_str()].into_iter().chain(letter.iter().flat_map(|places| places.split(' '))).collect(),
             ),
-            Action::Connector { name, operation } => {
-                let yes = Vec::from_iter((*operation == ConnectorOperation::Reset).then(|| "--yes".to_owned()));
-                return self.command_arguments(&["connectors", operation.as_str()], yes, vec![name]);
-            }
             Action::Elect { topic } => {
                 (&["topic", "elect", "--yes"], Vec::new(), topic.iter().map(String::as_str).collect())
             }

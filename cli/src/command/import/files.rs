@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use codegen::File;
 use serde_json::json;
 use topology::Severity;
-use topology::convert::{Converted, LeftOut, Tool, Unreadable, convert};
+use topology::convert::{Conversion, Converted, LeftOut, Tool, Unreadable, convert_detailed};
 use topology::name::TopologyName;
 use worktree::Files;
 
@@ -30,12 +30,13 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     let folder = args.to.clone().unwrap_or_else(|| PathBuf::from("."));
     let implicit = if tool == Tool::Terraform { siblings::implicit(&args.paths, terminal) } else { Vec::new() };
     let files = args.paths.iter().chain(&implicit).map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
-    let converted = convert(tool, &name, files, &|path| read_referenced(&args.paths, path)).map_err(|unreadable| {
+    let conversion = convert_detailed(tool, &name, files, &|path| read_referenced(&args.paths, path));
+    let Conversion { converted, connectors, .. } = conversion.map_err(|unreadable| {
         let Unreadable { sources, diagnostics } = unreadable;
         terminal.findings(&sources, &diagnostics);
         Failure::findings("the files have errors; nothing was written")
     })?;
-    let Converted { topics, acls, users, quotas, connectors, left_out, unresolved, .. } = &converted;
+    let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = &converted;
     let is_empty = topics + acls + users + quotas + connectors + unresolved.len() == 0;
     let written = if is_empty {
         Err(Failure::findings("these files declare no topics, ACLs, users or quotas; nothing was written"))
@@ -46,14 +47,14 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
         Format::Human => report_skipped(left_out, terminal),
         Format::Json => {
             let files: Vec<&String> = converted.files.keys().filter(|_| written.is_ok()).collect();
-            terminal.result(&format!("{:#}\n", document(&converted, &files)));
+            terminal.result(&format!("{:#}\n", document(&converted, connectors, &files)));
         }
     }
     written?;
     let files: Vec<File> = converted.files.iter().map(|(path, text)| File::scaffold(path, text.clone())).collect();
     scaffold::write(&folder, &files, terminal)?;
     let has_errors = check(&converted, terminal);
-    let connectors = if *connectors > 0 { format!(", {connectors} connectors") } else { String::new() };
+    let connectors = if connectors > 0 { format!(", {connectors} connectors") } else { String::new() };
     let counts = format!(
         "{topics} topics, {acls} ACLs, {users} users, {quotas} quotas{connectors}; {} items skipped",
         left_out.len()
@@ -152,9 +153,9 @@ fn report_skipped(left_out: &[LeftOut], terminal: Terminal) {
     }
 }
 
-fn document(converted: &Converted, files: &[&String]) -> serde_json::Value {
+fn document(converted: &Converted, connectors: usize, files: &[&String]) -> serde_json::Value {
     let entry = |LeftOut { file, line, what, of, why }: &LeftOut| json!({ "file": file, "line": line, "what": what, "of": of, "why": why });
-    let Converted { topics, acls, users, quotas, connectors, left_out, unresolved, .. } = converted;
+    let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = converted;
     let skipped: Vec<_> = left_out.iter().map(entry).collect();
     json!({
         "format_version": 1,

@@ -141,7 +141,7 @@ async fn stop_outgoing_flows(
 /// Restarts the brokers and the registry if they have exited, because the plan needs them.
 async fn start_cluster(client: &Client, status: &Status, terminal: Terminal) -> Result<(), Failure> {
     let records = status.processes.iter().map(|process| &process.record);
-    let is_infrastructure = |kind: Kind| !matches!(kind, Kind::Connect | Kind::Service | Kind::Console);
+    let is_infrastructure = |kind: Kind| !matches!(kind, Kind::Service | Kind::Console);
     let is_down = |record: &&ProcessRecord| is_infrastructure(record.kind) && record.phase.is_over();
     let down: Vec<String> = records.filter(is_down).map(|record| record.name.clone()).collect();
     if down.is_empty() {

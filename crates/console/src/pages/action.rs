@@ -4,7 +4,7 @@ use axum::response::Html;
 use maud::{Markup, html};
 use monitoring::connectors::ConnectorOperation;
 
-use crate::action::{Action, ActionForm};
+use crate::action::{Action, ActionForm, ConnectorAction, Request};
 use crate::ui::{self, Page, Section, Tone, View};
 
 /// What an action would do, or why it is refused, with the equivalent command.
@@ -14,11 +14,11 @@ pub(crate) struct Proposal {
 }
 
 /// Asks for the parameters of an action, and then for confirmation.
-pub(crate) fn proposed(view: &View, action: &Action, form: &ActionForm, proposal: Option<&Proposal>) -> Html<String> {
+pub(crate) fn proposed(view: &View, action: &Request, form: &ActionForm, proposal: Option<&Proposal>) -> Html<String> {
     Page::new(view, section(action), title(action)).render(html! {
         @match action {
-            Action::Move { to, .. } => div .card { (destination(form, to)) },
-            Action::Reassign { .. } => div .card { (brokers(form)) },
+            Request::Action(Action::Move { to, .. }) => div .card { (destination(form, to)) },
+            Request::Action(Action::Reassign { .. }) => div .card { (brokers(form)) },
             _ => {},
         }
         @match proposal {
@@ -27,7 +27,7 @@ pub(crate) fn proposed(view: &View, action: &Action, form: &ActionForm, proposal
             Some(Proposal { plan: Ok(plan), command }) => (ui::card("Preview", html! {
                 pre .log tabindex="0" { (plan) }
                 p { "Equivalent command: " code { (command) } }
-                form method="post" action=[matches!(action, Action::Replay { .. }).then_some("/actions/replay")] {
+                form method="post" action=[matches!(action, Request::Action(Action::Replay { .. })).then_some("/actions/replay")] {
                     @for (name, value) in [
                         ("name", &form.name), ("to", &form.to), ("letter", &form.letter), ("brokers", &form.brokers),
                         ("throttle", &form.throttle), ("token", &form.token), ("preview", &form.preview),
@@ -42,7 +42,7 @@ pub(crate) fn proposed(view: &View, action: &Action, form: &ActionForm, proposal
 }
 
 /// The output of an action, or its error.
-pub(crate) fn done(view: &View, action: &Action, done: &Result<String, String>) -> Html<String> {
+pub(crate) fn done(view: &View, action: &Request, done: &Result<String, String>) -> Html<String> {
     let (badge, output) = match done {
         Ok(output) => (ui::badge(Tone::Good, "Done"), output),
         Err(why) => (ui::badge(Tone::Bad, "Failed"), why),
@@ -51,17 +51,29 @@ pub(crate) fn done(view: &View, action: &Action, done: &Result<String, String>) 
     Page::new(view, section(action), title(action)).badge(badge).render(content)
 }
 
-fn section(action: &Action) -> Section {
+fn section(action: &Request) -> Section {
+    let Request::Action(action) = action else { return Section::Connectors };
     match action {
         Action::Move { .. } => Section::Groups,
         Action::Restart { .. } => Section::Services,
-        Action::Connector { .. } => Section::Connectors,
         Action::Replay { .. } => Section::DeadLetters,
         Action::Elect { .. } | Action::Reassign { .. } | Action::Cancel { .. } => Section::Brokers,
     }
 }
 
-fn title(action: &Action) -> String {
+fn title(request: &Request) -> String {
+    match request {
+        Request::Action(action) => action_title(action),
+        Request::Connector(ConnectorAction { name, operation }) => match operation {
+            ConnectorOperation::Pause => format!("Pause {name}"),
+            ConnectorOperation::Resume => format!("Resume {name}"),
+            ConnectorOperation::Restart => format!("Restart the failed tasks of {name}"),
+            ConnectorOperation::Reset => format!("Reset the offsets of {name}"),
+        },
+    }
+}
+
+fn action_title(action: &Action) -> String {
     match action {
         Action::Move { group, .. } => format!("Reset the offsets of {group}"),
         Action::Restart { process } => format!("Restart {process}"),
@@ -70,12 +82,6 @@ fn title(action: &Action) -> String {
             format!("Replay {} dead letters of {service}", letters.split(' ').count())
         }
         Action::Replay { service, letter: Some(letter) } => format!("Replay {letter} of {service}"),
-        Action::Connector { name, operation } => match operation {
-            ConnectorOperation::Pause => format!("Pause {name}"),
-            ConnectorOperation::Resume => format!("Resume {name}"),
-            ConnectorOperation::Restart => format!("Restart the failed tasks of {name}"),
-            ConnectorOperation::Reset => format!("Reset the offsets of {name}"),
-        },
         Action::Elect { topic } => format!("Elect preferred leaders for {}", topic.as_deref().unwrap_or("every topic")),
         Action::Reassign { topic, .. } => format!("Reassign {}", topic.as_deref().unwrap_or("every topic")),
         Action::Cancel { topic } => format!("Cancel the reassignment of {}", topic.as_deref().unwrap_or("every topic")),

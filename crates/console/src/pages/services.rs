@@ -113,7 +113,7 @@ pub(super) fn processes<'a>(view: &'a View, processes: impl IntoIterator<Item = 
         .sorted_by(|process| process.record.name.clone())
         .text("State", |process| phase(process))
         .sorted_by(|process| process.record.phase)
-        .text("Kind", |process| html! { (process.record.kind.as_str()) })
+        .text("Kind", |process| html! { (process.record.role()) })
         .value("Uptime", |process| process.uptime_ms, |uptime| units::duration(uptime / 1000 * 1000))
         .value("Restarts", |process| Some(process.record.restarts), units::count)
         .value("CPU", |process| Some(process.usage?.cpu_percent), |percent| format!("{percent:.0} %"))

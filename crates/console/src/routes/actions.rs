@@ -11,7 +11,7 @@ use axum::routing::{any, get};
 
 use super::{Console, Routes, Shared, not_found};
 use crate::access::constant_time_eq;
-use crate::action::{Action, ActionForm, Actor};
+use crate::action::{Action, ActionForm, Actor, Request};
 use crate::freshness::Source;
 use crate::pages::action::Proposal;
 use crate::poller::run_detached;
@@ -39,13 +39,13 @@ async fn proposed(
 
 /// The preview of the action `/actions/{what}`, with the form that confirms it.
 pub(super) async fn preview(console: &Console, view: &View, what: &str, mut form: ActionForm) -> Response {
-    let Some(action) = form.action(what) else { return not_found(view) };
+    let Some(action) = form.request(what) else { return not_found(view) };
     form.token.clone_from(&console.token);
     form.preview = confirmations::new_id();
-    let is_complete = !matches!(&action, Action::Move { to, .. } if to.is_empty());
+    let is_complete = !matches!(&action, Request::Action(Action::Move { to, .. }) if to.is_empty());
     let proposal = if is_complete {
         let action = action.clone();
-        Some(console.act(move |actor| Proposal { command: actor.command(&action), plan: actor.plan(&action) }).await)
+        Some(console.act(move |actor| Proposal { command: action.command(actor), plan: action.plan(actor) }).await)
     } else {
         None
     };
@@ -63,12 +63,12 @@ async fn done(
     if let Some(refusal) = refusal(&console, &headers, &form.token) {
         return refusal;
     }
-    let Some(action) = form.action(&what) else { return not_found(&view) };
+    let Some(action) = form.request(&what) else { return not_found(&view) };
     let writer = Arc::clone(&console);
     let write = async move {
         let confirmed = action.clone();
-        let done = writer.act(move |actor| actor.act(&confirmed)).await;
-        if matches!(action, Action::Connector { .. }) {
+        let done = writer.act(move |actor| confirmed.act(actor)).await;
+        if matches!(action, Request::Connector(_)) {
             writer.poller.request(Source::Connectors, Duration::ZERO);
         }
         let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };

@@ -16,7 +16,7 @@ use crate::distribution::plugin::{Installed, Installer};
 use crate::distribution::{Distribution, KafkaVersion, Lookup};
 use crate::folder::{EnvironmentFolder, create_folder};
 use crate::proc::identity::RunId;
-use crate::supervisor::{Kind, Probe, ProcessSpec};
+use crate::supervisor::{Kind, Probe, ProcessSpec, Restart};
 use crate::{Error, Progress};
 
 /// The default version of Apache Kafka for a worker. It works with all brokers that `up` can start.
@@ -71,7 +71,7 @@ logger.connect.level=info
 #[derive(Clone)]
 #[expect(missing_debug_implementations, reason = "its properties and variables may be secrets")]
 pub struct WorkerSpec {
-    /// The name of its process.
+    /// The name of its process. Only one named `connect` is reported as a worker.
     pub name: String,
     /// The version of Apache Kafka.
     pub version: KafkaVersion,
@@ -145,7 +145,8 @@ pub async fn prepare(
     write(&config, &text)?;
     write(&logging, LOGGING)?;
 
-    let mut process = ProcessSpec::new(&spec.name, Kind::Connect, &distribution.java.program);
+    let mut process = ProcessSpec::new(&spec.name, Kind::Service, &distribution.java.program);
+    process.restart = Restart::Always;
     process.args = jvm::worker(&distribution, &config, &relative(&logging));
     process.env.clone_from(&spec.variables);
     process.probe = Probe::Http { url: format!("http://127.0.0.1:{}/health", spec.port) };

@@ -18,8 +18,6 @@ pub enum Kind {
     Broker,
     /// The schema registry.
     Registry,
-    /// A Kafka Connect worker.
-    Connect,
     /// A service of the manifest.
     Service,
     /// The web console. It is optional, so its readiness is never awaited.
@@ -33,14 +31,12 @@ impl Kind {
             Self::Coordination => "coordination",
             Self::Broker => "broker",
             Self::Registry => "registry",
-            Self::Connect => "connect",
             Self::Service => "service",
             Self::Console => "console",
         }
     }
 
-    /// The time between SIGTERM and SIGKILL: 25 s for services and the Connect worker, 10 s for brokers, 5 s for the
-    /// registry, otherwise 3 s.
+    /// The time between SIGTERM and SIGKILL: 25 s for services, 10 s for brokers, 5 s for the registry, otherwise 3 s.
     ///
     /// A service allows 10 s for in-flight work and 10 s for acknowledgements, and then leaves its consumer group.
     /// Killing it earlier would lose records that it could still have written.
@@ -49,7 +45,7 @@ impl Kind {
             Self::Coordination | Self::Console => 3,
             Self::Broker => 10,
             Self::Registry => 5,
-            Self::Service | Self::Connect => 25,
+            Self::Service => 25,
         })
     }
 }

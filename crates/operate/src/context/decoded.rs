@@ -70,6 +70,7 @@ impl ClusterContext {
             value: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Value)),
             requires_key: own.is_some_and(|topic| topic.key.value != ir::Payload::Nothing),
             requires_value: own.is_some_and(|topic| topic.value.value != ir::Payload::Nothing && !topic.tombstones),
+            is_unframed: origin.is_some_and(|topic| topic.is_unframed(Side::Value)),
         }
     }
 

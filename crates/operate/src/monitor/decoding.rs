@@ -107,7 +107,9 @@ impl<'a> RecordDecoder<'a> {
     /// Adds the field `tried`, which lists the decoding attempts, to each unreadable key or value in `document`.
     pub(super) fn add_attempts(&self, record: &Record, document: &mut Value) {
         let (types, chosen) = (self.types(record), self.decoder.deserializers());
-        let sides = [("key", chosen.key, types.key, &record.key), ("value", chosen.value, types.value, &record.value)];
+        let is_json = types.is_unframed && chosen.value == Deserializer::Auto;
+        let of_value = if is_json { Deserializer::Json } else { chosen.value };
+        let sides = [("key", chosen.key, types.key, &record.key), ("value", of_value, types.value, &record.value)];
         for (side, deserializer, payload, bytes) in sides {
             let is_shown = !document[side].is_null();
             let (Some(unreadable), Some(bytes)) = (document.pointer_mut(&format!("/unreadable/{side}")), bytes) else {
@@ -205,7 +207,7 @@ enum AttemptOutcome {
 
 fn name(deserializer: Deserializer, payload: Payload, bytes: &[u8]) -> String {
     let name = match (deserializer, payload) {
-        (Deserializer::Json, _) | (Deserializer::Auto, Payload::Json) => "JSON",
+        (Deserializer::Json, _) => "JSON",
         (Deserializer::Uuid, _) => "a UUID",
         (Deserializer::Integer, _) => "an integer",
         (Deserializer::Text, _) | (Deserializer::Auto, Payload::String) => "text",

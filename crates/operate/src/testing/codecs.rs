@@ -30,6 +30,7 @@ pub(super) struct TopicCodecs {
 struct Codec {
     encoders: Encoders,
     payload: Payload,
+    is_unframed: bool,
 }
 
 /// The schemas of the manifest, by id.
@@ -73,7 +74,11 @@ impl TopicCodecs {
                         Failure::findings(format!("cannot encode the {}s of `{}`", side.as_str(), topic.name))
                             .because(&error)
                     })?;
-                    Ok::<_, Failure>(Codec { encoders, payload: context::payload(topic, side) })
+                    Ok::<_, Failure>(Codec {
+                        encoders,
+                        payload: context::payload(topic, side),
+                        is_unframed: topic.is_unframed(side),
+                    })
                 };
                 topics.insert(id, (topic.name.to_string(), [codec(Side::Key)?, codec(Side::Value)?]));
             }
@@ -127,8 +132,9 @@ impl TopicCodecs {
 
     /// Decodes bytes. Unreadable bytes become a string with the reason.
     pub(super) fn read(&mut self, topic: TopicId, side: Side, bytes: Option<&[u8]>) -> Value {
-        let payload = self.codec(topic, side).payload;
-        let Ok(part) = self.decoder.read(payload, bytes);
+        let Codec { payload, is_unframed, .. } = *self.codec(topic, side);
+        let Ok(part) =
+            if is_unframed { Ok(self.decoder.read_unframed(bytes)) } else { self.decoder.read(payload, bytes) };
         match part {
             Part::Unreadable { reason, .. } => format!("unreadable: {reason}").into(),
             part => part.value().clone(),

@@ -12,7 +12,7 @@ pub(crate) mod validate;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -62,9 +62,6 @@ pub struct Plan {
     /// The number of declared users and quotas that are unchanged.
     #[serde(default, skip_serializing_if = "is_none")]
     pub unchanged_clients: usize,
-    /// The number of unchanged resources of each other kind, by its plural, such as `connectors`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub unchanged_others: BTreeMap<String, usize>,
     /// The ownership changes that accompany the steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<PlannedClaim>,
@@ -220,7 +217,6 @@ impl Findings {
             unchanged: self.unchanged,
             unchanged_rights: self.unchanged_acls,
             unchanged_clients: self.unchanged_clients,
-            unchanged_others: self.unchanged_others,
             claims: planned,
             mended: self.repairs,
             external_uses: self.external_uses,

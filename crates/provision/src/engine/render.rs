@@ -76,7 +76,7 @@ impl Plan {
             return "Nothing to destroy: this manifest owns no existing resources.".into();
         }
         if self.steps.is_empty() {
-            let others = describe_unchanged(self.unchanged_rights, self.unchanged_clients, &self.unchanged_others);
+            let others = describe_unchanged(self.unchanged_rights, self.unchanged_clients);
             return format!("No changes: {} topics and subjects{others} are as declared.", self.unchanged);
         }
         format!("Plan: {} to add, {} to change, {} to destroy.", counts.add, counts.change, counts.destroy)

@@ -1,6 +1,5 @@
 //! The information in a plan that needs no step, and its text.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
@@ -294,10 +293,19 @@ pub enum Notice {
         /// Each ACL as a sentence without a period.
         rights: Vec<String>,
     },
-    /// The connectors could not be read. They are left alone.
-    ConnectorsNotCompared {
+    /// The resources of a kind that has no notice of its own could not be read. They are left alone.
+    NotCompared {
+        /// The kind as it begins a sentence, such as `Connectors`.
+        resources: String,
         /// The reason.
         why: String,
+    },
+    /// Resources of a kind that the summary of a plan does not count are unchanged.
+    Unchanged {
+        /// The kind as it begins a sentence, such as `Connectors`.
+        resources: String,
+        /// Their number.
+        count: usize,
     },
     /// Principals of the manifest have ACLs that it neither declares nor is known to have created. They are never deleted.
     AclsNotOwned {
@@ -408,7 +416,7 @@ impl Notice {
             | Self::SubjectsNotCompared { .. }
             | Self::UsersNotCompared { .. }
             | Self::PasswordsNotCompared { .. }
-            | Self::ConnectorsNotCompared { .. }
+            | Self::NotCompared { .. }
             | Self::QuotasNotCompared { .. } => true,
             _ => false,
         }
@@ -502,8 +510,9 @@ impl Display for Notice {
         Notice::PasswordsNotCompared { why } => {
             format!("Passwords of existing users are not changed, because their revisions are unknown: {why}")
         }
-        Notice::ConnectorsNotCompared { why } => format!("Connectors are not compared: {why}"),
         Notice::QuotasNotCompared { why } => format!("Quotas are not compared: {why}"),
+        Notice::NotCompared { resources, why } => format!("{resources} are not compared: {why}"),
+        Notice::Unchanged { resources, count } => format!("{resources} that are as declared: {count}"),
         Notice::SurplusRights { rights } => {
             format!("ACLs that the manifest does not need; `--delete` deletes them:\n    {}", listed(rights))
         }
@@ -646,12 +655,11 @@ fn state_schema_changed(service: &str, stage: Option<&str>, incompatibility: Opt
 }
 
 /// The counts of unchanged resources that follow those of topics and subjects in the summary of an empty plan.
-pub(crate) fn describe_unchanged(acls: usize, clients: usize, others: &BTreeMap<String, usize>) -> String {
-    let all = [("ACLs", acls), ("users and quotas", clients)].into_iter();
-    let all = all.chain(others.iter().map(|(kind, count)| (kind.as_str(), *count))).filter(|(_, count)| *count > 0);
-    let mut phrases: Vec<String> = all.map(|(kind, count)| format!(", {count} {kind}")).collect();
-    if let Some(last) = phrases.last_mut() {
-        last.insert_str(", ".len(), "and ");
+pub(crate) fn describe_unchanged(acls: usize, clients: usize) -> String {
+    match (acls, clients) {
+        (0, 0) => String::new(),
+        (acls, 0) => format!(", and {acls} ACLs"),
+        (0, clients) => format!(", and {clients} users and quotas"),
+        (acls, clients) => format!(", {acls} ACLs, and {clients} users and quotas"),
     }
-    phrases.concat()
 }

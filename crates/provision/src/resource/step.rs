@@ -1,7 +1,5 @@
 //! The steps of a plan, and the collector to which each `diff` adds its results.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::acl;
@@ -62,7 +60,6 @@ pub(crate) struct Findings {
     pub(crate) unchanged: usize,
     pub(crate) unchanged_acls: usize,
     pub(crate) unchanged_clients: usize,
-    pub(crate) unchanged_others: BTreeMap<String, usize>,
 }
 
 impl Findings {

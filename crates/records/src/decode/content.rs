@@ -49,7 +49,7 @@ impl<'a> Content<'a> {
                 precision::parse(self.payload()).map_err(|error| json_text::malformed(&error))
             }
             _ if self.reading.is_detected => plain::read(Payload::Unknown, bytes),
-            (.., Format::JsonSchema) => plain::read(Payload::Json, bytes),
+            (.., Format::JsonSchema) => precision::parse(bytes).map_err(|error| json_text::malformed(&error)),
             (.., Format::Integer(_)) => Ok(detect::integer(bytes).map_or(Value::Null, Value::from)),
             (.., Format::Uuid) => Ok(detect::uuid(bytes).map_or(Value::Null, Value::from)),
             (.., Format::PartialAggregate) => Ok(summary(PartialSummary::read(bytes).unwrap_or_default())),

@@ -61,6 +61,11 @@ impl Reading {
         Self { is_detected: true, error, ..Self::of(format) }
     }
 
+    /// The reading of JSON that has a schema, but no schema id.
+    pub(super) fn unframed(bytes: &[u8]) -> Self {
+        validate_json(bytes).map_or_else(Self::failed, |()| Self::of(Format::JsonSchema))
+    }
+
     fn null(is_required: bool) -> Self {
         if is_required { Self::failed(ValidationError::new(FORBIDDEN_NULL)) } else { Self::NONE }
     }
@@ -79,6 +84,9 @@ impl<S: Schemas> Decoder<S> {
             && PartialSummary::read(bytes).is_some()
         {
             return Ok(Reading::of(Format::PartialAggregate));
+        }
+        if self.deserializers.value == Deserializer::Auto && types.is_unframed {
+            return Ok(Reading::unframed(bytes));
         }
         self.reading(self.deserializers.value, types.value, Slot::Value(Some(types.topic)), bytes)
     }
@@ -106,7 +114,6 @@ impl<S: Schemas> Decoder<S> {
                 Some(frame) => return self.framed(frame),
                 None => Err(plain::not_framed()),
             },
-            (Deserializer::Auto, Payload::Json) => validate_json(bytes).map(|()| Format::JsonSchema),
             (Deserializer::Auto, Payload::String) => plain::text(bytes).map(|text| detect::text_format(text).0),
             (Deserializer::Auto, Payload::Int | Payload::Long) => {
                 plain::read(payload, bytes).map(|_| Format::Integer(bytes.len()))

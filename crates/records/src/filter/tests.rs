@@ -56,6 +56,7 @@ impl Schemas for Registry {
 
 const TYPES: RecordTypes<'static> = RecordTypes {
     topic: "t",
+    is_unframed: false,
     key: Payload::Unknown,
     value: Payload::Unknown,
     requires_key: false,

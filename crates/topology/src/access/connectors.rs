@@ -21,7 +21,7 @@ pub(super) fn add(topology: &Topology, needs: &mut Vec<Need>) {
 }
 
 fn need(principal: &PrincipalName, right: Right, reason: String, place: Location) -> Need {
-    Need { principal: principal.clone(), right, service: None, is_grant: false, reason, place }
+    Need { principal: principal.clone(), right, service: None, reason, place }
 }
 
 fn of_connector(topology: &Topology, connector: &Connector) -> Vec<(Right, &'static str, Location)> {

@@ -17,17 +17,14 @@ pub enum Entry {
     Schema(SchemaId),
     /// A service.
     Service(ServiceId),
-    /// A connector.
-    Connector(ConnectorId),
 }
 
 impl Entry {
-    /// All topics, schemas, services and connectors.
+    /// All topics, schemas and services.
     pub fn all(topology: &Topology) -> impl Iterator<Item = Self> {
         let topics = topology.topics().map(|(id, _)| Self::Topic(id));
         let schemas = topology.schemas().map(|(id, _)| Self::Schema(id));
-        let services = topology.services().map(|(id, _)| Self::Service(id));
-        topics.chain(schemas).chain(services).chain(topology.connectors().map(|(id, _)| Self::Connector(id)))
+        topics.chain(schemas).chain(topology.services().map(|(id, _)| Self::Service(id)))
     }
 
     /// Its kind, as a noun.
@@ -36,7 +33,6 @@ impl Entry {
             Self::Topic(_) => "topic",
             Self::Schema(_) => "schema",
             Self::Service(_) => "service",
-            Self::Connector(_) => "connector",
         }
     }
 
@@ -46,7 +42,6 @@ impl Entry {
             Self::Topic(id) => topology[id].name.as_str(),
             Self::Schema(id) => topology[id].name.as_str(),
             Self::Service(id) => topology[id].name.as_str(),
-            Self::Connector(id) => topology[id].name.as_str(),
         }
     }
 }
@@ -68,9 +63,18 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
     let (id, topics) = match entry {
         Entry::Topic(id) => (topic_id(id), vec![id]),
         Entry::Service(id) => (service_ids(topology).swap_remove(id.index()), Vec::new()),
-        Entry::Connector(id) => (connectors::id(id), Vec::new()),
         Entry::Schema(id) => (schema_id(id), add_schema(&mut graph, topology, id)),
     };
+    affected(graph, topology, (&id, entry.name(topology)), topics)
+}
+
+/// Like [`impact`], for a connector.
+pub fn connector_impact(topology: &Topology, connector: ConnectorId) -> Graph {
+    affected(data_flow(topology), topology, (&connectors::id(connector), topology[connector].name.as_str()), Vec::new())
+}
+
+/// Reduces a diagram to what is downstream of a node, and to the writers of `topics`.
+fn affected(mut graph: Graph, topology: &Topology, (id, name): (&str, &str), topics: Vec<TopicId>) -> Graph {
     let topics: BTreeSet<String> = topics.into_iter().map(topic_id).collect();
     let mut touched = follow(&graph.edges, |edge| edge.from == id, Direction::Forth);
     touched.extend((0..graph.edges.len()).filter(|index| topics.contains(&graph.edges[*index].to)));
@@ -80,8 +84,8 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
     for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
         node.mark = directly.contains(&node.id).then_some(Mark::Touched);
     }
-    graph.title = format!("{} of {}: impact of a change", entry.name(topology), topology.name);
-    graph.keep(&id, &touched);
+    graph.title = format!("{name} of {}: impact of a change", topology.name);
+    graph.keep(id, &touched);
     graph
 }
 

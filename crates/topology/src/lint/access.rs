@@ -106,7 +106,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut held: BTreeMap<&PrincipalName, Vec<&Need>> = BTreeMap::new();
     for need in &needs {
         let held = held.entry(&need.principal).or_default();
-        if need.is_grant
+        if need.is_grant()
             && let Some(earlier) = held.iter().find(|earlier| earlier.right.allows(&need.right))
         {
             findings.push(

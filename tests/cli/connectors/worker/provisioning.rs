@@ -39,7 +39,7 @@ connectors:
         }
     });
     let starts = ["life.tail", "life.archive"].map(|name| connect.starts(name));
-    project.expect("plan --detailed-exitcode", 0, &["and 2 connectors are as declared"]);
+    project.expect("plan --detailed-exitcode", 0, &["Connectors that are as declared: 2"]);
     project.expect("apply --yes", 0, &[]);
     project.expect("drift --detailed-exitcode", 0, &["3 of 3"]);
     assert_eq!(["life.tail", "life.archive"].map(|name| connect.starts(name)), starts);

@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use launch::ProcessSpec;
 use launch::distribution::Lookup;
 use launch::kafka::connect::{self as local, Artifact, WorkerSpec};
 use launch::ports::{CONNECT_PORT, PortRequest};
 use launch::proc::identity::RunId;
-use launch::{Kind, ProcessSpec};
 use topology::Topology;
 use topology::ir::{ConfigReference, ConfigText, Connect, ConnectProvider, Environment, MavenArtifact, Plugin};
 use worktree::Files;
@@ -38,7 +38,7 @@ type Reference<'a> = (String, ConfigReference<'a>);
 pub fn url(project: &Project, environment: &Environment) -> Option<String> {
     let state = running::state(project).ok()??;
     let is_running = state.environment == environment.name.as_str();
-    let worker = state.processes.get(PROCESS).filter(|record| is_running && record.kind == Kind::Connect)?;
+    let worker = state.processes.get(PROCESS).filter(|record| is_running && record.is_connect_worker())?;
     Some(format!("http://127.0.0.1:{}", worker.ports.first()?.number))
 }
 

@@ -14,6 +14,9 @@ use crate::resource::ownership::Claims;
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::{Findings, REMOVED, Step};
 
+/// The kind, as notices name it.
+const RESOURCES: &str = "Connectors";
+
 /// The inputs of the comparison.
 struct Comparison<'a> {
     desired: &'a Desired,
@@ -25,9 +28,10 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
     if let Reply::Withheld(why) = &observed.connect.connectors
         && !desired.connectors.is_empty()
     {
-        findings.notices.push(Notice::ConnectorsNotCompared { why: why.clone() });
+        findings.notices.push(not_compared(why.clone()));
     }
     let comparison = Comparison { desired, observed, claims };
+    let mut count = 0;
     for (name, declared) in &desired.connectors {
         let outcome = match observed.connect.targets.get(name) {
             None => continue,
@@ -41,10 +45,15 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
         };
         match outcome {
             Ok(Some(step)) => findings.steps.push(step),
-            Ok(None) => *findings.unchanged_others.entry("connectors".to_owned()).or_default() += 1,
+            Ok(None) => count += 1,
             Err(problem) => findings.problems.push(problem),
         }
     }
+    findings.notices.extend((count > 0).then(|| Notice::Unchanged { resources: RESOURCES.to_owned(), count }));
+}
+
+pub(crate) fn not_compared(why: String) -> Notice {
+    Notice::NotCompared { resources: RESOURCES.to_owned(), why }
 }
 
 impl Comparison<'_> {

@@ -46,7 +46,7 @@ pub(super) fn check(acls: &[Spanned<Acl>], needs: &[Need], findings: &mut Vec<Di
         if !acl.is_denial {
             continue;
         }
-        let mut of_services = needs.iter().filter(|need| !need.is_grant);
+        let mut of_services = needs.iter().filter(|need| !need.is_grant());
         if let Some(need) = of_services.find(|need| acl.keeps(need.principal.as_str(), &need.right)) {
             findings.push(
                 DENIED

@@ -31,7 +31,7 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     groups(checker, &resources);
     let Some(access) = &topology.access else { return };
     for need in &needs {
-        if need.is_grant {
+        if need.is_grant() {
             acl(checker, &resources, &need.right, (need.place, "grants access to"));
         } else {
             transactional_ids(checker, &resources, need);

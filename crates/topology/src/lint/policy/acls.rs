@@ -27,7 +27,7 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
     let copies = copies(topology, rules);
     for (acl, location, need) in derived.chain(listed) {
         let (service, is_derived) =
-            (need.and_then(|need| need.service.as_ref()), need.is_some_and(|need| !need.is_grant));
+            (need.and_then(|need| need.service.as_ref()), need.is_some_and(|need| !need.is_grant()));
         // The ACLs of a service are not matched against `copies`, because they cover only the service's own internal
         // topics, which it needs.
         if !is_selected(rules, &acl, &known, if service.is_none() { copies.as_slice() } else { &[] }) {

@@ -1,6 +1,6 @@
 //! Tests of connectors: their findings, their derived configuration, and what follows from their topics.
 
-use crate::graph::{Entry, data_flow, impact};
+use crate::graph::{connector_impact, data_flow};
 use crate::testing::{load_section, render};
 use crate::{Topology, access, check, cost};
 
@@ -155,8 +155,8 @@ fn connectors_are_nodes_of_diagrams_and_readers_in_estimates() {
     let edges: Vec<_> =
         data_flow(&topology).edges.into_iter().map(|edge| format!("{} {}", edge.from, edge.to)).collect();
     assert_eq!(edges, ["connector_1 topic_1", "topic_1 connector_2"]);
-    let source = Entry::all(&topology).find(|entry| entry.name(&topology) == "one").unwrap();
-    let affected: Vec<String> = impact(&topology, source).nodes().map(|node| node.label[0].clone()).collect();
+    let (source, _) = topology.connectors().find(|(_, connector)| connector.name.as_str() == "one").unwrap();
+    let affected: Vec<String> = connector_impact(&topology, source).nodes().map(|node| node.label[0].clone()).collect();
     assert_eq!(affected, ["lines", "one", "two"]);
     assert_eq!(cost::Load::of(&topology).topics[0].groups, 1);
 }
