@@ -328,6 +328,9 @@ pub(crate) struct UpArgs {
     /// replay DLQ records and elect leaders. By default it is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
+    /// Apply edits after which these connectors may read their data again, such as a rename.
+    #[arg(long, value_name = "CONNECTOR,...", value_delimiter = ',')]
+    pub(crate) accept_reread: Vec<String>,
     /// Run in the background until `topology down`.
     #[arg(short, long)]
     pub(crate) detach: bool,

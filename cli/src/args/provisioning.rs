@@ -66,7 +66,7 @@ pub(crate) struct PlanArgs {
     #[arg(long, group = "deletes")]
     pub(crate) destroy: bool,
     /// Compare everything except connectors, without contacting Kafka Connect.
-    #[arg(long, conflicts_with_all = ["output", "delete", "destroy"])]
+    #[arg(long, conflicts_with_all = ["output", "delete"])]
     pub(crate) skip_connectors: bool,
 }
 
@@ -110,6 +110,9 @@ pub(crate) struct DestroyArgs {
     /// Allow deleting these topics, including their records and committed offsets.
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     pub(crate) accept_loss: Vec<String>,
+    /// Delete everything except connectors, without contacting Kafka Connect.
+    #[arg(long)]
+    pub(crate) skip_connectors: bool,
 }
 
 #[derive(Debug, Args)]

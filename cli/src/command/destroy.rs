@@ -18,6 +18,8 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let topology = project.checked(scope.terminal)?;
     let environment = scope.global.environment(topology)?;
     let (connection, target) = target::connect(&project, environment, &args.execution.endpoints, scope)?;
+    let connection =
+        if args.skip_connectors { planning::without_connectors(connection, scope.terminal) } else { connection };
     let mut request = planning::request(&project, topology, environment);
     request.deletion = Some(Deletion { accepted: args.accept_loss.iter().cloned().collect(), everything: true });
     let PlanReport { plan, desired, .. } =

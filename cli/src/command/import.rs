@@ -53,6 +53,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     let mut details = Details::default();
     (details.acls, details.unreadable) = (acls, import::withheld(&observed).collect());
     connectors::read(&connection, &mut details)?;
+    let of_workers = import::worker_topics(&observed);
     let (topics, own) = import::topics(observed);
     let mut subjects = import::subjects(archive);
     subjects.retain(|subject, _| {
@@ -63,6 +64,9 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     scaffold::write(folder, &files, terminal)?;
     if !own.is_empty() {
         terminal.info(&format!("skipped the internal topics of stream processors: {}", own.join(", ")));
+    }
+    if !of_workers.is_empty() {
+        terminal.info(&format!("skipped the internal topics of Kafka Connect: {}", of_workers.join(", ")));
     }
     for (subject, why) in &imported.left_out {
         terminal.info(&format!("skipped: subject `{subject}`, because {why}"));

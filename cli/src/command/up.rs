@@ -61,6 +61,8 @@ struct Job<'a> {
     mode: Mode,
     has_console: bool,
     console_writes: bool,
+    /// The connectors that may lose their offsets.
+    may_reread: &'a [String],
     ready_timeout: Duration,
     /// Whether this is the background process of `--detach`.
     is_detached: bool,
@@ -94,6 +96,7 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
         mode: if args.any_port { Mode::Any } else { Mode::Preferred },
         has_console: !args.no_console && instances.iter().all(|instance| instance.name != console::PROCESS),
         console_writes: args.allow_writes,
+        may_reread: &args.accept_reread,
         ready_timeout: wait.or(args.supervise).unwrap_or(READY_TIMEOUT),
         is_detached: args.supervise.is_some(),
         terminal: scope.terminal,
@@ -172,6 +175,10 @@ impl Job<'_> {
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
         if !is_external {
             Box::pin(self.create_stand_ins(&connection)).await?;
+            desired.connector_rules = self.connector_rules();
+        }
+        if let Some(worker) = self.worker() {
+            worker.mark_in_use()?;
         }
         let mut plan = plan::compare(&request, desired.clone(), &connection).await?.plan;
         let passwords = match passwords::read(self.project, &plan) {
@@ -247,11 +254,13 @@ impl Job<'_> {
         let Planned { connection, plan, desired } = planned;
         if plan.steps.is_empty() {
             self.terminal.step("Unchanged", "topics and schemas, which already match the manifest");
-            return Ok(());
+        } else {
+            self.show_connector_risks(plan);
+            let request = planning::request(self.project, self.topology, self.environment);
+            let run = Some((invocation(self.topology, Purpose::Apply), PlanInputs::Compare(&request, desired)));
+            self.execute(&PlannedRun { plan, connection, run }).await?;
         }
-        let request = planning::request(self.project, self.topology, self.environment);
-        let run = Some((invocation(self.topology, Purpose::Apply), PlanInputs::Compare(&request, desired)));
-        self.execute(&PlannedRun { plan, connection, run }).await
+        self.worker().filter(|_| !plan.is_incomplete()).map_or(Ok(()), LocalWorker::release_if_empty)
     }
 
     /// The process specifications of the built services.

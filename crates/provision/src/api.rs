@@ -19,7 +19,7 @@ pub mod desired {
 
     pub use crate::api::aliases::desired::*;
     pub use crate::resource::acl::model::DesiredAcl;
-    pub use crate::resource::connector::model::DesiredConnector;
+    pub use crate::resource::connector::model::{ConnectorRules, DesiredConnector};
     pub use crate::resource::external::{External, ExternalSubject, ExternalTopic};
     pub use crate::resource::ownership::origin::DesiredEnvironment;
     pub use crate::resource::state::{Desired, DesiredAccess};
@@ -147,7 +147,8 @@ pub mod drift {
 
 /// Checks the credentials, the brokers, the ACLs and the registry of a connection, without changing anything.
 pub mod doctor {
-    pub use crate::monitor::doctor::{Check, CheckStatus, diagnose};
+    pub use crate::model::check::{Check, CheckStatus};
+    pub use crate::monitor::doctor::diagnose;
 }
 
 /// The passwords that a running plan sets. A plan contains only their sources.

@@ -7,3 +7,4 @@ pub(crate) mod reply;
 pub(crate) mod risk;
 pub(crate) mod drift;
 pub(crate) mod run;
+pub(crate) mod check;

@@ -250,6 +250,23 @@ fn workers_that_are_down_or_use_another_cluster_are_refused() {
     project.expect("apply --yes", 3, &["Kafka Connect at http://127.0.0.1:", "refused", "--skip-connectors"]);
     project.expect("apply --yes --skip-connectors", 0, &["+ topic lines", "1 of 1 steps done"]);
     project.expect("plan --detailed-exitcode --skip-connectors", 0, &["neither compared nor changed"]);
+    project.expect("doctor", 3, &["Kafka Connect at http://127.0.0.1:"]);
     project.declare("topics: { lines: { value: bytes } }");
     project.expect("plan --detailed-exitcode", 0, &[]);
+}
+
+#[test]
+fn destroy_without_workers_changes_nothing_unless_connectors_are_skipped() {
+    let fixture = Fixture::new(&[]);
+    fixture.project.expect("apply --yes", 0, &[]);
+    fixture.project.expect("doctor", 0, &["has every declared class"]);
+    let cluster = format!("{{ provider: external, bootstrap_servers: \"{}\" }}", fixture.cluster.bootstrap_servers());
+    let manifest = format!("topology: shop\nversion: 1\nenvironments: {{ one: {{ cluster: {cluster} }} }}\n");
+    fs::write(
+        fixture.project.path("topology.yaml"),
+        manifest + "topics: { lines: { value: bytes, replication_factor: 1 } }",
+    )
+    .unwrap();
+    fixture.project.expect("destroy --yes", 1, &["connector `copy` cannot be deleted", "--skip-connectors"]);
+    fixture.project.expect("destroy --yes --skip-connectors", 0, &["- topic lines", "1 of 1 steps done"]);
 }

@@ -2,3 +2,4 @@
 
 mod operations;
 mod provisioning;
+mod up;

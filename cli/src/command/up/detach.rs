@@ -142,6 +142,7 @@ fn arguments(job: Job<'_>) -> Vec<String> {
         ("--quiet", job.terminal.verbosity == Verbosity::Quiet),
     ];
     arguments.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
+    arguments.extend(job.may_reread.iter().map(|name| format!("--accept-reread={name}")));
     arguments
 }
 

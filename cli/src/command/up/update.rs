@@ -74,7 +74,8 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     let services = job.services(&built, &infrastructure, &ports)?;
     let console = job.console(&infrastructure, &ports)?;
     let mut specs = infrastructure.processes;
-    specs.extend(worker);
+    // The worker stops once its last connector is deleted.
+    specs.extend(worker.filter(|_| job.worker().is_some()));
     specs.extend(services);
     specs.extend(console);
 

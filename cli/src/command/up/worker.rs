@@ -7,6 +7,9 @@ use launch::proc::identity::RunId;
 use launch::{Kind, ProcessSpec};
 use operate::internal::local::Endpoints;
 use operate::internal::local::worker::{LocalWorker, PROCESS};
+use provision::Plan;
+use provision::desired::ConnectorRules;
+use provision::plan::Change;
 
 use super::Job;
 use crate::failure::Failure;
@@ -18,6 +21,25 @@ impl<'a> Job<'a> {
     /// The worker, if `up` starts one.
     pub(super) fn worker(&self) -> Option<LocalWorker<'a>> {
         LocalWorker::of(self.project, self.topology, self.environment)
+    }
+
+    /// Nobody reviews the plan of `up`. It deletes a removed connector of its own worker, as it stops a removed service.
+    pub(super) fn connector_rules(&self) -> ConnectorRules {
+        let on_worker =
+            |name: &String| self.topology.connector(name).map_or_else(|| name.clone(), |it| it.name.to_string());
+        let mut rules = ConnectorRules::default();
+        rules.deletes_removed = self.worker().is_some();
+        rules.may_reread = Some(self.may_reread.iter().map(on_worker).collect());
+        rules
+    }
+
+    pub(super) fn show_connector_risks(&self, plan: &Plan) {
+        for step in &plan.steps {
+            let Change::SetConnector(change) = &step.change else { continue };
+            for risk in &step.risks {
+                self.terminal.info(&format!("     attention: connector {}: {risk}", change.connector));
+            }
+        }
     }
 
     /// The worker's process, if `up` starts one. `others` has the name and the kind of each process that is running.

@@ -15,8 +15,15 @@ const INTERNAL_SUFFIXES: [&str; 2] = [CHANGELOG_SUFFIX, "-repartition"];
 
 /// The topics whose configs cannot be described.
 pub fn withheld(observed: &Observed) -> impl Iterator<Item = String> {
-    let withheld = observed.topics.iter().filter(|(name, topic)| topic.withheld && !is_internal(name));
+    let withheld =
+        observed.topics.iter().filter(|(name, topic)| topic.withheld && !topic.internal && !is_internal(name));
     withheld.map(|(name, _)| name.clone())
+}
+
+/// The internal topics of Connect workers, which are not imported.
+pub fn worker_topics(observed: &Observed) -> Vec<String> {
+    let own = observed.topics.iter().filter(|(name, topic)| topic.internal && !is_internal(name));
+    own.map(|(name, _)| name.clone()).collect()
 }
 
 /// The topics to import, and the names of the internal topics of stream processors.

@@ -337,8 +337,8 @@ impl Reason {
         let (broker, connect) = (server == Server::Broker, server == Server::Connect);
         match self {
             Self::Refused | Self::Timeout if connect => {
-                "check that the workers run, and `url` under `connect`; `topology apply --skip-connectors` applies \
-                 everything else"
+                "check that the workers run, and `url` under `connect`; with `--skip-connectors`, `apply` and \
+                 `destroy` do everything else"
             }
             Self::Authentication(_) if connect => {
                 "check `username` and `password`, or `token`, under `connect` of the environment; with `--connect-url` \

@@ -8,70 +8,20 @@ mod version;
 use std::time::{Duration, SystemTime};
 
 use auth::{Credentials, TrustFile};
-use serde::Serialize;
 
 use super::unresponsive;
 use crate::client::cluster::Cluster;
 use crate::client::connection::{Connection, RegistryEndpoint};
 use crate::client::registry::Client;
 use crate::client::registry::wire::Listing;
-use crate::model::error::Error;
+use crate::model::check::{Check, CheckStatus};
+use crate::resource::connector;
 use crate::resource::state::Desired;
 
 /// A certificate that expires within this time gets a warning.
 const RENEWAL_NOTICE: Duration = Duration::from_hours(7 * 24);
 
-/// The result of one check.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct Check {
-    /// What was checked, such as `brokers`.
-    pub name: &'static str,
-    /// The outcome.
-    pub status: CheckStatus,
-    /// What was found.
-    pub detail: String,
-    /// What to do, unless the status is [`CheckStatus::Ok`]. It may have several lines.
-    pub fix: Option<String>,
-}
-
-/// The outcome of a check.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum CheckStatus {
-    /// No problem was found.
-    Ok,
-    /// Some commands may fail, or the check could not be made.
-    Warning,
-    /// The environment cannot be used.
-    Error,
-}
-
-impl Check {
-    /// A check that found no problem.
-    pub fn ok(name: &'static str, detail: impl Into<String>) -> Self {
-        Self { name, status: CheckStatus::Ok, detail: detail.into(), fix: None }
-    }
-
-    /// A check with the status [`CheckStatus::Warning`].
-    pub fn warning(name: &'static str, detail: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { name, status: CheckStatus::Warning, detail: detail.into(), fix: Some(fix.into()) }
-    }
-
-    /// A check with the status [`CheckStatus::Error`].
-    pub fn error(name: &'static str, detail: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { status: CheckStatus::Error, ..Self::warning(name, detail, fix) }
-    }
-
-    fn failed(name: &'static str, error: &Error) -> Self {
-        match error {
-            Error::Certificates { source, .. } => Self::error(name, format!("{error}: {source}"), error.help()),
-            _ => Self::error(name, error.to_string(), error.help()),
-        }
-    }
-}
-
-/// Checks the credentials, the brokers, their version, the principal's ACLs and the registry.
+/// Checks the credentials, the brokers, their version, the principal's ACLs, the registry and Kafka Connect.
 pub async fn diagnose(connection: &Connection, desired: &Desired) -> Vec<Check> {
     let (own, subjects) = (connection.clone(), desired.subjects.len());
     let registry = blocking(move || match &own.registry {
@@ -79,18 +29,23 @@ pub async fn diagnose(connection: &Connection, desired: &Desired) -> Vec<Check> 
         None if subjects == 0 => Vec::new(),
         None => vec![Check::warning("registry", "not checked: there is no address", "pass `--registry-url`")],
     });
-    let (cluster, registry) = tokio::join!(cluster(connection, desired), registry);
-    [cluster, registry].concat()
+    let ((cluster, id), registry) = tokio::join!(cluster(connection, desired), registry);
+    let (own, desired) = (connection.clone(), desired.clone());
+    let workers = blocking(move || Vec::from_iter(connector::diagnosis::check(&own, &desired, id.as_deref()))).await;
+    [cluster, registry, workers].concat()
 }
 
-async fn cluster(connection: &Connection, desired: &Desired) -> Vec<Check> {
+/// The checks of the brokers, and the cluster id if they respond.
+async fn cluster(connection: &Connection, desired: &Desired) -> (Vec<Check>, Option<String>) {
     let own = connection.credentials().clone();
     let mut checks = blocking(move || credentials(&own, ["certificate", "token"])).await;
     checks.extend(connection.ca_file().and_then(|file| authority("CA certificate", file)));
     if has_error(&checks) {
-        return checks;
+        return (checks, None);
     }
-    match Cluster::connect(connection).await {
+    let connected = Cluster::connect(connection).await;
+    let id = connected.as_ref().ok().map(Cluster::id);
+    match connected {
         Err(error) => checks.push(Check::failed("connection", &error)),
         Ok(cluster) => {
             checks.push(Check::ok(
@@ -110,7 +65,7 @@ async fn cluster(connection: &Connection, desired: &Desired) -> Vec<Check> {
             );
         }
     }
-    checks
+    (checks, id)
 }
 
 fn credentials(credentials: &Credentials, [of_certificate, of_token]: [&'static str; 2]) -> Vec<Check> {

@@ -2,7 +2,8 @@
 //!
 //! A worker returns a configuration with its secrets, or with masks in their place. `value` translates it back into the
 //! terms of the manifest while it is read, so that nothing after `observe` holds a secret. `validate` has a worker check
-//! the steps of a plan, `startup` waits for tasks, and `import` reads connectors for a new manifest.
+//! the steps of a plan, `startup` waits for tasks, and `import` reads connectors for a new manifest. `storage`
+//! recognises the topics of the workers, and `diagnosis` is their check in `doctor`.
 
 pub(crate) mod model;
 mod value;
@@ -19,3 +20,5 @@ mod startup;
 pub(super) mod revert;
 pub(super) mod render;
 mod import;
+pub(crate) mod storage;
+pub(crate) mod diagnosis;

@@ -15,7 +15,7 @@ use topology::platform::Platform;
 use topology::source::{Location, Sources};
 
 use super::acl::model::{DesiredAcl, ObservedAccess, ObservedAuthorizer};
-use super::connector::model::{DesiredConnector, ObservedConnect};
+use super::connector::model::{ConnectorRules, DesiredConnector, ObservedConnect};
 use super::external::External;
 use super::ownership::origin::{DesiredEnvironment, Origin};
 use super::ownership::{Claimant, Deletion};
@@ -43,6 +43,9 @@ pub struct Desired {
     /// The connectors by name. They depend on an environment, so only [`Desired::for_environment`] has them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub connectors: BTreeMap<String, DesiredConnector>,
+    /// How connectors are treated. These are options of the command, so they are not part of the digest.
+    #[serde(skip)]
+    pub connector_rules: ConnectorRules,
     /// The services whose consumer group is derived from their name. Nothing is applied for them, so they are not part
     /// of the digest.
     #[serde(skip)]

@@ -138,6 +138,8 @@ fn the_connector_of_someone_else_is_imported_and_changes_only_after_its_adoption
     let manifest = fs::read_to_string(project.path("imported/topology.yaml")).unwrap();
     assert_contains(&manifest, &["reads: [theirs]", "${THEIRS_API_PASSWORD}", "$${topic}", &connect.url()]);
     assert!(!manifest.contains(password), "{manifest}");
+    assert!(!manifest.contains("connect-offsets"), "{manifest}");
+    assert_contains(&output, &["internal topics of Kafka Connect: connect-configs, connect-offsets, connect-status"]);
 
     project.expect("adopt theirs --yes", 0, &[]);
     project.expect("plan", 0, &["api.password       <secret> -> (none)", "cannot be undone"]);

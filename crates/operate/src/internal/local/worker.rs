@@ -3,7 +3,7 @@
 //! A worker leaves a reference that it cannot resolve in the value, and reports nothing. This module refuses such references.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use launch::ProcessSpec;
 use launch::distribution::Lookup;
@@ -43,10 +43,38 @@ pub fn url(project: &Project, environment: &Environment) -> Option<String> {
 }
 
 impl<'a> LocalWorker<'a> {
-    /// `None` if the environment has no connectors, or its workers run elsewhere.
+    /// `None` if the workers of the environment run elsewhere, or if it has no connectors and no removed one is left.
     pub fn of(project: &'a Project, topology: &'a Topology, environment: &'a Environment) -> Option<Self> {
+        let worker = Self { project, topology, environment };
         let is_local = matches!(environment.connect.provider, ConnectProvider::Local);
-        (is_local && topology.existing_connectors().next().is_some()).then_some(Self { project, topology, environment })
+        let is_name_free = || topology.services.iter().all(|service| service.name.as_str() != PROCESS);
+        (is_local && (worker.has_connectors() || (worker.marker().exists() && is_name_free()))).then_some(worker)
+    }
+
+    fn has_connectors(self) -> bool {
+        self.topology.existing_connectors().next().is_some()
+    }
+
+    /// The file that exists while the cluster may store a connector of this worker.
+    fn marker(self) -> PathBuf {
+        running::folder(self.project).environment(self.environment.name.as_str()).connect().join("in-use")
+    }
+
+    /// Makes every later `up` start the worker until [`Self::release_if_empty`], because only a worker can delete a connector.
+    pub fn mark_in_use(self) -> Result<(), Failure> {
+        Files::NAMED.replace(self.marker(), "").map_err(|error| self.marker_failure("write", &error))
+    }
+
+    /// Ends the use of the worker if no connector is declared. The removed ones must have been deleted.
+    pub fn release_if_empty(self) -> Result<(), Failure> {
+        if self.has_connectors() {
+            return Ok(());
+        }
+        Files::NAMED.remove_file(self.marker()).map_err(|error| self.marker_failure("delete", &error))
+    }
+
+    fn marker_failure(self, action: &str, error: &std::io::Error) -> Failure {
+        Failure::environment(format!("cannot {action} `{}`", self.marker().display())).because(error)
     }
 
     /// Requests the default port.

@@ -45,7 +45,8 @@ impl Ownership<'_> {
             let subjects = self.removed_subjects().map(|name| format!("subject {name}"));
             let rights = self.removed_acls().filter(|acl| self.successor(&Claimed::Right((*acl).clone())).is_none());
             let things: Vec<String> = topics.chain(subjects).chain(rights.map(ToString::to_string)).collect();
-            let clients = self.other_removals().map(|step| step.change.resource().to_string());
+            let clients = self.other_removals().filter(|step| findings.steps.iter().all(|it| it.id != step.id));
+            let clients = clients.map(|step| step.change.resource().to_string());
             let removed = self.claims.log.removed(self.desired).map(|(claimed, _)| claimed);
             let shared = removed.filter(|claimed| self.successor(claimed).is_some()).map(ToString::to_string);
             let staying: BTreeSet<String> = shared.chain(foreign.iter().cloned()).collect();

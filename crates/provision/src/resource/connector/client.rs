@@ -88,6 +88,16 @@ impl ConnectClient {
         self.has_password
     }
 
+    /// The id of the Kafka cluster that the workers use, if they report it.
+    pub(super) fn kafka_cluster_id(&self) -> Result<Option<String>, Error> {
+        #[derive(Deserialize)]
+        struct Root {
+            kafka_cluster_id: Option<String>,
+        }
+        let root: Root = self.request("GET", "/", None).map_err(|refusal| self.error("respond", refusal))?;
+        Ok(root.kafka_cluster_id)
+    }
+
     /// The status and the definition of every connector, in one request. A connector that was just created has no status yet.
     pub(super) fn statuses(&self) -> Result<BTreeMap<String, (ConnectorStatus, Info)>, Error> {
         let listed = self.request("GET", "/connectors?expand=status&expand=info", None);

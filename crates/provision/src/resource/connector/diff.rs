@@ -3,6 +3,8 @@
 //! Writing an identical configuration restarts a connector, so only a difference or a failure gives a step. Unlike a
 //! topic, a connector without an owner is never changed: its name is all that it has in common with the declaration.
 
+use topology::ir::ConnectorKind;
+
 use super::model::{ConnectorDefinition, DesiredConnector, SetConnector};
 use super::risk;
 use crate::model::problem::Problem;
@@ -31,6 +33,7 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
         findings.notices.push(not_compared(why.clone()));
     }
     let comparison = Comparison { desired, observed, claims };
+    comparison.removed(findings);
     let mut count = 0;
     for (name, declared) in &desired.connectors {
         let outcome = match observed.connect.targets.get(name) {
@@ -56,7 +59,48 @@ pub(crate) fn not_compared(why: String) -> Notice {
     Notice::NotCompared { resources: RESOURCES.to_owned(), why }
 }
 
+/// The risk of a connector that replaces another.
+struct Succession {
+    risk: String,
+    loses_offsets: bool,
+}
+
 impl Comparison<'_> {
+    /// Whether the command deletes every kind of removed resource.
+    fn deletes(&self) -> bool {
+        self.desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some())
+    }
+
+    /// The owned connectors that are no longer declared.
+    fn removed_names(&self) -> impl Iterator<Item = &String> {
+        self.claims.log.removed(self.desired).filter_map(|(claimed, claim)| match claimed {
+            Claimed::Connector(name) if self.observed.connect.is_recorded_in(name, claim) => Some(name),
+            _ => None,
+        })
+    }
+
+    /// Deletes the removed connectors if the rules say so. Refuses any deletion that they would outlast, because a source
+    /// would create its topics again.
+    fn removed(&self, findings: &mut Findings) {
+        if !self.deletes() && self.desired.connector_rules.deletes_removed {
+            findings.steps.extend(self.removed_names().filter_map(|name| removal(name, self.observed)));
+        }
+        let Reply::Withheld(why) = &self.observed.connect.connectors else { return };
+        for name in self.removed_names().filter(|_| self.deletes()) {
+            let other = if self.desired.destroys() {
+                "pass `--skip-connectors` to delete everything else".to_owned()
+            } else {
+                format!("give the connector up with `topology release {name}`")
+            };
+            findings.problems.push(problem(
+                name,
+                format!("connector `{name}` cannot be deleted: {why}"),
+                "It would keep running without its topics, or create them again.",
+                &format!("set `connect.url` or run `topology up`, or {other}"),
+            ));
+        }
+    }
+
     fn step(
         &self,
         name: &str,
@@ -76,18 +120,36 @@ impl Comparison<'_> {
         if let Some(problem) = self.other_cluster(name, declared).or_else(|| self.not_owned(name)) {
             return Err(problem);
         }
-        let risks = if before.is_none() { self.predecessors(name, after) } else { Vec::new() };
+        let successions = if before.is_none() { self.predecessors(name, after) } else { Vec::new() };
+        let losses = successions.iter().filter(|it| it.loses_offsets).map(|it| it.risk.clone());
+        let losses = losses.chain(before.iter().flat_map(|before| risk::updated(before, after)));
+        if let Some(problem) = self.unaccepted_reread(name, &losses.collect::<Vec<_>>()) {
+            return Err(problem);
+        }
+        let risks = successions.into_iter().map(|succession| succession.risk).collect();
         let before = if is_same { Some(after.clone()) } else { before };
         let (after, unchecked_keys) = (Some(after.clone()), declared.unchecked_keys.clone());
         let change = Change::SetConnector(SetConnector { connector: name.to_owned(), before, after, unchecked_keys });
         Ok(Some(Step { risks, ..Step::new(format!("connector/{name}/{action}"), reason, change) }))
     }
 
+    /// The problem of a step with these risks to its offsets, if nobody reviews the plan.
+    fn unaccepted_reread(&self, name: &str, risks: &[String]) -> Option<Problem> {
+        let accepted = self.desired.connector_rules.may_reread.as_ref()?;
+        (!risks.is_empty() && !accepted.contains(name)).then(|| {
+            problem(
+                name,
+                format!("connector `{name}` may not continue from its offsets"),
+                &risks.join(" "),
+                &format!("revert the edit, or run `topology up --accept-reread {name}`"),
+            )
+        })
+    }
+
     /// The problem of workers that would read and write the topics of another Kafka cluster.
     fn other_cluster(&self, name: &str, declared: &DesiredConnector) -> Option<Problem> {
         let (own, theirs) = (&self.observed.cluster_id, self.observed.connect.kafka_cluster_id.as_ref()?);
-        let is_redirected = declared.config.keys().any(|key| key.ends_with(".override.bootstrap.servers"));
-        (own != theirs && !is_redirected).then(|| {
+        (own != theirs && !declared.is_redirected()).then(|| {
             problem(
                 name,
                 format!(
@@ -128,23 +190,26 @@ impl Comparison<'_> {
     }
 
     /// The risks of a new connector that may replace an owned one: under another name, or on another Connect cluster.
-    fn predecessors(&self, name: &str, new: &ConnectorDefinition) -> Vec<String> {
+    fn predecessors(&self, name: &str, new: &ConnectorDefinition) -> Vec<Succession> {
         let own = self.claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.to_owned())));
-        let moved = own.and_then(ConnectorDefinition::applied).filter(|old| old.is_elsewhere(new));
-        let deletes = self.desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
+        let moved = own.and_then(ConnectorDefinition::applied).filter(|old| old.url != new.url);
+        let deletes = self.deletes() || self.desired.connector_rules.deletes_removed;
         let renamed = self.claims.log.removed(self.desired).filter_map(|(claimed, _)| {
             let Claimed::Connector(earlier) = claimed else { return None };
             let old = &self.observed.connect.get(earlier)?.definition;
-            (old.class() == new.class()).then_some((earlier.as_str(), old))
+            (old.class_alias() == new.class_alias()).then_some((earlier.as_str(), old))
         });
         let common =
             |old: &ConnectorDefinition| old.config.iter().filter(|(key, it)| new.config.get(*key) == Some(*it)).count();
         let renamed = renamed.max_by_key(|(_, old)| common(old));
         let stays = |old: &str| format!("`{old}` keeps running beside it until you apply with `--delete`.");
         let risks = [
-            moved.map(risk::moved),
-            renamed.map(|old| risk::renamed(old, (name, new))),
-            renamed.filter(|_| !deletes).map(|(old, _)| stays(old)),
+            moved.map(|old| Succession { risk: risk::moved(old), loses_offsets: old.kind == ConnectorKind::Source }),
+            renamed.map(|(earlier, old)| Succession {
+                risk: risk::renamed((earlier, old), (name, new)),
+                loses_offsets: old.group(earlier).is_none_or(|group| new.group(name) != Some(group)),
+            }),
+            renamed.filter(|_| !deletes).map(|(old, _)| Succession { risk: stays(old), loses_offsets: false }),
         ];
         risks.into_iter().flatten().collect()
     }

@@ -1,6 +1,6 @@
 //! The declared state, the observed state and the changes of connectors. None of them contains a secret.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use topology::Topology;
@@ -21,6 +21,16 @@ pub struct DesiredConnector {
     /// The keys that its class need not declare.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked_keys: Vec<String>,
+}
+
+/// How a plan treats connectors. The default suits a plan that someone reviews.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ConnectorRules {
+    /// Whether removed connectors are deleted even if nothing else is. Their offsets stay.
+    pub deletes_removed: bool,
+    /// If set, a step that may lose the offsets of any other connector is a problem instead of a risk.
+    pub may_reread: Option<BTreeSet<String>>,
 }
 
 /// A connector on one Connect cluster.
@@ -94,6 +104,11 @@ impl DesiredConnector {
         };
         topology.existing_connectors().map(desired).collect()
     }
+
+    /// Whether it has brokers of its own, instead of those of the workers.
+    pub(super) fn is_redirected(&self) -> bool {
+        self.config.keys().any(|key| key.ends_with(".override.bootstrap.servers"))
+    }
 }
 
 impl ConnectorDefinition {
@@ -109,6 +124,12 @@ impl ConnectorDefinition {
 
     pub(super) fn class(&self) -> &str {
         self.setting("connector.class").unwrap_or_default()
+    }
+
+    /// The shortest alias of its class.
+    pub(super) fn class_alias(&self) -> &str {
+        let simple = self.class().rsplit(['.', '$']).next().unwrap_or_default();
+        simple.strip_suffix("Connector").unwrap_or(simple)
     }
 
     /// The manifest that has written it, if any.

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
 use topology::Topology;
 use topology::ir::{ConfigText, ConnectorKind};
 
@@ -97,9 +96,9 @@ async fn observe(
         wanted.applied = claim.and_then(ConnectorDefinition::applied).cloned();
     }
     let Some(client) = ConnectClient::of(connection)? else {
-        // `up` runs no worker once the last connector is removed, so that connector does not run either.
-        let is_dormant = |it: &Wanted| it.declared.is_none() && it.applied.as_ref().is_some_and(|it| it.url.is_none());
-        if !wanted.values().all(is_dormant) {
+        // `up` stops its worker only after it has deleted the last connector, so a record of that worker is stale.
+        let is_stale = |it: &Wanted| it.declared.is_none() && it.applied.as_ref().is_some_and(|it| it.url.is_none());
+        if wanted.values().any(|it| it.is_to_be_deleted || !is_stale(it)) {
             observed.connect.connectors = Reply::Withheld(NO_WORKERS.to_owned());
         }
         return Ok(());
@@ -124,11 +123,7 @@ fn read(
     wanted: BTreeMap<String, Wanted>,
     mut values: Values,
 ) -> Result<ObservedConnect, Error> {
-    #[derive(Deserialize)]
-    struct Server {
-        kafka_cluster_id: Option<String>,
-    }
-    let server: Server = client.request("GET", "/", None).map_err(|refusal| client.error("respond", refusal))?;
+    let kafka_cluster_id = client.kafka_cluster_id()?;
     let (infos, statuses) = (client.infos()?, client.statuses()?);
     let (mut connectors, mut targets) = (BTreeMap::new(), BTreeMap::new());
     let mut passwords: BTreeMap<String, Option<BTreeSet<String>>> = BTreeMap::new();
@@ -180,7 +175,7 @@ fn read(
         }
         targets.extend(target.map(|target| (name, target)));
     }
-    Ok(ObservedConnect { connectors: Reply::Told(connectors), targets, kafka_cluster_id: server.kafka_cluster_id })
+    Ok(ObservedConnect { connectors: Reply::Told(connectors), targets, kafka_cluster_id })
 }
 
 impl ConnectClient {

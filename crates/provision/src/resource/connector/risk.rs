@@ -65,7 +65,8 @@ fn slot(definition: &ConnectorDefinition) -> Option<String> {
     })
 }
 
-fn updated(before: &ConnectorDefinition, after: &ConnectorDefinition) -> Vec<String> {
+/// The ways in which an update may lose the offsets.
+pub(super) fn updated(before: &ConnectorDefinition, after: &ConnectorDefinition) -> Vec<String> {
     let differs = |key: &&str| before.config.get(*key) != after.config.get(*key);
     let applies = |key: &&str| after.kind == ConnectorKind::Source || *key == "consumer.override.group.id";
     let mut risks = Vec::new();
@@ -98,9 +99,8 @@ pub(super) fn renamed(
 
 /// The risk of creating a connector that was last applied to another Connect cluster.
 pub(super) fn moved(old: &ConnectorDefinition) -> String {
-    let url = old.url.as_deref().unwrap_or_default();
     let offsets = if old.kind == ConnectorKind::Source { format!(" {}", reset_risk(old.kind)) } else { String::new() };
-    format!(
-        "It was applied to the Connect cluster at {url}, and keeps running there until you delete it by hand.{offsets}"
-    )
+    let place =
+        old.url.as_ref().map_or_else(|| "the worker of `up`".to_owned(), |url| format!("the Connect cluster at {url}"));
+    format!("It was applied to {place}, and keeps running there until you delete it by hand.{offsets}")
 }

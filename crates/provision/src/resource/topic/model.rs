@@ -48,7 +48,7 @@ pub struct ObservedTopic {
     pub partitions: u32,
     /// The lowest replica count of its partitions.
     pub replication_factor: u32,
-    /// Whether Kafka marks the topic as internal.
+    /// Whether the topic is internal to the brokers, or to the workers of Kafka Connect.
     pub internal: bool,
     /// The dynamic overrides of the topic; defaults of the broker are not here.
     pub config: BTreeMap<String, String>,

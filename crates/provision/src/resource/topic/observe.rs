@@ -16,6 +16,7 @@ use crate::client::cluster::errors::failed;
 use crate::client::cluster::topics::DYNAMIC_TOPIC_CONFIG;
 use crate::client::poll::Polling;
 use crate::model::error::Error;
+use crate::resource::connector::storage::mark_internal;
 use crate::resource::state::Observed;
 
 const RETENTION: &str = "retention.ms";
@@ -50,12 +51,14 @@ impl Cluster {
         let count = |is_one: fn(&&PartitionInfo) -> bool| {
             topics.iter().flat_map(|topic| topic.partitions_iter()).filter(is_one).count()
         };
+        let mut all = topics.iter().map(|topic| (topic.name.clone(), observed(topic))).collect();
+        mark_internal(&mut all);
         Observed {
             cluster_id: self.id(),
             brokers,
             leaderless: count(|partition| partition.leader < 0),
             under_replicated: count(|partition| partition.isr.len() < partition.replicas.len()),
-            topics: topics.iter().map(|topic| (topic.name.clone(), observed(topic))).collect(),
+            topics: all,
             ..Observed::default()
         }
     }
