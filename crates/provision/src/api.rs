@@ -83,8 +83,8 @@ pub mod registry {
 
 /// A blocking client for the REST API of Kafka Connect.
 pub mod connect {
-    pub use crate::engine::order::connector_owner as owner;
     pub use crate::resource::connector::client::ConnectClient;
+    pub use crate::resource::connector::observe::owner;
     pub use crate::resource::connector::risk::reset_risk;
     pub use crate::resource::connector::status::{ConnectorOffset, ConnectorState, ConnectorStatus, InstanceStatus};
 }
@@ -92,7 +92,9 @@ pub mod connect {
 /// Reads the current state of the cluster and the registry in bulk.
 pub mod observe {
     pub use crate::engine::observe::run::observe_run;
-    pub use crate::engine::observe::{everything, observe, observe_with_claims, placement, replicas};
+    pub use crate::engine::observe::{
+        everything, observe, observe_with_claims, ownership_records, placement, replicas,
+    };
 }
 
 /// Checks declared schemas for compatibility with the registered versions, without sending requests.

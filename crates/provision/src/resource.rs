@@ -38,6 +38,7 @@ use self::notice::Notice;
 use self::ownership::Claim;
 use self::state::{Desired, Observed};
 use self::step::Step;
+use crate::model::config::Override;
 use crate::model::reply::Reply;
 
 /// Identifies a resource that a manifest can own. Its serialized form is a record key, and must never change.
@@ -114,10 +115,10 @@ impl Claimed {
         }
     }
 
-    /// What has failed, if the resource is a kind that runs.
-    pub(crate) fn failure<'o>(&self, observed: &'o Observed) -> Option<&'o String> {
+    /// What has failed, as a setting that has drifted, if the resource is of a kind that runs.
+    pub(crate) fn failure(&self, observed: &Observed) -> Option<(String, Override)> {
         let Self::Connector(name) = self else { return None };
-        observed.connect.get(name)?.failure.as_ref()
+        observed.connect.get(name)?.drifted_status()
     }
 
     /// The declared resources whose ownership records store an [`Applied`] state.

@@ -39,7 +39,11 @@ impl<'c> OwnedConnector<'c> {
         if client.status(name)?.is_none() {
             return Ok(None);
         }
-        match interrupt::block_on(async { Ok(provision::connect::owner(&context.connection, name).await?) })? {
+        let owner = interrupt::block_on(async {
+            let claims = provision::observe::ownership_records(&context.connection).await?;
+            Ok(provision::connect::owner(&context.connection, name, claims).await?)
+        })?;
+        match owner {
             Some(owner) if owner == manifest => Ok(Some(Self { declared, client })),
             Some(owner) => Err(Failure::findings(format!("connector `{name}` belongs to the manifest `{owner}`"))
                 .help("run the command in that project, or give your connector another name; nothing was changed")),

@@ -4,8 +4,7 @@
 //! before any request. Secrets are stored only here, and `Debug` does not print them. This module opens no connection;
 //! see `cluster` and `registry`.
 
-mod authentication;
-pub(crate) mod connect;
+pub(crate) mod authentication;
 #[cfg(test)]
 mod tests;
 
@@ -152,7 +151,7 @@ impl RegistryEndpoint {
         Self::at(&url.into(), credentials)
     }
 
-    fn at(url: &Url, credentials: Option<(String, String)>) -> Self {
+    pub(crate) fn at(url: &Url, credentials: Option<(String, String)>) -> Self {
         let credentials = credentials.or_else(|| url.reveal_login());
         Self { url: url.address().trim_end_matches('/').to_owned(), credentials, token: None }
     }
@@ -224,7 +223,7 @@ pub(crate) fn stored_url<'de, D: serde::Deserializer<'de>>(deserializer: D) -> R
     Ok(url.map(|url| Url::from(url.as_str()).to_string()))
 }
 
-fn fill_address(
+pub(crate) fn fill_address(
     template: &Template,
     setting: &'static str,
     lookup: impl Fn(&str) -> Option<String>,
@@ -232,7 +231,11 @@ fn fill_address(
     template.fill(lookup).map_err(|missing| Error::AddressVariable { setting, variable: missing.name })
 }
 
-fn fill(template: &Template, setting: &'static str, lookup: &impl Fn(&str) -> Option<String>) -> Result<String, Error> {
+pub(crate) fn fill(
+    template: &Template,
+    setting: &'static str,
+    lookup: &impl Fn(&str) -> Option<String>,
+) -> Result<String, Error> {
     template.fill(lookup).map_err(|source| Error::Credentials { setting, source })
 }
 

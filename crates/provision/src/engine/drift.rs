@@ -5,7 +5,7 @@
 
 pub(crate) mod unreadable;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize, Serializer};
 use topology::access::Acl;
@@ -154,28 +154,20 @@ fn applied_state_drift(
 ) -> Option<Fate> {
     let is_listed = claimed.listing(observed).available().is_some();
     let Some(seen) = Applied::seen(claimed, observed) else { return is_listed.then_some(Fate::Gone) };
-    let mut seen = seen.settings();
-    let mut applied =
-        if declared.is_some_and(|declared| declared.settings() == seen) { seen.clone() } else { applied?.settings() };
-    if let Some(failure) = claimed.failure(observed) {
-        applied.insert("status".to_owned(), "running".to_owned());
-        seen.insert("status".to_owned(), failure.clone());
-    }
-    if applied == seen {
-        return None;
-    }
+    let seen = seen.settings();
+    let is_as_declared = declared.is_some_and(|declared| declared.settings() == seen);
+    let applied = if is_as_declared { seen.clone() } else { applied?.settings() };
     let keys = applied.keys().chain(seen.keys()).filter(|key| applied.get(*key) != seen.get(*key));
     let changed = keys.map(|key| {
         let [before, after] = [&applied, &seen].map(|settings| settings.get(key).cloned());
         (key.clone(), Override { before, after, default: None })
     });
-    Some(Fate::Changed { settings: changed.collect() })
+    let settings: BTreeMap<String, Override> = changed.chain(claimed.failure(observed)).collect();
+    (!settings.is_empty()).then_some(Fate::Changed { settings })
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
 
     #[test]

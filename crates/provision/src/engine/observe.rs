@@ -32,6 +32,19 @@ pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> 
     observation(connection, desired).await
 }
 
+/// Reads only the ownership records of a cluster.
+///
+/// # Errors
+///
+/// If the cluster cannot be reached, or the records cannot be read.
+pub async fn ownership_records(connection: &Connection) -> Result<Claims, Error> {
+    let claims = Cluster::connect(connection).await?.claims("").await?;
+    if let Some(why) = claims.log.why_unknown() {
+        return Err(Error::ClaimsNotKnown { why: why.to_owned() });
+    }
+    Ok(claims)
+}
+
 type Observation<'a> = Pin<Box<dyn Future<Output = Result<(Observed, Claims), Error>> + Send + 'a>>;
 
 /// Boxes the future, so that it is compiled once, at this crate's optimisation level, not in each crate that polls it.

@@ -15,6 +15,7 @@ use crate::client::cluster::batch::batches;
 use crate::client::connection::{Connection, Passwords};
 use crate::client::registry::Client;
 use crate::model::error::Error;
+use crate::model::problem::Problem;
 use crate::model::reply::Reply;
 use crate::resource::acl::model::ObservedAccess;
 use crate::resource::change::Change;
@@ -96,27 +97,13 @@ pub(super) async fn observe_servers_of_run(
     connector::observe::of_run(connection, run, state).await
 }
 
-/// The manifest that owns a connector.
-///
-/// # Errors
-///
-/// If the cluster or a worker cannot be reached, or the ownership records cannot be read.
-pub async fn connector_owner(connection: &Connection, name: &str) -> Result<Option<String>, Error> {
-    let claims = Cluster::connect(connection).await?.claims("").await?;
-    if let Some(why) = claims.log.why_unknown() {
-        return Err(Error::ClaimsNotKnown { why: why.to_owned() });
-    }
-    connector::observe::owner(connection, name, claims).await
-}
-
-/// Has the servers other than the brokers validate the steps of a plan.
-pub(super) async fn validate(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
-    let count = plan.steps.len();
-    plan.problems.extend(connector::validate::validate(connection, &plan.cluster_id, &mut plan.steps).await?);
-    if plan.steps.len() < count {
-        plan.claims.retain(|claim| plan.steps.iter().any(|step| step.id == claim.step));
-    }
-    Ok(())
+/// Has the servers other than the brokers validate steps. They may remove a step that has a problem.
+pub(super) async fn validate(
+    connection: &Connection,
+    cluster_id: &str,
+    steps: &mut Vec<Step>,
+) -> Result<Vec<Problem>, Error> {
+    connector::validate::validate(connection, cluster_id, steps).await
 }
 
 async fn observe_clients(cluster: &Cluster, observed: &mut Observed) -> Result<(), Error> {
@@ -175,10 +162,7 @@ pub(super) async fn apply<'a>(
             Box::pin(topic::rename::apply::apply(cluster, step, change, journal)).await;
         }
     }
-    // A connector may need what the one that it replaces holds, such as a replication slot.
-    for connectors in [work.removed_connectors, work.connectors] {
-        Box::pin(connector::apply::apply((connection, &plan.cluster_id), connectors, journal)).await;
-    }
+    Box::pin(connector::apply::apply((connection, &plan.cluster_id), work.connectors, journal)).await;
     if journal.all_succeeded() {
         Box::pin(delete((cluster, registry), (plan, passwords), work.deletions, journal)).await;
     } else {
@@ -249,9 +233,7 @@ async fn preexisting(
     if let Some(registry) = registry.filter(|_| added.iter().any(|claimed| matches!(claimed, Claimed::Subject(_)))) {
         existing.extend(registry.existing().await.unwrap_or_default().into_iter().map(Claimed::Subject));
     }
-    if added.iter().any(|claimed| matches!(claimed, Claimed::Connector(_))) {
-        existing.extend(connector::observe::names(connection).await.into_iter().map(Claimed::Connector));
-    }
+    existing.extend(connector::observe::existing(connection, &added).await);
     &added & &existing
 }
 
@@ -270,7 +252,6 @@ struct Work<'a> {
     acls: Vec<(&'a Step, &'a Acl)>,
     users: Vec<(&'a Step, &'a SetUser)>,
     quotas: Vec<(&'a Step, &'a SetQuota)>,
-    removed_connectors: Vec<(&'a Step, &'a SetConnector)>,
     connectors: Vec<(&'a Step, &'a SetConnector)>,
     deletions: Deletions<'a>,
     /// The steps that change only ownership records.
@@ -307,7 +288,6 @@ impl<'a> Work<'a> {
                 Change::SetUser(change) => work.users.push((step, change)),
                 Change::SetQuota(change) if change.destroys() => work.deletions.quotas.push((step, change)),
                 Change::SetQuota(change) => work.quotas.push((step, change)),
-                Change::SetConnector(change) if change.destroys() => work.removed_connectors.push((step, change)),
                 Change::SetConnector(change) => work.connectors.push((step, change)),
                 Change::DeleteTopic(change) => work.deletions.topics.push((step, change)),
                 Change::DeleteSubject(change) => {

@@ -17,9 +17,18 @@ use crate::model::problem::Problem;
 use crate::model::run::Outcome;
 use crate::resource::change::Change;
 use crate::resource::journal::Report;
-use crate::resource::notice::describe_unchanged;
 use crate::resource::step::Step;
 use crate::text::{Paint, attributes, in_line, line};
+
+/// The counts of unchanged resources that follow those of topics and subjects in the summary of an empty plan.
+fn describe_unchanged(acls: usize, clients: usize) -> String {
+    match (acls, clients) {
+        (0, 0) => String::new(),
+        (acls, 0) => format!(", and {acls} ACLs"),
+        (0, clients) => format!(", and {clients} users and quotas"),
+        (acls, clients) => format!(", {acls} ACLs, and {clients} users and quotas"),
+    }
+}
 
 impl Plan {
     /// The plan for a terminal; `color` adds ANSI colours and changes nothing else.

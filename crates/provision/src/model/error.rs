@@ -77,15 +77,19 @@ pub enum Error {
         /// The kind of failure.
         reason: Reason,
     },
-    /// A Connect worker could not be reached, or returned an error.
-    #[error("Kafka Connect at {url} did not {action}: {reason}")]
-    Connect {
+    /// Another server could not be reached, or returned an error.
+    #[error("{server} at {url} did not {action}: {reason}")]
+    Server {
+        /// The name of its product.
+        server: &'static str,
         /// Its base URL, without credentials.
         url: String,
         /// The failed operation; completes the phrase "did not ...".
         action: String,
         /// The kind of failure.
         reason: Reason,
+        /// What to do about it.
+        help: &'static str,
     },
     /// A file of CA certificates cannot be used.
     #[error("cannot read the CA certificates in `{file}`")]
@@ -215,12 +219,11 @@ fn join(attempts: &[Attempt]) -> String {
     attempts.iter().map(Attempt::to_string).collect::<Vec<_>>().join("; ")
 }
 
-/// The kinds of server, whose settings have different names.
+/// The two kinds of servers, whose settings have different names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Server {
     Broker,
     Registry,
-    Connect,
 }
 
 /// An error of the client library, retained as the source of an error.
@@ -309,7 +312,7 @@ impl Error {
                 .into(),
             Self::Cluster { reason, .. } => reason.help(Server::Broker).to_owned(),
             Self::Registry { reason, .. } => reason.help(Server::Registry).to_owned(),
-            Self::Connect { reason, .. } => reason.help(Server::Connect).to_owned(),
+            Self::Server { help, .. } => (*help).to_owned(),
             Self::Certificates { .. } => "check `ca_file`: it must be a PEM file with at least one certificate".into(),
             Self::OtherCluster { .. } | Self::OtherRegistry { .. } => {
                 "select the environment that the plan was created for, or plan again".into()
@@ -334,18 +337,8 @@ impl Error {
 impl Reason {
     /// What to do about it, as an imperative sentence for this kind of server.
     pub(crate) fn help(&self, server: Server) -> &'static str {
-        let (broker, connect) = (server == Server::Broker, server == Server::Connect);
+        let broker = server == Server::Broker;
         match self {
-            Self::Refused | Self::Timeout if connect => {
-                "check that the workers run, and `url` under `connect`; with `--skip-connectors`, `apply` and \
-                 `destroy` do everything else"
-            }
-            Self::Authentication(_) if connect => {
-                "check `username` and `password`, or `token`, under `connect` of the environment; with `--connect-url` \
-                 they are `TOPOLOGY_CONNECT_USERNAME` and `TOPOLOGY_CONNECT_PASSWORD`"
-            }
-            Self::OtherProtocol(_) if connect => "check host, port and scheme of `url` under `connect`",
-            Self::NotReady(_) if connect => "wait until the workers have started and rebalanced, and try again",
             Self::Refused if broker => "start the cluster, or check `bootstrap_servers` (host and port)",
             Self::Refused => "start the registry, or check its `url` (host and port)",
             Self::UnknownHost => "check the spelling of the host, and your network or VPN",

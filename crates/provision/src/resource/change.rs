@@ -15,6 +15,7 @@ use super::step::{EXTERNAL, Step};
 use super::{Claimed, acl, connector, quota, replica, subject, topic, user};
 use crate::model::config::Override;
 use crate::model::risk::Risk;
+use crate::model::run::Outcome;
 use crate::text::{Paint, arrow, attributes, line, sign};
 
 pub use super::connector::model::{ConnectorDefinition, ConnectorValue, SetConnector};
@@ -313,6 +314,14 @@ impl Change {
             | Self::AddPartitions(_)
             | Self::CopyRecords(_)
             | Self::RegisterSchema(_) => RevertState::Pending(self),
+        }
+    }
+
+    /// An outcome of this change as a run stores it.
+    pub(crate) fn recorded(&self, outcome: &Outcome) -> Outcome {
+        match self {
+            Self::SetConnector(_) => connector::redaction::recorded(outcome),
+            _ => outcome.clone(),
         }
     }
 }

@@ -6,10 +6,11 @@
 //! recognises the topics of the workers, and `diagnosis` is their check in `doctor`.
 
 pub(crate) mod model;
+mod settings;
 mod value;
 pub(crate) mod status;
 pub(crate) mod client;
-mod redaction;
+pub(super) mod redaction;
 mod plugins;
 pub(crate) mod observe;
 pub(crate) mod diff;

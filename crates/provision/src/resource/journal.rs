@@ -5,7 +5,6 @@ use std::collections::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 
-use super::change::Change;
 use super::step::Step;
 use crate::client::cluster::errors::ItemResponse;
 use crate::model::run::{Invocation, Outcome, RunId};
@@ -158,7 +157,7 @@ impl<'a> Journal<'a> {
         let finished = self.outcomes.len() + 1;
         self.emit(Event::Finished { step: &step.id, outcome: &outcome, finished, total: self.steps.len() });
         if let Some((recorder, index)) = self.recorder.as_ref().zip(self.indexes.get(step.id.as_str())) {
-            drop(recorder.send(Progress::Answered { step: *index, outcome: recorded(step, &outcome) }));
+            drop(recorder.send(Progress::Answered { step: *index, outcome: step.change.recorded(&outcome) }));
         }
         self.outcomes.insert(&step.id, outcome);
     }
@@ -230,17 +229,6 @@ impl<'a> Journal<'a> {
             outcome: self.outcomes.remove(step.id.as_str()).unwrap_or_else(untouched),
         });
         Report { steps: steps.collect(), not_claimed: self.not_claimed, not_recorded: self.not_recorded }
-    }
-}
-
-/// An outcome as a run stores it. The message of a Connect worker may quote a secret that only the worker knows.
-fn recorded(step: &Step, outcome: &Outcome) -> Outcome {
-    match (&step.change, outcome) {
-        (Change::SetConnector(_), Outcome::Failed { help, .. }) => Outcome::Failed {
-            why: "the cause is not recorded, because it may quote a secret".to_owned(),
-            help: help.clone(),
-        },
-        _ => outcome.clone(),
     }
 }
 

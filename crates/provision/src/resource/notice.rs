@@ -1,13 +1,12 @@
-//! The information in a plan that needs no step, and its text.
+//! The information in a plan that needs no step. `text` has the wording.
 
-use std::fmt::Display;
+mod text;
 
 use serde::{Deserialize, Serialize};
 
 use super::acl::model::NO_AUTHORIZER;
 use super::subject::model::Subject;
 use crate::model::run::{Invocation, RunId};
-use crate::text::{in_line, listed};
 
 /// Information about a plan that needs no step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -295,14 +294,14 @@ pub enum Notice {
     },
     /// The resources of a kind that has no notice of its own could not be read. They are left alone.
     NotCompared {
-        /// The kind as it begins a sentence, such as `Connectors`.
+        /// The plural of the kind, capitalised.
         resources: String,
         /// The reason.
         why: String,
     },
     /// Resources of a kind that the summary of a plan does not count are unchanged.
     Unchanged {
-        /// The kind as it begins a sentence, such as `Connectors`.
+        /// The plural of the kind, capitalised.
         resources: String,
         /// Their number.
         count: usize,
@@ -420,246 +419,5 @@ impl Notice {
             | Self::QuotasNotCompared { .. } => true,
             _ => false,
         }
-    }
-}
-
-impl Display for Notice {
-    #[expect(clippy::too_many_lines, reason = "it is a table with the text of each notice")]
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&match self {
-        Notice::TopicsNotInManifest { topics } => {
-            let noun = if topics.len() == 1 { "topic" } else { "topics" };
-            format!("Ignored: {} {noun} of the cluster that this manifest does not declare (see `--format json`)", topics.len())
-        }
-        Notice::AclsOfStrimzi => "Strimzi's User Operator deletes ACLs that no KafkaUser declares. Deploy them with `topology export \
-            kubernetes`, or list their users in the operator's STRIMZI_IGNORED_USERS_PATTERN"
-            .to_owned(),
-        Notice::SettingsNotCompared { topics } => format!(
-            "Settings not compared, because this principal needs DescribeConfigs on these topics: {}",
-            in_line(topics)
-        ),
-        Notice::TopicsNotVisible { topics } => format!(
-            "Not compared, because this principal needs Describe on these topics to see whether they exist: {}",
-            in_line(topics)
-        ),
-        Notice::RecordsNotChecked { topics } => format!(
-            "Not checked for incompatible state or partitioning, which needs Read on these topics: {}",
-            in_line(topics)
-        ),
-        Notice::NotValidated { topics, why } => {
-            format!("Not validated by the brokers ({why}): {}", in_line(topics))
-        }
-        Notice::AclsNotOwned { acls } => {
-            format!("Not declared and not known to be created by this manifest, so `--delete` keeps these ACLs:\n    {}", listed(acls))
-        }
-        Notice::OwnAclsKept { principal, acls } => format!(
-            "Not deleted, because {principal} runs this command and would lock itself out; run it as another principal to delete:\n    {}",
-            listed(acls)
-        ),
-        Notice::SubjectsNotCompared { subjects, why } => format!(
-            "Subjects not compared, because this principal needs read access to them and their settings (the \
-             registry returned: {why}): {}",
-            in_line(subjects)
-        ),
-        Notice::ReadersNotKnown { topics, groups } => format!(
-            "Not deleted: {}. To check for consumers, this principal needs Describe on these groups: {}",
-            in_line(topics),
-            in_line(groups)
-        ),
-        Notice::Copied { from, topic } => {
-            format!("Topic {topic} has all records of {from}, from which it was renamed")
-        }
-        Notice::CopiesDeleted { from, topic, why } => {
-            format!("Topic {topic} may lack records that {from} still has: {why}")
-        }
-        Notice::ForeignThrottles { topics } => format!(
-            "Replication throttles that were set elsewhere are not removed (`kafka-reassign-partitions --verify` removes them): {}",
-            in_line(topics)
-        ),
-        Notice::NameShared { manifest, things } => format!(
-            "Another manifest appears to be named {manifest} too. Rename this manifest; it does not own: {}",
-            in_line(things)
-        ),
-        Notice::NotCopied { from, topic } => format!(
-            "Nothing is copied from {from}: topic {topic} already has records, and the cluster has no record of an \
-             earlier copy"
-        ),
-        Notice::NotMadeHere { topics } => format!(
-            "Changed by this plan, but not owned by this manifest (`topology adopt` takes ownership): {}",
-            in_line(topics)
-        ),
-        Notice::ClaimsDamaged { things } => format!(
-            "Damaged ownership records (run `topology adopt` with the owning manifest to rewrite them): {}",
-            in_line(things)
-        ),
-        Notice::NewerVersion { subject, declared, latest } => format!(
-            "Subject {subject}: the declared schema is version {declared}; the newer version {latest} stays registered"
-        ),
-        Notice::RegistryDisagrees { subject } => {
-            format!("Subject {subject}: the registry would accept this schema, but consumers would still fail")
-        }
-        Notice::Alias { subject, target } => {
-            format!("Subject {subject} is an alias of {target} in the registry, so its schema is registered there")
-        }
-        Notice::ProgressLeftBehind { service, group, left, topic } => format!(
-            "Service {service} starts reading {topic} without committed offsets, and those of group {left} are \
-             abandoned: set `group: {left}` to resume from them, or `group: {group}` to confirm the new group"
-        ),
-        Notice::AccessNotCompared { why } => format!("ACLs are not compared: {why}"),
-        Notice::UsersNotCompared { why } => format!("Users are not compared: {why}"),
-        Notice::PasswordsNotCompared { why } => {
-            format!("Passwords of existing users are not changed, because their revisions are unknown: {why}")
-        }
-        Notice::QuotasNotCompared { why } => format!("Quotas are not compared: {why}"),
-        Notice::NotCompared { resources, why } => format!("{resources} are not compared: {why}"),
-        Notice::Unchanged { resources, count } => format!("{resources} that are as declared: {count}"),
-        Notice::SurplusRights { rights } => {
-            format!("ACLs that the manifest does not need; `--delete` deletes them:\n    {}", listed(rights))
-        }
-        Notice::LeftManifest { things } => {
-            format!("Removed from the manifest, and would be deleted with `--delete`:\n    {}", listed(things))
-        }
-        Notice::NotInEnvironment { environment, things } => format!(
-            "Not declared for environment {environment}, and would be deleted with `--delete`:\n    {}",
-            listed(things)
-        ),
-        Notice::MadeByOther { manifest, things } => {
-            format!("Owned by manifest {manifest}, and declared here without changes: {}", in_line(things))
-        }
-        Notice::ClaimsNotKnown { why } => {
-            format!("The ownership records cannot be read, so resources that were removed from the manifest are not \
-                 deleted: {why}")
-        }
-        Notice::RunInterrupted { run, errand, done, steps } => interrupted(run, errand, *done, *steps),
-        Notice::NotUndone { things } => format!("Not reverted:\n    {}", things.join("\n    ")),
-        Notice::RunUnderWay { run, errand } => format!("Run {run}, {errand}, is changing this cluster now"),
-        Notice::LeadersLacking { partitions } => {
-            format!("Leaders unchanged, because the preferred leader is not in sync: {}", in_line(partitions))
-        }
-        Notice::RightDenied { right, reason } => {
-            format!("A DENY ACL overrides this required ACL: {right}\n    {reason}")
-        }
-        Notice::StateOutdated { aggregate } => format!(
-            "Aggregate {aggregate} will not start: its stored state has a different schema than its declared \
-             `state`. Its events are intact: run `topology aggregates rebuild {aggregate}` to rebuild the state from \
-             them (add `--restart` under `topology up`)"
-        ),
-        Notice::StageOutdated { processor, stage } => format!(
-            "Processor {processor} will not start: the state of stage {stage} was built with a different schema, \
-             function or window. Run `topology replay {processor}` to rebuild the state (add `--restart` under \
-             `topology up`)"
-        ),
-        Notice::RebuildRequired { processor, stage, reason } => format!(
-            "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \
-             when you deploy this change (add `--restart` under `topology up`)"
-        ),
-        Notice::ResultsStranded { processor, reason, remedy } => {
-            format!("Processor {processor} will not start, because {reason}. Revert the edit, or {remedy}")
-        }
-        Notice::RecordsRepeated { processor, reason, remedy } => {
-            format!("Processor {processor} would process records twice, because {reason}. Revert the edit, or {remedy}")
-        }
-        Notice::PathNotRecorded { processor, reason, remedy } => {
-            format!("Processor {processor} must not start yet, because {reason}. First {remedy}")
-        }
-        Notice::StateIdentityNotChecked { processor } => format!(
-            "Not checked whether processor {processor} can continue with its state: no identity was found, as in state from an earlier \
-             release. The first start adopts it. If the flow, its functions or its settings were edited too, deploy the upgrade without \
-             that edit first, or run `topology replay {processor}`. `topology lint --against REV` finds such edits"
-        ),
-        Notice::EmptyGroupsRemain { processor, stage } => format!(
-            "Processor {processor} may not delete the existing groups of stage {stage} when they are empty, because an earlier release \
-             has not counted their rows. Run `topology replay {processor}` after the upgrade (add `--restart` under `topology up`)"
-        ),
-        Notice::StateSchemaChanged { service, stage, incompatibility } => {
-            state_schema_changed(service, stage.as_deref(), incompatibility.as_deref())
-        }
-        Notice::StateSchemaNotChecked { topic } => format!(
-            "Not checked whether the new schemas can read the state in {topic}, because reading it failed or took too long. Run \
-             `topology lint --against REV` with each revision that has written state"
-        ),
-        Notice::StateMustMove { processor, before, after } => format!(
-            "Processor {processor} goes from {before} to {after} partitions, and does not process the added ones until they have their \
-             state. After this plan, run `topology processors repartition {processor}` (add `--restart` under `topology up`)"
-        ),
-        Notice::RetractionsMissing { processor, stage } => format!(
-            "Processor {processor} needs a replay: stage {stage} now retracts the previous value of each updated row, but its state \
-             includes every intermediate value. Stop all instances before the first new one starts, and run `topology replay {processor}` \
-             to correct the state (add `--restart` under `topology up`). To keep counting each update, put a `to_stream` upstream of the stage"
-        ),
-        Notice::KeysElsewhere { processor, topic } => format!(
-            "Processor {processor} will miss matches for records of topic {topic}: its latest records are not in the \
-             partitions of their keys. Either their producer does not use the Java client's partitioner (in \
-             librdkafka: `partitioner=murmur2_random`), or partitions were added later. Add a `key_by: key` stage \
-             downstream of the topic to repartition them"
-        ),
-        Notice::KeysMove { service, topic, is_aggregate: true } => format!(
-            "Aggregate {service} will restart from empty state for most keys: the key schema of topic {topic} gets a new id, and producers \
-             hash the id with the key. Revert the change of the key schema"
-        ),
-        Notice::KeysMove { service, topic, is_aggregate: false } => format!(
-            "Processor {service} will not find its state for most keys: the key schema of topic {topic} gets a new id, and producers hash \
-             the id with the key. Revert the change of the key schema, or read the topic with `source` and `key_by: key` (then `to_table` \
-             for a table) and run `topology replay {service}` (add `--restart` under `topology up`)"
-        ),
-        Notice::AbandonedTopicInUse { processor, topic, help } => format!(
-            "Running instances of processor {processor} use topic {topic}, which the new flow does not read. Records that are unread there \
-             when they stop are lost: {help}"
-        ),
-        Notice::AbandonedTopicNotChecked { processor, topic, why, help } => format!(
-            "Processor {processor} no longer reads topic {topic}, which could not be checked for unread records ({why}). To lose none, {help}"
-        ),
-        Notice::ExternalNotVerified { things, why } => format!("External, and not verified ({why}): {}", in_line(things)),
-        Notice::ExternalNotCompacted { topic } => format!(
-            "External topic {topic} is declared as compacted, but is not: retention can delete the latest record of a key"
-        ),
-        Notice::ExternalVersionsUnreadable { subject, versions } => format!(
-            "External subject {subject}: the declared schema cannot read older versions ({}). Consumers fail on any \
-             record of them that the topic still has",
-            in_line(&versions.iter().map(ToString::to_string).collect::<Vec<_>>())
-        ),
-        Notice::DeclaredByOther { manifest, topics } => {
-            format!("Changed by this plan, and also declared by manifest {manifest}: {}", in_line(topics))
-        }
-        Notice::NotKept { subject, what } => {
-            format!("Subject {subject}: the registry has the schema without its {what}, which this registry does not \
-                 store")
-        }
-        })
-    }
-}
-
-fn interrupted(run: &RunId, errand: &Invocation, done: usize, steps: usize) -> String {
-    let again = errand.again();
-    format!(
-        "Run {run}, {errand}, was interrupted: {done} of {steps} steps are known to be done. `topology {again}` \
-         finishes it, and `topology undo {run}` reverts its changes"
-    )
-}
-
-fn state_schema_changed(service: &str, stage: Option<&str>, incompatibility: Option<&str>) -> String {
-    let (kind, state, command, source) = match stage {
-        Some(stage) => ("Processor", format!("the state of stage {stage}"), "replay", "source topics"),
-        None => ("Aggregate", "its state".to_owned(), "aggregates rebuild", "events"),
-    };
-    match incompatibility {
-        Some(reason) => format!(
-            "{kind} {service} cannot read {state}: {reason}. Do not deploy it until `topology {command} {service}` has rebuilt \
-             the state (add `--restart` under `topology up`)"
-        ),
-        None => format!(
-            "{kind} {service} will convert {state} to the new schema. New fields have their defaults in existing values, unless \
-             `topology {command} {service}` computes them from the {source}"
-        ),
-    }
-}
-
-/// The counts of unchanged resources that follow those of topics and subjects in the summary of an empty plan.
-pub(crate) fn describe_unchanged(acls: usize, clients: usize) -> String {
-    match (acls, clients) {
-        (0, 0) => String::new(),
-        (acls, 0) => format!(", and {acls} ACLs"),
-        (0, clients) => format!(", and {clients} users and quotas"),
-        (acls, clients) => format!(", {acls} ACLs, and {clients} users and quotas"),
     }
 }

@@ -1,12 +1,13 @@
 //! Adds client certificates and token sources to a connection, from an environment or from `TOPOLOGY_*` variables.
 
+use std::any::{Any, TypeId};
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use auth::{Credentials, Server, Url, VariableError};
 use topology::ir::{AuthVariable, AuthVariableKind, Authentication, SaslMechanism};
 
-use super::connect::ConnectSettings;
 use super::{Connection, RegistryEndpoint, SaslLogin, Security, Tls};
 use crate::model::error::Error;
 
@@ -20,16 +21,24 @@ pub(crate) struct ConnectionCredentials {
     brokers: Credentials,
     /// The registry's credentials with its URL, so that they are never sent to another registry.
     registry: Option<(String, Credentials)>,
-    /// The Connect cluster, if there is one.
-    pub(crate) connect: Option<std::sync::Arc<ConnectSettings>>,
-    /// Whether connectors are left out of plans.
-    pub(crate) skips_connectors: bool,
+    /// The settings of the kinds that live on other servers, by their type.
+    extensions: BTreeMap<TypeId, Arc<dyn Any + Send + Sync>>,
     /// The TLS tunnel, which is started on first need and shared by the clones of a connection.
     #[cfg(feature = "tls")]
-    pub(crate) tunnel: std::sync::Arc<std::sync::OnceLock<crate::client::cluster::tunnel::Tunnel>>,
+    pub(crate) tunnel: Arc<std::sync::OnceLock<crate::client::cluster::tunnel::Tunnel>>,
 }
 
 impl Connection {
+    /// Attaches the settings of a kind of resource, and replaces those of the same type.
+    pub(crate) fn with_extension<T: Any + Send + Sync>(mut self, settings: T) -> Self {
+        self.passwords.connection.extensions.insert(TypeId::of::<T>(), Arc::new(settings));
+        self
+    }
+
+    pub(crate) fn extension<T: Any>(&self) -> Option<&T> {
+        self.passwords.connection.extensions.get(&TypeId::of::<T>())?.downcast_ref()
+    }
+
     /// Connects to a cluster with the security settings of the variables that services read.
     pub fn from_variables(
         bootstrap_servers: Vec<String>,
@@ -145,7 +154,7 @@ fn mechanism_name(mechanism: SaslMechanism) -> &'static str {
 }
 
 /// Substitutes `${VARIABLE}`s and makes paths absolute.
-pub(super) fn fill(
+pub(crate) fn fill(
     declared: &[AuthVariable],
     setting: &'static str,
     root: &Path,

@@ -1,4 +1,4 @@
-//! Sends one request to a registry or a Connect worker, with authentication, timeouts, and a retry where that is safe.
+//! Sends one request to a registry or another REST API, with authentication, timeouts, and a retry where that is safe.
 
 use std::sync::Arc;
 use std::thread;

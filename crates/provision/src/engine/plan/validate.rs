@@ -18,8 +18,8 @@ use crate::resource::notice::Notice;
 use crate::resource::topic::apply::TopicChange;
 use crate::resource::topic::model::{AddPartitions, AlterConfig};
 
-/// Has the brokers validate the topics that `plan` creates, and the partitions and configuration that it changes. A Connect
-/// worker validates its connectors. Nothing changes on the cluster.
+/// Has the brokers validate the topics that `plan` creates, and the partitions and configuration that it changes. Other servers
+/// validate their own resources. Nothing changes on the cluster.
 ///
 /// Each rejection is added to the plan as a problem. Changes that the brokers do not check, as for a read-only principal, are
 /// listed in a notice.
@@ -28,7 +28,11 @@ use crate::resource::topic::model::{AddPartitions, AlterConfig};
 ///
 /// If the plan has such changes and the cluster cannot be reached.
 pub async fn validate(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
-    order::validate(connection, plan).await?;
+    let count = plan.steps.len();
+    plan.problems.extend(order::validate(connection, &plan.cluster_id, &mut plan.steps).await?);
+    if plan.steps.len() < count {
+        plan.claims.retain(|claim| plan.steps.iter().any(|step| step.id == claim.step));
+    }
     // The brokers would validate these topics against the replicas that they have before the plan runs.
     let reassigned = plan.steps.iter().filter(|step| matches!(step.change, Change::Replicas(_)));
     let reassigned: BTreeSet<Claimed> = reassigned.map(|step| step.change.resource()).collect();

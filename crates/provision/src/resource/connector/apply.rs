@@ -21,8 +21,20 @@ use crate::resource::step::Step;
 
 const PLAN_AGAIN: &str = "plan again and review the current differences";
 
-/// Executes steps, and waits until their connectors run or are gone.
+/// Executes steps. Deletions come first, because a successor may need what they free, such as a replication slot.
 pub(crate) async fn apply<'a>(
+    target: (&Connection, &str),
+    steps: Vec<(&'a Step, &'a SetConnector)>,
+    journal: &mut Journal<'a>,
+) {
+    let (deletions, others) = steps.into_iter().partition(|(_, change)| change.destroys());
+    for steps in [deletions, others] {
+        execute(target, steps, journal).await;
+    }
+}
+
+/// Executes steps, and waits until their connectors run or are gone.
+async fn execute<'a>(
     (connection, cluster_id): (&Connection, &str),
     steps: Vec<(&'a Step, &'a SetConnector)>,
     journal: &mut Journal<'a>,
@@ -135,7 +147,7 @@ impl Write {
 
     fn failure(&self, error: &Error) -> Failure {
         let is_unresponsive =
-            !matches!(error, Error::Connect { reason: Reason::Other(_) | Reason::Authorization(_), .. });
+            !matches!(error, Error::Server { reason: Reason::Other(_) | Reason::Authorization(_), .. });
         let unknown =
             || ItemResponse::Unknown { why: format!("{error}; the change may have been made"), help: error.help() };
         Failure { response: if self.may_be_written { unknown() } else { rejected(error) }, is_unresponsive }

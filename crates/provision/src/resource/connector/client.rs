@@ -12,14 +12,14 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
+use super::settings::Lookup;
 use super::status::{ConnectorOffset, ConnectorStatus};
 use crate::client::connection::Connection;
-use crate::client::connection::connect::Lookup;
 use crate::client::poll::Polling;
 use crate::client::registry::encode;
 use crate::client::registry::transport::{Retry, Transport, joined};
 use crate::client::registry::wire::Refusal;
-use crate::model::error::{Error, Reason};
+use crate::model::error::{Error, Reason, Server};
 
 /// The maximum number of concurrent requests.
 pub(super) const MAX_REQUESTS: usize = 8;
@@ -234,7 +234,13 @@ impl ConnectClient {
             Reason::Other(text) if is_transient => Reason::NotReady(text),
             other => other,
         };
-        Error::Connect { url: self.url().to_owned(), action: action.to_owned(), reason }
+        Error::Server {
+            server: "Kafka Connect",
+            url: self.url().to_owned(),
+            action: action.to_owned(),
+            help: help(&reason),
+            reason,
+        }
     }
 
     /// Like [`Self::error`], for an action whose object is a connector.
@@ -246,6 +252,24 @@ impl ConnectClient {
 impl std::fmt::Debug for ConnectClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("ConnectClient").field("url", &self.url()).finish_non_exhaustive()
+    }
+}
+
+/// What to do about a failure. Most advice is that for a registry, which has the same keys.
+fn help(reason: &Reason) -> &'static str {
+    match reason {
+        Reason::Refused | Reason::Timeout => {
+            "check that the workers run, and `url` under `connect`; with `--skip-connectors`, `apply` and `destroy` do \
+             everything else"
+        }
+        Reason::Authentication(_) => {
+            "check `username` and `password`, or `token`, under `connect` of the environment; with `--connect-url` they are \
+             `TOPOLOGY_CONNECT_USERNAME` and `TOPOLOGY_CONNECT_PASSWORD`"
+        }
+        Reason::OtherProtocol(_) => "check host, port and scheme of `url` under `connect`",
+        Reason::NotReady(_) => "wait until the workers have started and rebalanced, and try again",
+        Reason::Proxy { cause, is_direct: true, .. } => help(cause),
+        _ => reason.help(Server::Registry),
     }
 }
 

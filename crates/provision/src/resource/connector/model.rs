@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use topology::Topology;
 use topology::ir::{ConfigText, Connector, ConnectorKind};
 
+use crate::model::config::Override;
 use crate::model::reply::Reply;
 use crate::resource::Applied;
 use crate::resource::ownership::Claim;
@@ -198,6 +199,14 @@ impl ObservedConnect {
         let seen = &seen.definition;
         let is_as_adopted = seen.manifest() == applied.manifest() && seen.class() == applied.class();
         !seen.is_elsewhere(applied) && (is_as_adopted || seen.manifest() == Some(claim.manifest.as_str()))
+    }
+}
+
+impl ObservedConnector {
+    /// Its failure, as `drift` shows it.
+    pub(crate) fn drifted_status(&self) -> Option<(String, Override)> {
+        let (before, after) = (Some("running".to_owned()), Some(self.failure.clone()?));
+        Some(("status".to_owned(), Override { before, after, default: None }))
     }
 }
 

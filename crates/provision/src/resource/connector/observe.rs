@@ -69,18 +69,27 @@ pub(crate) async fn of_run(
     observe(connection, wanted, state).await
 }
 
-/// The manifest that owns a connector.
-pub(crate) async fn owner(connection: &Connection, name: &str, mut claims: Claims) -> Result<Option<String>, Error> {
+/// The manifest that owns a connector, according to the [ownership records](crate::observe::ownership_records).
+///
+/// # Errors
+///
+/// If no worker can be reached.
+pub async fn owner(connection: &Connection, name: &str, mut claims: Claims) -> Result<Option<String>, Error> {
     let mut observed = Observed::default();
     observe(connection, BTreeMap::from([(name.to_owned(), Wanted::default())]), (&mut observed, &mut claims)).await?;
     let claim = claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.to_owned())));
     Ok(claim.filter(|claim| observed.connect.is_recorded_in(name, claim)).map(|claim| claim.manifest.clone()))
 }
 
-/// The names of all connectors; empty if they cannot be read.
-pub(crate) async fn names(connection: &Connection) -> BTreeSet<String> {
-    let Ok(Some(client)) = ConnectClient::of(connection) else { return BTreeSet::new() };
-    client.blocking(|client| client.request("GET", "/connectors", None).unwrap_or_default()).await
+/// All connectors, if `added` has any; empty if they cannot be read.
+pub(crate) async fn existing(connection: &Connection, added: &BTreeSet<Claimed>) -> Vec<Claimed> {
+    if !added.iter().any(|claimed| matches!(claimed, Claimed::Connector(_))) {
+        return Vec::new();
+    }
+    let Ok(Some(client)) = ConnectClient::of(connection) else { return Vec::new() };
+    let names: Vec<String> =
+        client.blocking(|client| client.request("GET", "/connectors", None).unwrap_or_default()).await;
+    names.into_iter().map(Claimed::Connector).collect()
 }
 
 async fn observe(

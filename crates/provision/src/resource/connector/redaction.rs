@@ -9,6 +9,7 @@ use super::client::{ConnectClient, RawConfig};
 use super::status::ConnectorStatus;
 use crate::client::registry::wire::Refusal;
 use crate::model::error::Reason;
+use crate::model::run::Outcome;
 
 /// A secret shorter than this is redacted only as a whole word, because it could match part of an ordinary word.
 const MIN_REDACTED_BYTES: usize = 8;
@@ -53,6 +54,12 @@ impl ConnectClient {
         }
         topology::mask_passwords(&text)
     }
+}
+
+/// The outcome of a step as a run stores it. The message of a worker may quote a secret that only the worker knows.
+pub(crate) fn recorded(outcome: &Outcome) -> Outcome {
+    let Outcome::Failed { help, .. } = outcome else { return outcome.clone() };
+    Outcome::Failed { why: "the cause is not recorded, because it may quote a secret".to_owned(), help: help.clone() }
 }
 
 /// Replaces the lines that name a key, except for stack frames.

@@ -11,7 +11,7 @@ use topology::ir::{ConfigText, Connector};
 
 use super::client::RawConfig;
 use super::model::{ConnectorDefinition, ConnectorValue};
-use crate::client::connection::connect::Lookup;
+use super::settings::Lookup;
 
 /// Makes guessing slow, and still hashes the secrets of hundreds of connectors in a fraction of a second.
 const ITERATIONS: u32 = 1024;

@@ -11,19 +11,22 @@ use topology::Topology;
 use topology::ir::{AuthVariable, ConfigText, ConnectProvider, Environment, Registry};
 use topology::template::Template;
 
-use super::{Connection, RegistryEndpoint, authentication, fill, fill_address};
+use crate::client::connection::{Connection, RegistryEndpoint, authentication, fill, fill_address};
 use crate::model::error::Error;
 
 /// Returns the value of an environment variable.
-pub(crate) type Lookup = Arc<dyn Fn(&str) -> Option<String> + Send + Sync>;
+pub(super) type Lookup = Arc<dyn Fn(&str) -> Option<String> + Send + Sync>;
 
 /// The Connect cluster of a connection, with its variables not yet substituted.
-pub(crate) struct ConnectSettings {
+pub(super) struct ConnectSettings {
     address: Address,
     /// The variables that the declared connectors use.
-    pub(crate) variables: BTreeSet<String>,
-    pub(crate) lookup: Lookup,
+    pub(super) variables: BTreeSet<String>,
+    pub(super) lookup: Lookup,
 }
+
+/// Marks a connection whose plans leave connectors out.
+struct SkipConnectors;
 
 #[derive(Clone)]
 enum Address {
@@ -44,7 +47,7 @@ impl Connection {
     /// and of the connectors.
     #[must_use]
     pub fn with_connect(
-        mut self,
+        self,
         (topology, environment): (&Topology, &Environment),
         (root, local_url): (&Path, Option<&str>),
         lookup: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
@@ -61,52 +64,47 @@ impl Connection {
         };
         let entries = topology.existing_connectors().flat_map(|connector| connector.config.values());
         let variables = entries.flat_map(|entry| entry.value.value.variables()).map(str::to_owned).collect();
-        self.passwords.connection.connect =
-            Some(Arc::new(ConnectSettings { address, variables, lookup: Arc::new(lookup) }));
-        self
+        self.with_extension(ConnectSettings { address, variables, lookup: Arc::new(lookup) })
     }
 
     /// Sets the Connect cluster at a URL. Its login is in the URL, or in variables such as `TOPOLOGY_CONNECT_PASSWORD`.
     #[must_use]
     pub fn with_connect_at(
-        mut self,
+        self,
         url: impl Into<Url>,
         lookup: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
     ) -> Self {
         let (address, variables) = (Address::Given(url.into()), BTreeSet::new());
-        self.passwords.connection.connect =
-            Some(Arc::new(ConnectSettings { address, variables, lookup: Arc::new(lookup) }));
-        self
+        self.with_extension(ConnectSettings { address, variables, lookup: Arc::new(lookup) })
     }
 
     /// Gives variables of connectors these values, instead of those of the environment.
     #[must_use]
-    pub fn with_connector_variables(mut self, values: BTreeMap<String, String>) -> Self {
-        let Some(settings) = self.passwords.connection.connect.take() else { return self };
+    pub fn with_connector_variables(self, values: BTreeMap<String, String>) -> Self {
+        let Some(settings) = self.connect_settings() else { return self };
         let (address, variables) =
             (settings.address.clone(), settings.variables.iter().chain(values.keys()).cloned().collect());
-        let lookup: Lookup = Arc::new(move |name| values.get(name).cloned().or_else(|| (settings.lookup)(name)));
-        self.passwords.connection.connect = Some(Arc::new(ConnectSettings { address, variables, lookup }));
-        self
+        let others = Arc::clone(&settings.lookup);
+        let lookup: Lookup = Arc::new(move |name| values.get(name).cloned().or_else(|| others(name)));
+        self.with_extension(ConnectSettings { address, variables, lookup })
     }
 
     /// Leaves connectors out of plans, so that everything else can be applied while no worker runs.
     #[must_use]
-    pub fn skipping_connectors(mut self) -> Self {
-        self.passwords.connection.skips_connectors = true;
-        self
+    pub fn skipping_connectors(self) -> Self {
+        self.with_extension(SkipConnectors)
     }
 
-    pub(crate) fn skips_connectors(&self) -> bool {
-        self.passwords.connection.skips_connectors
+    pub(super) fn skips_connectors(&self) -> bool {
+        self.extension::<SkipConnectors>().is_some()
     }
 
-    pub(crate) fn connect_settings(&self) -> Option<&ConnectSettings> {
-        self.passwords.connection.connect.as_deref()
+    pub(super) fn connect_settings(&self) -> Option<&ConnectSettings> {
+        self.extension()
     }
 
     /// The variables of connectors: the addresses of this connection, and those of the environment.
-    pub(crate) fn connector_variables(&self, settings: &ConnectSettings) -> Lookup {
+    pub(super) fn connector_variables(&self, settings: &ConnectSettings) -> Lookup {
         let (servers, lookup) = (self.bootstrap_servers.join(","), Arc::clone(&settings.lookup));
         let registry = self.registry.as_ref().map(|registry| registry.url.clone());
         Arc::new(move |name| match name {
@@ -119,12 +117,12 @@ impl Connection {
 
 impl ConnectSettings {
     /// Whether the manifest declares the URL. That of a local worker changes with its port.
-    pub(crate) fn is_declared(&self) -> bool {
+    pub(super) fn is_declared(&self) -> bool {
         matches!(self.address, Address::Declared { .. })
     }
 
     /// The URL with its login, and the certificates and tokens.
-    pub(crate) fn resolve(&self) -> Result<(RegistryEndpoint, Credentials), Error> {
+    pub(super) fn resolve(&self) -> Result<(RegistryEndpoint, Credentials), Error> {
         let lookup = |name: &str| (self.lookup)(name);
         match &self.address {
             Address::Given(url) => {
