@@ -6,6 +6,7 @@ use topology_codec::{Event, SchemaFormat, Viewable, to_bytes, view};
 fn main() {
     protobuf();
     json();
+    untyped_json();
     multi_schema();
     references_of_avro();
     keys();
@@ -129,6 +130,14 @@ fn json() {
     );
     assert_eq!(contract.references.len(), 1);
     assert!(contract.indexes.is_empty());
+}
+
+/// The features that all tests share include `preserve_order`, which must not change the bytes of a key.
+fn untyped_json() {
+    let unsorted = serde_json::json!({ "b": [{ "y": 1, "x": null }], "a": 2 });
+    let click = events::Click { position: vec![unsorted.clone()], anything: Some(unsorted), ..Default::default() };
+    let text = String::from_utf8(roundtrip(&click)).expect("JSON is UTF-8");
+    assert_eq!(text.matches(r#"{"a":2,"b":[{"x":null,"y":1}]}"#).count(), 2, "{text}");
 }
 
 fn multi_schema() {

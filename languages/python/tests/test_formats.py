@@ -128,9 +128,11 @@ def test_a_json_key_omits_an_optional_null_and_has_no_number_that_rust_rounds() 
         return shapes.JsonSchema(Contract("", "{}"), shape).key_encoder(b"")(value)
 
     assert key(shapes.Map(shapes.List(PET)), {"a": [Cat(1, None)]}) == b'{"a":[{"lives":1}]}'
-    # A required null stays, and so does an untyped one, which Rust writes for `Some(Value::Null)`.
+    # A required null stays. Rust writes an untyped optional null, but drops it from a key that it reads.
     nulls = shapes.Object(Cat, {"required": shapes.Nullable(shapes.SIGNED), "any": shapes.ANY})
-    assert key(nulls, Cat(None, None)) == b'{"required":null,"any":null}'  # type: ignore[arg-type]
+    assert key(nulls, Cat(None, [None])) == b'{"required":null,"any":[null]}'  # type: ignore[arg-type]
+    with pytest.raises(ValueError, match="drop this null"):
+        key(nulls, Cat(1, None))
     assert key(shapes.ANY, [-(2**63), 2**64 - 1]) == b"[-9223372036854775808,18446744073709551615]"
     with pytest.raises(ValueError, match="would round"):
         key(shapes.ANY, {"a": [2**64]})

@@ -50,9 +50,11 @@ impl Json {
         let rest = rest.map(|(name, shape)| {
             let name = ident(name);
             let values = self.rust_type(id, shape, Storage::Indirect);
+            let order = self.order(shape);
             quote! {
                 /// Additional properties that the schema does not declare.
                 #[serde(flatten)]
+                #order
                 pub #name: ::std::collections::BTreeMap<::std::string::String, #values>,
             }
         });
@@ -82,9 +84,9 @@ impl Json {
             quote!(#[serde(rename = #key)])
         });
         let rust_type = self.rust_type(owner, &field.shape, Storage::Direct);
-        let name = ident(name);
+        let (name, order) = (ident(name), self.order(&field.shape));
         if field.is_required {
-            return quote!(#doc #reason #rename pub #name: #rust_type,);
+            return quote!(#doc #reason #rename #order pub #name: #rust_type,);
         }
         let is_nullable = matches!(field.shape, Shape::Option(_));
         let rust_type = if is_nullable { rust_type } else { quote!(::std::option::Option<#rust_type>) };
@@ -92,6 +94,7 @@ impl Json {
             #doc
             #reason
             #rename
+            #order
             #[serde(skip_serializing_if = "::std::option::Option::is_none")]
             pub #name: #rust_type,
         }
@@ -132,7 +135,7 @@ impl Json {
         let docs = (1..=branches.len()).map(|number| format!(" Branch {number} of the schema."));
         let shapes: Vec<&Shape> = branches.iter().map(|(_, shape)| shape).collect();
         let types: Vec<_> = shapes.iter().map(|shape| self.rust_type(id, shape, Storage::Direct)).collect();
-        let first = variants.first();
+        let (first, orders) = (variants.first(), shapes.iter().map(|shape| self.order(shape)));
         let read = self.read_branch(&definition.name, &variants, &shapes);
         let compared: Vec<_> = variants.iter().cloned().zip(shapes.iter().map(|shape| contents(shape))).collect();
         let equality = equality::of_enum(&name, &compared);
@@ -142,7 +145,7 @@ impl Json {
             #[derive(Clone, Debug, #traits ::serde::Serialize)]
             #[serde(untagged)]
             pub enum #name {
-                #(#[doc = #docs] #variants(#types),)*
+                #(#[doc = #docs] #variants(#orders #types),)*
             }
 
             #equality
@@ -162,7 +165,7 @@ impl Json {
         let definition = &self.types.definitions()[id];
         let (doc, name) = (documentation(definition, shape), ident(&definition.name));
         let rust_type = self.rust_type(id, shape, Storage::Direct);
-        let read = self.read_wrapper(&definition.name, shape);
+        let (read, order) = (self.read_wrapper(&definition.name, shape), self.order(shape));
         let equality = equality::of_struct(&name, &[(Literal::usize_unsuffixed(0), contents(shape))]);
         let derives = derives(equality.as_ref());
         quote! {
@@ -171,12 +174,25 @@ impl Json {
             #[serde(transparent)]
             pub struct #name(
                 /// The value.
+                #order
                 pub #rust_type,
             );
 
             #equality
 
             #read
+        }
+    }
+
+    /// The attribute that sorts the untyped objects in a field of this shape, if it can have any.
+    fn order(&self, shape: &Shape) -> Option<TokenStream> {
+        match shape {
+            Shape::Any(_) => {
+                let function = format!("crate::{}::order::Untyped::sorted", ident(&self.reading));
+                Some(quote!(#[serde(serialize_with = #function)]))
+            }
+            Shape::List(inner) | Shape::Map(inner) | Shape::Option(inner) => self.order(inner),
+            _ => None,
         }
     }
 

@@ -14,10 +14,11 @@ use crate::events::source::ident;
 use crate::render::HEADER;
 
 /// The files of the module `reading`: path suffixes and contents.
-const READING: [(&str, &str); 3] = [
+const READING: [(&str, &str); 4] = [
     (".rs", include_str!("reading.rs")),
     ("/number.rs", include_str!("reading/number.rs")),
     ("/branch.rs", include_str!("reading/branch.rs")),
+    ("/order.rs", include_str!("reading/order.rs")),
 ];
 
 impl Json {

@@ -98,7 +98,7 @@ impl JsonKey {
             match others.remove(key) {
                 None if *is_required => return Err(ValidationError::at(key, "the generated type requires it")),
                 None => {}
-                Some(Value::Null) if !is_required && matches!(shape, Shape::Option(_)) => {
+                Some(Value::Null) if !is_required => {
                     return Err(ValidationError::at(key, "Rust services omit an optional property that is null"));
                 }
                 Some(value) => drop(object.insert(key.clone(), member(key, shape, &value)?)),

@@ -33,6 +33,8 @@ from .values import ABSENT
 _EXACT = 2**53
 """From this magnitude on, a float cannot hold every integer."""
 
+_OPTIONAL_NULL = "Rust services drop this null from a key that they read, and so change its partition; leave it out"
+
 Side = Literal["key", "value"]
 
 _dict, _mapping, _list, _str = instance_of(dict), instance_of(Mapping), instance_of(list, tuple), instance_of(str)
@@ -234,6 +236,8 @@ class Object(Shape):
             if member is not default:
                 try:
                     plain[name] = shape.write(member, side)
+                    if side == "key" and plain[name] is None and default is not dataclasses.MISSING:
+                        raise ValueError(_OPTIONAL_NULL)
                 except (TypeError, ValueError) as error:
                     raise located(error, attribute) from None
         if self._rest is not None:

@@ -41,7 +41,7 @@ fn keys_have_the_order_and_the_numbers_of_the_generated_type() {
     assert_eq!(written(&keys, given), expected);
     assert_eq!(written(&encoders(Side::Value), given), given);
     for (given, expected) in [("1e-5", "0.00001"), ("0.000001", "1e-6"), ("10000000000000000", "1e+16")] {
-        let key = |number: &str| format!(r#"{{"z":"","n":{number},"any":null}}"#);
+        let key = |number: &str| format!(r#"{{"z":"","n":{number},"any":[null]}}"#);
         assert_eq!(written(&keys, &key(given)), key(expected));
     }
     for unchanged in [r#"{"z":"","one":1}"#, r#"{"z":"","one":1.0}"#] {
@@ -52,7 +52,7 @@ fn keys_have_the_order_and_the_numbers_of_the_generated_type() {
 #[test]
 fn a_key_that_the_generated_type_would_change_is_refused() {
     let keys = encoders(Side::Key);
-    for (name, value) in [("other", "1"), ("nul", "null"), ("n", "9007199254740993")] {
+    for (name, value) in [("other", "1"), ("nul", "null"), ("any", "null"), ("n", "9007199254740993")] {
         let text = format!(r#"{{"z":"","{name}":{value}}}"#);
         assert!(written(&keys, &text).starts_with(&format!("`{name}`: ")), "{text}");
         assert!(keys.write_as_given(&keys.parse(&text).expect("it is JSON")).is_ok(), "{text}");

@@ -62,7 +62,7 @@ public final class JsonWriter {
     /** Writes a property, unless it is null. */
     public <T> void optional(String name, @Nullable T value, BiConsumer<JsonWriter, T> encoder) {
         if (value != null) {
-            property(name, value, encoder);
+            optionalProperty(name, value, encoder);
         }
     }
 
@@ -73,10 +73,18 @@ public final class JsonWriter {
         }
     }
 
-    /** Writes a property whose null Rust services write too, unless it is absent. */
+    /** Writes a property whose null Rust services distinguish from its absence, unless it is absent. */
     public <T> void optionalNull(String name, JsonNullable<T> value, BiConsumer<JsonWriter, T> encoder) {
         if (value.isPresent()) {
-            property(name, value.value(), encoder);
+            optionalProperty(name, value.value(), encoder);
+        }
+    }
+
+    private <T> void optionalProperty(String name, T value, BiConsumer<JsonWriter, T> encoder) {
+        property(name, value, encoder);
+        if (isKey && text.indexOf(":null", text.length() - ":null".length()) >= 0) {
+            throw new EncodeException("Rust services drop the null of `" + name
+                    + "` from a key that they read, and so change its partition; leave it out");
         }
     }
 

@@ -2,6 +2,7 @@
 
 package topology.runtime.codec;
 
+import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -9,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 
 class JsonTest {
     @Test
@@ -25,9 +27,17 @@ class JsonTest {
             JsonWriter out = new JsonWriter(isKey);
             out.beginObject();
             out.optionalNullable("a", JsonNullable.<Void>of(null), JsonWriter::writeNull);
-            out.optionalNull("b", JsonNullable.<Void>of(null), JsonWriter::writeNull);
-            out.endObject();
-            assertEquals(isKey ? "{\"b\":null}" : "{\"a\":null,\"b\":null}", out.toString());
+            out.optional("b", Json.parse("[null]"), JsonWriter::writeAny);
+            assertEquals(isKey ? "{\"b\":[null]" : "{\"a\":null,\"b\":[null]", out.toString());
+            Executable untyped = () -> out.optional("c", Json.parse("null"), JsonWriter::writeAny);
+            Executable onlyNull = () -> out.optionalNull("d", JsonNullable.<Void>of(null), JsonWriter::writeNull);
+            if (isKey) {
+                assertThrows(EncodeException.class, untyped);
+                assertThrows(EncodeException.class, onlyNull);
+            } else {
+                assertAll(untyped, onlyNull);
+                assertEquals("{\"a\":null,\"b\":[null],\"c\":null,\"d\":null", out.toString());
+            }
         }
         new JsonWriter(true).writeAny(Json.parse("[-9223372036854775808,18446744073709551615,0.1]"));
         for (String number : List.of("-9223372036854775809", "18446744073709551616", "0.12345678901234567890123")) {
