@@ -12,6 +12,7 @@
 //! * `conflict`: compares a flow with earlier ones.
 //! * `repeat`: finds records that would reach a store twice.
 //! * `replaced`: marks the offsets from which a rollback would repeat records.
+//! * `switch`: finds the steps that must be drained before a new path starts at the end of its source.
 //! * `refusal`: marks the offsets of a flow whose service cannot see its conflict.
 //! * `unrecorded`: makes a new path wait until the stores downstream have recorded it.
 //! * `unchecked`: makes it wait if the changelog of such a store is hidden.
@@ -23,6 +24,7 @@ mod graph;
 mod conflict;
 mod repeat;
 mod replaced;
+mod switch;
 mod refusal;
 mod unrecorded;
 mod unchecked;
@@ -38,6 +40,7 @@ pub use refusal::Refusal;
 pub use repeat::Repeat;
 pub use replaced::{GroupInput, Replaced};
 pub use search::TailSearch;
+pub use switch::PathSwitch;
 pub use unchecked::Unchecked;
 pub use unrecorded::Unrecorded;
 

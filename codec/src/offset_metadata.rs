@@ -83,10 +83,8 @@ impl PendingResults {
         if !self.inputs.contains(topic) {
             return None;
         }
-        let metadata = metadata.split_once(RETIRED_LABEL).map_or(metadata, |(other_parts, _)| other_parts);
-        let parts = metadata.split_once(PENDING_LABEL).or_else(|| metadata.split_once(FORMAT_1_LABEL));
-        let (ids, list) = parts.unwrap_or((metadata, TRUNCATED));
-        let listed = list.split(',').filter_map(|entry| entry.split_once(':')).filter(|_| !self.is_unknown);
+        let (ids, list) = split_list(metadata);
+        let listed = holders_in(metadata).filter(|_| !self.is_unknown);
         self.stranded_among(listed).or_else(|| {
             let reason = "its offsets were committed with a state store that the flow no longer has, and do not record whether that \
                           store holds back results";
@@ -125,6 +123,18 @@ impl PendingResults {
         let is_own = |id: u64| self.outputs.iter().any(|output| u64::from(hash(output.as_bytes())) == id >> 32);
         !ids_after(CHANGELOGS_LABEL, metadata).all(is_own)
     }
+}
+
+/// The [holders](PendingResults::holders) that metadata lists.
+pub fn holders_in(metadata: &str) -> impl Iterator<Item = (&str, &str)> {
+    split_list(metadata).1.split(',').filter_map(|entry| entry.split_once(':'))
+}
+
+/// The parts before the list of pending results, and that list. A missing list counts as truncated.
+fn split_list(metadata: &str) -> (&str, &str) {
+    let metadata = metadata.split_once(RETIRED_LABEL).map_or(metadata, |(other_parts, _)| other_parts);
+    let parts = metadata.split_once(PENDING_LABEL).or_else(|| metadata.split_once(FORMAT_1_LABEL));
+    parts.unwrap_or((metadata, TRUNCATED))
 }
 
 /// Whether metadata has the list of pending results, which releases up to 81ac2068 do not write.

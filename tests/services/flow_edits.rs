@@ -163,6 +163,21 @@ impl Shop {
         service.stop();
     }
 
+    /// Runs a processor until it has no lag in a source.
+    #[track_caller]
+    fn catch_up(&self, name: &str, source: &str) {
+        let service = self.start(name, &[]);
+        admin::wait_caught_up(&self.cluster, &format!("shop-{name}"), source);
+        service.stop();
+    }
+
+    /// Checks that a processor cannot start at the end of a topic, with these parts in the error.
+    #[track_caller]
+    fn expect_unfinished(&self, name: &str, topic: &str, parts: &[&str]) {
+        let refused = self.run(&["offsets", "reset", name, "--topic", topic, "--to", "latest"]).expect_code(2);
+        binary::assert_contains(&refused.stderr.split_whitespace().collect::<Vec<_>>().join(" "), parts);
+    }
+
     fn expire_offsets(&self, group: &str) {
         checkpoints::delete_group(&self.cluster, group);
     }
@@ -346,8 +361,35 @@ pub(crate) fn a_count_that_starts_at_the_end_of_a_copy_needs_offsets() {
         [with(processor("p", source, COUNT, "x"), "    start: latest\n"), processor("q", "a", COPY, "y")]
     });
     let shop = Shop::after(&old);
+    // The last record of `a` has reached `y`, but not the count.
+    shop.declare(&new, "");
+    shop.expect_unfinished("p", "y", &["group `shop-p` has yet to process a:0:1"]);
+    shop.declare(&old, "");
+    shop.catch_up("p", "a");
     shop.expect_refusal(&new, ("p", "where any lag repeats"), &Remedy::Skip("y"));
-    assert_eq!(shop.last_count(), 2);
+    assert_eq!(shop.last_count(), 3);
+}
+
+pub(crate) fn a_path_cannot_start_at_the_end_while_only_one_path_holds_back_results() {
+    let [held, direct] = ["y", "a"].map(|source| {
+        [processor("q", "a", HOLD, "y"), processor("r", source, COPY, "z"), processor("p", "z", COUNT, "x")]
+    });
+    let shop = Shop::after(&direct);
+    shop.catch_up("q", "a");
+    shop.declare(&held, "");
+    shop.expect_unfinished("r", "y", &["stage `middle` of group `shop-q` may hold back", "already includes"]);
+    shop.run(&["offsets", "reset", "r", "--topic", "y", "--partition", "0", "--to", "0"]).expect_code(0);
+
+    let shop = Shop::after(&held);
+    // The offsets of a removed processor still list its stages.
+    for new in [&direct[..], &direct[1..]] {
+        shop.declare(new, "");
+        shop.expect_unfinished("r", "a", &["stage `middle` of group `shop-q` may hold back", "would never reach"]);
+    }
+    // A writer that is on both paths delivers its results once.
+    let [writer, copier, count] = held;
+    shop.declare(&[writer, with(copier, "    group: fresh\n"), count], "");
+    shop.run(&["offsets", "reset", "r", "--topic", "y", "--to", "latest"]).expect_code(0);
 }
 
 pub(crate) fn a_new_path_waits_until_the_store_has_recorded_it() {
@@ -361,6 +403,7 @@ pub(crate) fn a_new_path_waits_until_the_store_has_recorded_it() {
     writer.wait_for("deploy `p` with the same manifest", 1);
     let store = shop.start("p", &[]);
     writer.wait_ready();
+    admin::wait_caught_up(&shop.cluster, "shop-q", "b");
     writer.stop();
     store.stop();
     shop.declare(&copy, "");
@@ -371,6 +414,7 @@ pub(crate) fn a_sink_cannot_move_to_a_group_that_already_reads_its_source() {
     let (copier, count) =
         (with(processor("r", "a", COPY, "y"), "    start: latest\n"), processor("p", "z", COUNT, "x"));
     let shop = Shop::after(&[processor("q", "a", COPY, "z"), copier, count.clone()]);
+    shop.catch_up("q", "a");
     // The group starts again at the end, and processes nothing.
     shop.expire_offsets("shop-r");
     let idle = shop.start("r", &[]);
@@ -397,10 +441,14 @@ pub(crate) fn an_upstream_processor_cannot_switch_back_and_forth_between_copies(
     let shop = Shop::after(&old);
     // The last record of `a` has reached the count, but not `b`.
     shop.declare(&new, "");
-    let early = shop.run(&["offsets", "reset", "q", "--topic", "b", "--to", "latest"]).expect_code(2);
-    binary::assert_contains(&early.stderr, &["`r` has yet to process a:0:1"]);
+    shop.expect_unfinished("q", "b", &["`r` has yet to process a:0:1"]);
     shop.declare(&old, "");
     shop.process_record("r");
+    // Now it is the other way round.
+    shop.declare(&new, "");
+    shop.expect_unfinished("q", "b", &["group `shop-q` has yet to process a:0:2"]);
+    shop.declare(&old, "");
+    shop.catch_up("q", "a");
     shop.expect_refusal(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("b"));
     shop.declare(&old, "");
     shop.expect_refusal_on_cluster(&old, ("q", "has continued its path from topic `b`"), &Remedy::Skip("a"));

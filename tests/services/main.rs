@@ -175,6 +175,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_count_cannot_reach_a_copy_in_two_edits,
         an_upstream_processor_cannot_write_counted_records_again,
         a_count_that_starts_at_the_end_of_a_copy_needs_offsets,
+        a_path_cannot_start_at_the_end_while_only_one_path_holds_back_results,
         an_upstream_processor_cannot_switch_back_and_forth_between_copies,
         a_refusal_names_the_deletion_of_a_leftover_changelog,
         a_new_path_waits_until_the_store_has_recorded_it,

@@ -5,6 +5,7 @@
 //! * `change`: validating and committing new offsets.
 //! * `replaced`: marking the offsets of the paths that a processor replaces.
 //! * `backfill`: refusing the end of a new source whose writers have lag.
+//! * `old_path`: refusing it while the path that it replaces is not drained.
 //! * `backup`: exporting and importing offsets.
 
 mod listing;
@@ -12,6 +13,7 @@ mod selection;
 mod change;
 mod replaced;
 mod backfill;
+mod old_path;
 mod backup;
 
 use std::collections::BTreeMap;

@@ -12,10 +12,12 @@ use topology::Topology;
 use topology::ir::Service;
 
 use super::Offsets;
+use super::old_path::NewSource;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 
-/// Fails if `offsets` has the end of one of the `new_sources` of a group, and a processor upstream has unprocessed records.
+/// Fails if `offsets` has the end of one of the `new_sources` of a group, and records are in transit on its path
+/// or on the one that it replaces.
 pub(super) fn refuse_unfinished(
     context: &ClusterContext,
     group: &Group,
@@ -23,15 +25,17 @@ pub(super) fn refuse_unfinished(
     offsets: &Offsets,
 ) -> Result<(), Failure> {
     let Some((topology, service)) = context.topology().zip(context.service_of(&group.owner)) else { return Ok(()) };
-    let Some(flow) = topology.flow_records().remove(&service.name) else { return Ok(()) };
+    let flows = topology.flow_records();
+    let Some(flow) = flows.get(&service.name) else { return Ok(()) };
     for source in new_sources {
         let topic = topology.topic_on_cluster(source);
         let is_at_end = offsets.iter().any(|(id, offset)| id.0 == topic && *offset >= group.positions[id].bounds.end);
-        let mut changelogs = changelogs_fed_by(&flow, source).into_iter();
-        if !is_at_end || !changelogs.any(|name| is_used(context, &format!("{}{name}", topology.prefix()))) {
+        let changelogs = changelogs_fed_by(flow, source).into_iter().map(|name| format!("{}{name}", topology.prefix()));
+        let changelogs: BTreeSet<String> = changelogs.filter(|name| is_at_end && is_used(context, name)).collect();
+        if changelogs.is_empty() {
             continue;
         }
-        for link in links_into(&flow, source) {
+        for link in links_into(flow, source) {
             let id = topology.group_on_cluster(&link.group);
             let writer = topology.processors().find(|(_, own)| own.reading.group.as_str() == id);
             let Some((writer, _)) = writer else { continue };
@@ -39,6 +43,8 @@ pub(super) fn refuse_unfinished(
                 return Err(refusal(group.name(), source, (writer.name.as_str(), &place)));
             }
         }
+        NewSource { context, topology, flows: &flows, flow, topic: source }
+            .check_paths_to(Vec::from_iter(changelogs))?;
     }
     Ok(())
 }

@@ -144,6 +144,6 @@ impl ReplacedPaths {
 }
 
 /// Whether `name` on the cluster is a declared topic, which has no prefix if it is external.
-fn is_named(name: &str, prefix: &str, topic: &str) -> bool {
+pub(super) fn is_named(name: &str, prefix: &str, topic: &str) -> bool {
     name == topic || name.strip_prefix(prefix) == Some(topic)
 }
