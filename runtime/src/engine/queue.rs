@@ -199,6 +199,13 @@ impl RecordQueue {
         if let Self::Fetched(queue) = self { queue.resume(offset, id) } else { true }
     }
 
+    /// See [`FetchedQueue::locate_start`].
+    pub(crate) fn locate_start(&mut self) {
+        if let Self::Fetched(queue) = self {
+            queue.locate_start();
+        }
+    }
+
     /// Continues at `offset`.
     pub(crate) fn seek(&mut self, offset: i64) -> rdkafka::error::KafkaResult<()> {
         match self {

@@ -134,6 +134,11 @@ impl Transactions {
         drop(self.sending_offsets.lock());
     }
 
+    /// Whether tasks that read only sources should wait, so that their output can be packed.
+    pub(crate) fn awaits_readers(&self) -> bool {
+        self.producer.format_gate().awaits_readers()
+    }
+
     pub(crate) fn of(&self, group: impl GroupOffsets + 'static) {
         self.group.set(Box::new(group)).ok();
     }

@@ -61,6 +61,8 @@ const MAX_POLL_RECORDS: usize = 256;
 /// fetches is written once.
 const BUSY: usize = 1000;
 const LINGER: Duration = Duration::from_millis(80);
+/// How often a task checks whether the readers of its repartition topics have made their first commit.
+const READERS_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 const _: () = assert!(MAX_POLL_RECORDS <= MAX_RECORDS, "a tracker can distinguish all records of a batch");
 
@@ -201,7 +203,9 @@ impl<H: EngineTask> Worker<H> {
         }
         self.task.answer_queries(&mut self.task_state);
         self.settle().await?;
-        let has_room = self.has_room();
+        let awaits_readers = !self.backlog.reads_repartition()
+            && self.task_context.transactions.as_ref().is_some_and(|transactions| transactions.awaits_readers());
+        let has_room = !awaits_readers && self.has_room();
         if has_room {
             self.backlog.update(!self.task.may_wait() && self.record_queue.is_behind());
             let records = self.record_queue.take(if self.backlog.exists() { MAX_RECORDS } else { MAX_POLL_RECORDS });
@@ -233,7 +237,8 @@ impl<H: EngineTask> Worker<H> {
         }
         // Nothing wakes the task when a backlog that it shares has ended.
         let lingers = lingers.map(|until| until.min(Instant::now() + LINGER));
-        let wake = lingers.or(tick).into_iter().chain(self.report_overdue()).min();
+        let poll = awaits_readers.then(|| Instant::now() + READERS_POLL_INTERVAL);
+        let wake = lingers.or(tick).or(poll).into_iter().chain(self.report_overdue()).min();
         tokio::select! {
             biased;
             () = idle::until(wake) => Ok(()),

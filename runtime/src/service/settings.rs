@@ -70,8 +70,6 @@ pub(crate) enum WriteFormat {
     Automatic,
     /// Only records that earlier releases can process.
     Plain,
-    /// The same, but a new group does not wait for its first commits, whatever its `on_error`.
-    Packed,
 }
 
 /// Which clients may run interactive queries on a processor's state.

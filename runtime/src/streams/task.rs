@@ -30,6 +30,7 @@ use super::watermark::checkpoint::Checkpointed;
 use super::watermark::plan::Plan;
 use super::watermark::tracker::Tracker;
 use crate::client::producer::AckTracker;
+use crate::client::producer::format_gate::AwaitedReader;
 use crate::engine::failure::Attempt;
 use crate::engine::output::Output;
 use crate::engine::pack::ConsumedPack;
@@ -70,6 +71,8 @@ pub(crate) struct StreamTaskState {
     checked_inputs: Vec<usize>,
     /// Set for an aggregate on a cluster.
     router: Option<CommandRouter>,
+    /// Set until the first commit of a task that reads a repartition topic in a new group.
+    awaited: Option<AwaitedReader>,
     output: Output,
     /// The latest event time, for the idle timeout of a sub-topology without watermarks.
     latest: i64,
@@ -165,6 +168,7 @@ impl Task for StreamTask {
             placement: None,
             checked_inputs: Vec::new(),
             router: None,
+            awaited: None,
             output,
             latest: i64::MIN,
             sizes,

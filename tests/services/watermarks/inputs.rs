@@ -4,7 +4,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use broker::Cluster;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
-use rdkafka::message::{Header, OwnedHeaders};
+use rdkafka::message::{Header, Message as _, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{Offset, TopicPartitionList};
 use serde_json::Value;
@@ -30,7 +30,7 @@ fn start_around(write_bad: impl FnOnce(&BaseProducer)) -> (Cluster, Input, Servi
     write(&producer, &input.during(&(..START + HOUR)));
     write_bad(&producer);
     write(&producer, &input.during(&(START + HOUR..)));
-    let service = Project::shared().start(&cluster, &[("TOPOLOGY_WRITE_FORMAT", "packed")]);
+    let service = Project::shared().start(&cluster, &[]);
     (cluster, input, service)
 }
 
@@ -39,6 +39,12 @@ pub(crate) fn a_timestamp_from_1970_makes_only_its_record_late() {
     let (cluster, input, service) = start_around(|producer| write(producer, &ancient));
     expect_results(&cluster, &input, || service.output());
     assert_eq!(late_records(&service), [1, 1], "{}", service.output());
+    // The readers of a new group commit first, so its backlog is packed from the start, even with `then: skip`.
+    for topic in REPARTITION_TOPICS {
+        let records = admin::committed_messages(&cluster, topic);
+        let single = records.iter().filter(|record| record.key().is_some()).count();
+        assert!(single < input.orders.len() / 2, "{single} records of `{topic}` are not in a pack");
+    }
     let log = service.stop();
     assert!(log.lines().any(|line| line.contains("WARN") && line.contains("minutes")), "{log}");
 }

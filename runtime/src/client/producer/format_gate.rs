@@ -2,22 +2,35 @@
 //!
 //! A partition is closed to them until its reader has committed a checkpoint that earlier releases cannot restore. From
 //! then on, an instance of such a release stops before it reads the partition, whatever its `on_error`. The reader
-//! announces the checkpoint in its offset metadata.
+//! opens the partition in its own instance, and announces the checkpoint to the others in its offset metadata.
+//!
+//! The first records of a new group are usually a backlog, which is far cheaper in the new formats. Its source tasks
+//! therefore wait for the first commit of the readers in their instance.
 
-use std::sync::OnceLock;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+/// How long source tasks wait for the readers of a new group, before they write plain records.
+const MAX_WAIT: Duration = Duration::from_secs(10);
 
 /// The formats that a producer may write. A topic is open unless it was [closed](Self::close).
 #[derive(Debug)]
 pub(crate) struct FormatGate {
     is_plain: AtomicBool,
-    /// Whether a new group trusts its assignment, and whether the group is new.
-    trusts_new_group: AtomicBool,
     is_new_group: AtomicBool,
+    /// Has a clone for each awaited reader.
+    awaited: AwaitedReader,
+    /// When the wait for the readers ends.
+    deadline: OnceLock<Instant>,
     /// Indexed like the producer's topics.
     topics: Vec<OnceLock<GatedTopic>>,
 }
+
+/// Makes the source tasks wait until it is dropped.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct AwaitedReader(Arc<()>);
 
 #[derive(Debug)]
 struct GatedTopic {
@@ -28,9 +41,9 @@ struct GatedTopic {
 
 impl FormatGate {
     pub(super) fn new(topics: usize) -> Self {
-        let (is_plain, trusts_new_group, is_new_group) = Default::default();
+        let (is_plain, is_new_group, awaited, deadline) = Default::default();
         let topics = std::iter::repeat_with(OnceLock::new).take(topics).collect();
-        Self { is_plain, trusts_new_group, is_new_group, topics }
+        Self { is_plain, is_new_group, awaited, deadline, topics }
     }
 
     /// Allows only the formats of earlier releases, also in changelogs. Call it before the first record.
@@ -61,22 +74,29 @@ impl FormatGate {
         }
     }
 
-    /// Lets a [new group](Self::note_new_group) open the partitions that this instance is assigned. Its first records
-    /// are usually a backlog, and it has no earlier release to be rolled back to.
-    pub(crate) fn trust_new_group(&self) {
-        self.trusts_new_group.store(true, Relaxed);
-    }
-
     /// Notes that no instance has committed an offset of the group.
     pub(crate) fn note_new_group(&self) {
         self.is_new_group.store(true, Relaxed);
     }
 
-    /// Notes that this instance reads a partition.
-    pub(crate) fn note_assigned(&self, name: &str, partition: i32) {
-        if self.trusts_new_group.load(Relaxed) && self.is_new_group.load(Relaxed) {
-            self.open(name, partition);
-        }
+    /// Whether a partition waits for the checkpoint of its reader.
+    pub(crate) fn is_closed(&self, name: &str, partition: i32) -> bool {
+        let mut states = self.gated().filter(|topic| topic.name == name).filter_map(|topic| topic.partition(partition));
+        !self.is_plain() && states.any(|is_open| !is_open.load(Relaxed))
+    }
+
+    /// Notes that this instance starts to read a closed partition. Returns `None` unless the group is new.
+    pub(crate) fn await_reader(&self) -> Option<AwaitedReader> {
+        self.is_new_group.load(Relaxed).then(|| {
+            self.deadline.get_or_init(|| Instant::now() + MAX_WAIT);
+            self.awaited.clone()
+        })
+    }
+
+    /// Whether the source tasks should wait.
+    #[inline]
+    pub(crate) fn awaits_readers(&self) -> bool {
+        Arc::strong_count(&self.awaited.0) > 1 && self.deadline.get().is_some_and(|end| Instant::now() < *end)
     }
 
     /// The topics that wait for the announcement of a reader.
@@ -103,5 +123,23 @@ impl FormatGate {
 impl GatedTopic {
     fn partition(&self, partition: i32) -> Option<&AtomicBool> {
         self.is_open.get(usize::try_from(partition).ok()?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_group_waits_for_its_reader_instead_of_opening_the_partition() {
+        let gate = FormatGate::new(1);
+        gate.close(0, "all-repartition", 2);
+        assert!(gate.await_reader().is_none());
+        gate.note_new_group();
+        let reader = gate.await_reader();
+        assert!(gate.awaits_readers() && !gate.is_open(0, |_| Some(0)));
+        gate.open("all-repartition", 0);
+        drop(reader);
+        assert!(!gate.awaits_readers() && gate.is_open(0, |_| Some(0)) && gate.is_closed("all-repartition", 1));
     }
 }

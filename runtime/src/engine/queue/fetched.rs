@@ -99,6 +99,13 @@ impl FetchedQueue {
         self.handed_out
     }
 
+    /// Gives a partition without a committed offset the position 0, if its log starts there. Blocks.
+    pub(crate) fn locate_start(&mut self) {
+        let log_start = || self.queue.cached_log_start().or_else(|| self.queue.query_log_start(QUERY_TIMEOUT));
+        // Any other offset could belong to a deleted topic, and would then skip records.
+        self.handed_out = self.handed_out.or_else(|| log_start().filter(|start| *start == 0));
+    }
+
     /// Whether the partition has a backlog, according to the last fetch response. `records` is their number per offset.
     pub(crate) fn is_behind(&self, records: usize) -> bool {
         let offsets = self.queue.cached_watermarks().map_or(0, |(start, end)| end - self.next.unwrap_or(start));

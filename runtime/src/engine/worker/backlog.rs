@@ -38,6 +38,10 @@ impl Backlog {
         self.exists
     }
 
+    pub(super) fn reads_repartition(&self) -> bool {
+        self.reads_repartition
+    }
+
     pub(super) fn batch_time(&self) -> Duration {
         self.batch_time
     }

@@ -11,7 +11,6 @@ use topology_codec::pack::may_hold_packs;
 use super::Definition;
 use crate::client::producer::Producer;
 use crate::client::producer::packing::PACK_BYTES;
-use crate::engine::policy::Then;
 use crate::processor::Processor;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
@@ -32,8 +31,6 @@ impl Definition {
 /// The formats of the repartition topics that stateful tasks read. Only those have a checkpoint for their progress within a pack.
 pub(crate) struct RepartitionFormats {
     format: WriteFormat,
-    /// Whether an earlier release with the same `on_error` would stop at a pack.
-    stops: bool,
     topics: Vec<&'static str>,
     pub(crate) packed: Vec<&'static str>,
 }
@@ -41,13 +38,12 @@ pub(crate) struct RepartitionFormats {
 impl Processor {
     pub(crate) fn repartition_formats(&self, format: WriteFormat) -> RepartitionFormats {
         let Self { application, streams, .. } = self;
-        let stops = application.on_error.then == Then::Stop && application.failure_topics.is_empty();
         let stateful =
             streams.topics.iter().filter(|topics| !topics.changelogs.is_empty() && format != WriteFormat::Plain);
         let is_own = |topic: &&'static str| may_hold_packs(topic) && application.own_topics.contains(topic);
         let topics: Vec<_> = stateful.flat_map(|topics| topics.inputs.iter().copied()).filter(is_own).collect();
         let packed = streams.packable.iter().copied().filter(|topic| topics.contains(topic)).collect();
-        RepartitionFormats { format, stops, topics, packed }
+        RepartitionFormats { format, topics, packed }
     }
 }
 
@@ -57,10 +53,8 @@ impl RepartitionFormats {
         self.topics.iter().for_each(|topic| producer.close_to_new_formats(topic));
         self.packed.iter().for_each(|topic| producer.pack(topic, PACK_BYTES));
         let gate = producer.format_gate();
-        match self.format {
-            WriteFormat::Plain => gate.keep_plain(),
-            WriteFormat::Automatic if !self.stops => {}
-            WriteFormat::Automatic | WriteFormat::Packed => gate.trust_new_group(),
+        if self.format == WriteFormat::Plain {
+            gate.keep_plain();
         }
         recovery.set_format_gate(Arc::clone(gate));
     }

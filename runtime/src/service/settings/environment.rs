@@ -321,9 +321,8 @@ impl Environment {
         match self.take(FORMAT).map(|text| text.to_ascii_lowercase()).as_deref() {
             None | Some("auto") => WriteFormat::Automatic,
             Some("plain") => WriteFormat::Plain,
-            Some("packed") => WriteFormat::Packed,
             Some(other) => {
-                self.problem(FORMAT, format!("expected auto, plain or packed, found `{other}`"));
+                self.problem(FORMAT, format!("expected auto or plain, found `{other}`"));
                 WriteFormat::Automatic
             }
         }

@@ -7,7 +7,8 @@ use topology_codec::pack::may_hold_packs;
 
 use super::misrouted::CommandRouter;
 use super::{StreamTask, StreamTaskState, missing_state};
-use crate::client::producer::AckTracker;
+use crate::client::producer::format_gate::FormatGate;
+use crate::client::producer::{AckTracker, Producer};
 use crate::engine::RawRecord;
 use crate::engine::offline::SpillConfig;
 use crate::engine::partition_state::PartitionState;
@@ -32,6 +33,16 @@ use crate::streams::watermark::checkpoint;
 use crate::streams::watermark::sequencer::Sequencer;
 use crate::streams::watermark::tracker::Tracker;
 
+impl StreamTask {
+    /// The indices of the inputs whose partition gets no packs until this task has committed a checkpoint.
+    fn closed_inputs(&self, partition: i32) -> impl Iterator<Item = (usize, &Arc<FormatGate>)> {
+        let gate = self.resources.engine.producer.as_ref().map(Producer::format_gate);
+        self.inputs.iter().enumerate().filter_map(move |(index, input)| {
+            Some((index, gate.filter(|gate| gate.is_closed(input.schemas().topic, partition))?))
+        })
+    }
+}
+
 impl Lifecycle for StreamTask {
     fn is_stateful(&self) -> bool {
         true
@@ -44,9 +55,7 @@ impl Lifecycle for StreamTask {
         task_context: &TaskContext,
     ) -> Result<(), ServiceError> {
         let (partition, sizes) = (partition_state.partition(), &mut task_state.sizes);
-        if let Some(producer) = &self.resources.engine.producer {
-            self.inputs.iter().for_each(|input| producer.format_gate().note_assigned(input.schemas().topic, partition));
-        }
+        task_state.awaited = self.closed_inputs(partition).next().and_then(|(_, gate)| gate.await_reader());
         let (active, replica) = self.replicas.as_ref().map(|replicas| replicas.take(partition)).unzip();
         task_state.active = active;
         task_state.output.attach(task_context, partition);
@@ -107,6 +116,8 @@ impl Lifecycle for StreamTask {
             task_state.stores.state.each(&mut |_, store| store.start_no_new_format());
         }
         task_state.checkpoint.align(&topics, &mut inputs);
+        // The checkpoint that opens a partition needs an offset, even before the first record.
+        self.closed_inputs(partition).for_each(|(input, _)| inputs[input].locate_start());
         task_state.tracker = Tracker::new(&self.plan, &self.resources, partition);
         task_state.tracker.restore(&mut task_state.stores);
         // Tests create a new task for each step, and track the idle time themselves.
@@ -224,6 +235,15 @@ impl Lifecycle for StreamTask {
             for end in ends.iter().filter(|end| may_hold_packs(end.topic) && !end.partition_state.reads_packs()) {
                 let partition_state = Arc::clone(&end.partition_state);
                 acks.on_commit(Box::new(move || partition_state.set_reads_packs()));
+            }
+            if let Some(partition) = ends.first().map(|end| end.partition_state.partition()) {
+                for (input, gate) in self.closed_inputs(partition) {
+                    let (topic, gate) = (self.inputs[input].schemas().topic, Arc::clone(gate));
+                    acks.on_commit(Box::new(move || gate.open(topic, partition)));
+                }
+            }
+            if let Some(awaited) = task_state.awaited.take() {
+                acks.on_commit(Box::new(move || drop(awaited)));
             }
         }
         let Some(end) = ends.first().filter(|_| task_state.stores.has_disks()) else { return };

@@ -139,7 +139,7 @@ impl Instance {
         // Some processes write no packs, as during an upgrade.
         let has_packs = world.has_packs && !number.is_multiple_of(5);
         let packed =
-            service.repartition_formats(if has_packs { WriteFormat::Packed } else { WriteFormat::Plain }).packed;
+            service.repartition_formats(if has_packs { WriteFormat::Automatic } else { WriteFormat::Plain }).packed;
         let parts = service.max_producer_delay(PRODUCER_DELAY).into_offline(
             connect,
             OfflineConfig {
@@ -152,7 +152,7 @@ impl Instance {
         for topic in &packed {
             parts.application.producer.set_partition_count(topic, world.partitions);
             parts.application.producer.pack(topic, [PACK_BYTES, 200][number % 2]);
-            // Some processes never learn that the first partition has a reader of the new formats.
+            // Some processes write the new formats to the first partition only once they have committed as its reader.
             parts.application.producer.close_to_new_formats(topic);
             let open = i32::from(number % 4 == 2)..world.partitions;
             open.for_each(|partition| parts.application.producer.format_gate().open(topic, partition));
