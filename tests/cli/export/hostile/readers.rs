@@ -63,10 +63,10 @@ impl Readers {
         let mut documents = self.tool(&args, &export, folder).unwrap_or_else(|| {
             export.split("\n---\n").map(|document| serde_yaml::from_str(document).expect("valid YAML")).collect()
         });
-        for variables in
-            documents.iter_mut().filter_map(|object| object.pointer_mut("/spec/template/spec/containers/0/env"))
-        {
-            expand(variables, &|next| next == '(');
+        for pointer in ["/spec/template/spec/containers/0/env", "/spec/template/connectContainer/env"] {
+            for variables in documents.iter_mut().filter_map(|object| object.pointer_mut(pointer)) {
+                expand(variables, &|next| next == '(');
+            }
         }
         let commands =
             export.lines().filter_map(|line| line.strip_prefix("#   ")).filter(|line| line.contains(" create "));
