@@ -9,9 +9,11 @@
 //! * [`Object`], [`text`], [`number`]: objects, string enums and integers.
 //! * [`List`], [`Map`], [`Nullable`]: containers of integers.
 //! * [`branch`]: union branch selection.
+//! * [`order`]: the one correction of serialization, which sorts untyped objects.
 
 pub(crate) mod number;
 pub(crate) mod branch;
+pub(crate) mod order;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
