@@ -23,6 +23,7 @@ pub(crate) fn row_changes_reach_the_target_table_through_a_crash_of_the_worker(_
     revenue.rows_are_inserted_updated_and_deleted();
     revenue.the_worker_is_killed();
     revenue.nothing_is_left_to_do();
+    revenue.a_slot_has_one_connector();
     revenue.records_are_typed();
     let logs = revenue.run(&["logs", "connect"]).expect_code(0).stdout;
     assert_contains(&logs, &["Kafka Connect started"]);
@@ -137,6 +138,17 @@ impl Revenue {
         self.run(&["plan", "--detailed-exitcode"]).expect_code(0);
         self.run(&["up"]).expect_code(0);
         assert_eq!(self.worker(), worker);
+    }
+
+    /// A renamed source takes over its slot only if the old one is deleted.
+    fn a_slot_has_one_connector(&self) {
+        let manifest = self.folder.join("topology.yaml");
+        edit(&manifest, "  orders-cdc:", "  renamed:");
+        let refusal = self.run(&["plan"]).expect_code(1).stdout;
+        assert_contains(&refusal, &["`renamed` would share the replication slot of connector `orders-cdc`"]);
+        let plan = self.run(&["plan", "--delete"]).expect_code(0).stdout;
+        assert_contains(&plan, &["it lacks the offsets", "Unless another connector uses the slot"]);
+        edit(&manifest, "  renamed:", "  orders-cdc:");
     }
 
     /// The commands for records read and write the plain JSON of the connectors.

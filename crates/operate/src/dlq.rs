@@ -13,6 +13,7 @@ use records::read::Range;
 use records::{Partitions, Place, Reader, Record, timestamp};
 use serde::Serialize;
 use serde_json::{Map, Value};
+use topology::Topology;
 use topology::ir::Service;
 
 use crate::context::{ClusterContext, Decoded, Owner};
@@ -21,6 +22,7 @@ use crate::interrupt;
 
 pub use self::replay::{DlqReplay, DlqReplayOptions};
 
+const SINK_HELP: &str = "read the topic that a sink connector names under `dead_letters` with `topology topic tail`";
 const ENABLE_HELP: &str = "set `on_error: { then: dead_letter }` on a service to dead-letter the records that fail";
 const OWN_HANDLING_HELP: &str = "a service with `command`, or an external one, handles failed records in its own code; if it \
                                  writes them to a topic, read that with `topology topic tail`";
@@ -79,7 +81,7 @@ impl<'c> DeadLetterQueue<'c> {
         let owner = context.owner(name)?;
         if context.sink_of(&owner).is_some() {
             return Err(Failure::usage(format!("`{name}` is a sink connector, whose dead letters `dlq` cannot read"))
-                .help("read the topic of its `dead_letters` with `topology topic tail`"));
+                .help(SINK_HELP));
         }
         let topic = owner.dead_letter_topic();
         let is_generated = context.service_of(&owner).is_none_or(Service::is_generated);
@@ -101,7 +103,12 @@ impl<'c> DeadLetterQueue<'c> {
         let owners = context.owners();
         let services: Vec<&Service> = owners.iter().filter_map(|owner| context.service_of(owner)).collect();
         let can_enable = services.is_empty() || services.into_iter().any(Service::is_generated);
-        let help = if can_enable { ENABLE_HELP } else { OWN_HANDLING_HELP };
+        let mut sinks = context.topology().into_iter().flat_map(Topology::existing_connectors);
+        let help = match (sinks.any(|sink| sink.dead_letters.is_some()), can_enable) {
+            (true, _) => SINK_HELP,
+            (false, true) => ENABLE_HELP,
+            (false, false) => OWN_HANDLING_HELP,
+        };
         queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(help))
     }
 

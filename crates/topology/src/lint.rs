@@ -98,6 +98,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     policies.check_boundaries(topology, &mut findings);
     policies.finish(topology, &mut findings);
     namespaces::check(topology, &mut findings);
+    connectors::slots::check_environments(topology, &mut findings);
     settings::check(topology, &mut findings);
     renames::check(topology, &mut findings);
     cycle::check(topology, &users, &mut findings);

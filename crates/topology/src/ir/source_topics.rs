@@ -1,4 +1,4 @@
-//! The topics that a source connector writes according to its configuration, for the classes whose naming is known.
+//! What the configuration of a source connector implies, for the classes that are known: its topics and its replication slot.
 
 /// The packages of the Debezium connectors that name a topic `PREFIX.ENTRY` for each entry of their include list.
 const NAMED_BY_ENTRY: [&str; 6] = ["postgresql", "mysql", "mariadb", "oracle", "db2", "mongodb"];
@@ -35,6 +35,14 @@ pub(crate) fn implied_topics<'c>(
         topics.extend(is_name(start).then(|| ("heartbeat.interval.ms", format!("{start}.{prefix}"))));
     }
     topics
+}
+
+/// The name, the host and the port of the replication slot of a source for PostgreSQL. The name is unique on its server, not
+/// in its database.
+pub fn replication_slot<'c>(class: &str, setting: impl Fn(&str) -> Option<&'c str>) -> Option<[&'c str; 3]> {
+    let keys = [("slot.name", "debezium"), ("database.hostname", ""), ("database.port", "5432")];
+    let is_postgres = matches!(class.rsplit('.').next(), Some("PostgresConnector" | "Postgres"));
+    is_postgres.then(|| keys.map(|(key, default)| setting(key).unwrap_or(default)))
 }
 
 /// Whether a transformation may change the topic of a record.

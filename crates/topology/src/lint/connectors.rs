@@ -2,9 +2,11 @@
 //!
 //! * [`converters`]: whether a converter fits the type of a topic.
 //! * [`schema_content`]: whether a sink's converter is given every property.
+//! * [`slots`]: whether two sources share a replication slot.
 
 mod converters;
 mod schema_content;
+pub(super) mod slots;
 
 use std::collections::BTreeMap;
 
@@ -55,26 +57,6 @@ connectors: { tail: { class: FileStreamSource, writes: [lines], config: { file: 
 ",
 };
 
-const SHARED_SLOT: Rule = Rule {
-    code: "connector::shared-slot",
-    severity: Severity::Error,
-    summary: "Two sources that use one replication slot of a PostgreSQL server.",
-    why: "A slot serves one client at a time, and sends each change once. Each source would miss the changes that the \
-          other has confirmed. Debezium's default slot is `debezium`.",
-    example: "\
-topics: { orders: { value: bytes, external: true }, users: { value: bytes, external: true } }
-connectors:
-  orders: { class: PostgresConnector, writes: [orders], config: { database.hostname: db } }
-  users: { class: PostgresConnector, writes: [users], config: { database.hostname: db } }
-",
-    fix: "\
-topics: { orders: { value: bytes, external: true }, users: { value: bytes, external: true } }
-connectors:
-  orders: { class: PostgresConnector, writes: [orders], config: { database.hostname: db, slot.name: orders } }
-  users: { class: PostgresConnector, writes: [users], config: { database.hostname: db, slot.name: users } }
-",
-};
-
 const SHARED_GROUP: Rule = Rule {
     code: "connector::shared-group",
     severity: Severity::Error,
@@ -110,6 +92,21 @@ connectors:
 ",
 };
 
+const DROPPED_RECORDS: Rule = Rule {
+    code: "connector::dropped-records",
+    severity: Severity::Warning,
+    summary: "A connector that tolerates all errors, and has no dead-letter topic.",
+    why: "It drops each record that it cannot convert or transform, and keeps running.",
+    example: "\
+topics: { lines: { value: string, external: true } }
+connectors: { archive: { class: FileStreamSink, reads: [lines], config: { errors.tolerance: all } } }
+",
+    fix: "\
+topics: { lines: { value: string, external: true }, failed: { value: bytes, external: true } }
+connectors: { archive: { class: FileStreamSink, reads: [lines], dead_letters: failed, config: { errors.tolerance: all } } }
+",
+};
+
 const PLUGIN_VERSIONS: Rule = Rule {
     code: "connector::plugin-versions",
     severity: Severity::Error,
@@ -132,9 +129,10 @@ connectors:
 pub(super) const RULES: &[Rule] = &[
     NO_WORKERS,
     UNDECLARED_TOPIC,
-    SHARED_SLOT,
+    slots::SHARED_SLOT,
     SHARED_GROUP,
     ABORTED_RECORDS,
+    DROPPED_RECORDS,
     PLUGIN_VERSIONS,
     converters::MISMATCH,
     converters::NULL_REPLACED,
@@ -164,9 +162,10 @@ pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Di
                 findings.extend(aborted_records(topology, connector, &transactional));
             }
         }
+        findings.extend(dropped_records(connector));
         converters::check(topology, connector, findings);
     }
-    shared_slots(topology, findings);
+    slots::check(topology, findings);
     shared_groups(topology, findings);
     plugin_versions(topology, findings);
 }
@@ -249,32 +248,18 @@ fn aborted_records(topology: &Topology, sink: &Connector, written: &BTreeMap<Top
     )
 }
 
-fn shared_slots(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    let mut slots: BTreeMap<[&str; 3], &Connector> = BTreeMap::new();
-    let is_postgres = |connector: &&Connector| {
-        matches!(connector.class.value.rsplit('.').next(), Some("PostgresConnector" | "Postgres"))
-            && !topology.damage.covers(connector.declared)
+fn dropped_records(connector: &Connector) -> Option<Diagnostic> {
+    let tolerance = &connector.config.get("errors.tolerance")?.value;
+    let help = match connector.kind {
+        ConnectorKind::Source => "remove it; a source cannot have a dead-letter topic",
+        ConnectorKind::Sink => "name a topic for them under `dead_letters`",
     };
-    for source in topology.existing_connectors().filter(is_postgres) {
-        // The name of a slot is unique on its server, not in its database.
-        let keys = [("slot.name", "debezium"), ("database.hostname", ""), ("database.port", "5432")];
-        let identity = keys.map(|(key, default)| source.setting(key).unwrap_or(default));
-        let first = *slots.entry(identity).or_insert(source);
-        if first.declared != source.declared {
-            let place = |it: &Connector| it.config.get("slot.name").map_or(it.declared, |entry| entry.value.location);
-            findings.push(
-                SHARED_SLOT
-                    .finding(format!(
-                        "connectors `{}` and `{}` use the replication slot `{}`",
-                        first.name, source.name, identity[0]
-                    ))
-                    .label(place(source), "this uses the same slot")
-                    .label(place(first), "as this")
-                    .note("Each would miss the changes that the other has confirmed.")
-                    .help("give each its own `slot.name` and `publication.name`"),
-            );
-        }
-    }
+    (tolerance.value.written().eq_ignore_ascii_case("all") && connector.dead_letters.is_none()).then(|| {
+        DROPPED_RECORDS
+            .finding(format!("connector `{}` drops the records that fail", connector.name))
+            .label(tolerance.location, "this skips them")
+            .help(help)
+    })
 }
 
 fn shared_groups(topology: &Topology, findings: &mut Vec<Diagnostic>) {

@@ -1,11 +1,13 @@
 //! Runs the provisioning commands against a real worker.
 
 use std::fs;
+use std::time::Duration;
 
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use serde_json::{Value, json};
 use topology_tests::binary::{self, assert_contains};
 use topology_tests::connect::{Connect, Shared};
-use topology_tests::poll;
+use topology_tests::{poll, project};
 
 use crate::connectors::project::{Project, SECRET};
 
@@ -55,11 +57,40 @@ connectors:
     connect.put("life.tail", &edited);
     project.expect("drift --detailed-exitcode", 2, &["~ connector life.tail", "10 -> 30", "<secret>"]);
 
+    assert_no_sink_shares_a_group(&project);
     declare("copier", 10);
     project.expect("plan", 0, &["replaces connector `life.archive`", "group: connect-life.archive", "keeps running"]);
     project.expect("plan --delete", 0, &["- connector life.archive", "offsets stay in consumer group"]);
     project.expect("destroy --yes --accept-loss life.lines", 0, &["- connector life.tail", "3 of 3 steps done"]);
     assert_eq!(connect.request("GET", "/connectors/life.archive", None).0, 404);
+}
+
+/// `owner` runs the sink `life.archive`.
+fn assert_no_sink_shares_a_group(owner: &Project) {
+    let (other, _) = project("rival", "");
+    let declare = |group: &str| {
+        other.declare(&format!(
+            "topics: {{ life.lines: {{ value: string, external: true }} }}
+connectors: {{ rival: {{ class: FileStreamSink, reads: [life.lines], group: {group} }} }}"
+        ));
+    };
+    declare("connect-life.archive");
+    other.expect("apply --yes", 1, &["`rival` would share the consumer group of connector `life.archive`"]);
+
+    let mut config = Connect::shared().cluster.client_config();
+    let consumer: BaseConsumer = config.set("group.id", "billing").create().expect("a valid client config");
+    consumer.subscribe(&["life.lines"]).expect("a client can subscribe");
+    poll::until("the consumer has joined", 60, || {
+        consumer.poll(Duration::ZERO);
+        if consumer.assignment().is_ok_and(|it| it.count() > 0) { Ok(()) } else { Err("no partitions".to_owned()) }
+    });
+    declare("billing");
+    other.expect("plan", 1, &["`rival` would share the consumer group of other consumers"]);
+    drop(consumer);
+    other.expect("plan", 0, &["+ connector rival"]);
+
+    project::edit(&owner.path("topology.yaml"), "/out", "/new");
+    owner.expect("plan", 0, &["the change of `file` applies only to later records", "connectors reset life.archive"]);
 }
 
 #[test]

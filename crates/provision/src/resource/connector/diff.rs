@@ -71,6 +71,10 @@ impl Comparison<'_> {
         self.desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some())
     }
 
+    fn deletes_connectors(&self) -> bool {
+        self.deletes() || self.desired.connector_rules.deletes_removed
+    }
+
     /// The owned connectors that are no longer declared.
     fn removed_names(&self) -> impl Iterator<Item = &String> {
         self.claims.log.removed(self.desired).filter_map(|(claimed, claim)| match claimed {
@@ -117,7 +121,11 @@ impl Comparison<'_> {
             Some(Some(failure)) if is_same => ("restart", failure.split(':').next().unwrap_or_default()),
             Some(_) => ("update", "its configuration differs from the manifest"),
         };
-        if let Some(problem) = self.other_cluster(name, declared).or_else(|| self.not_owned(name)) {
+        let shared = || {
+            let removed = self.removed_names().map(String::as_str).collect();
+            self.observed.connect.cursors.conflict((name, after.kind), (&removed, self.deletes_connectors()))
+        };
+        if let Some(problem) = self.other_cluster(name, declared).or_else(|| self.not_owned(name)).or_else(shared) {
             return Err(problem);
         }
         let successions = if before.is_none() { self.predecessors(name, after) } else { Vec::new() };
@@ -193,7 +201,6 @@ impl Comparison<'_> {
     fn predecessors(&self, name: &str, new: &ConnectorDefinition) -> Vec<Succession> {
         let own = self.claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.to_owned())));
         let moved = own.and_then(ConnectorDefinition::applied).filter(|old| old.url != new.url);
-        let deletes = self.deletes() || self.desired.connector_rules.deletes_removed;
         let renamed = self.claims.log.removed(self.desired).filter_map(|(claimed, _)| {
             let Claimed::Connector(earlier) = claimed else { return None };
             let old = &self.observed.connect.get(earlier)?.definition;
@@ -209,7 +216,9 @@ impl Comparison<'_> {
                 risk: risk::renamed((earlier, old), (name, new)),
                 loses_offsets: old.group(earlier).is_none_or(|group| new.group(name) != Some(group)),
             }),
-            renamed.filter(|_| !deletes).map(|(old, _)| Succession { risk: stays(old), loses_offsets: false }),
+            renamed
+                .filter(|_| !self.deletes_connectors())
+                .map(|(old, _)| Succession { risk: stays(old), loses_offsets: false }),
         ];
         risks.into_iter().flatten().collect()
     }

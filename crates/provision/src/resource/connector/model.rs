@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use topology::Topology;
 use topology::ir::{ConfigText, Connector, ConnectorKind};
 
+use super::cursor::Cursors;
 use crate::model::config::Override;
 use crate::model::reply::Reply;
 use crate::resource::Applied;
@@ -69,6 +70,8 @@ pub struct ObservedConnect {
     pub targets: BTreeMap<String, Result<ConnectorDefinition, String>>,
     /// The id of the Kafka cluster that the workers use.
     pub kafka_cluster_id: Option<String>,
+    #[serde(default)]
+    pub(super) cursors: Cursors,
 }
 
 /// An existing connector.

@@ -6,9 +6,11 @@ use topology::Topology;
 use topology::ir::{ConfigText, ConnectorKind};
 
 use super::client::{ConnectClient, Info};
+use super::cursor::Numbering;
 use super::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, ObservedConnector};
 use super::status::ConnectorStatus;
 use super::value::{Values, is_declared};
+use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
 use crate::model::error::Error;
 use crate::model::reply::Reply;
@@ -48,7 +50,20 @@ pub(crate) async fn declared(
         _ => None,
     });
     let wanted = declared.chain(removed).collect();
-    observe(connection, wanted, (observed, claims)).await
+    observe(connection, wanted, (observed, claims)).await?;
+    find_busy_groups(connection, &mut observed.connect).await
+}
+
+/// Finds the sinks that would join a group with members. Asks the brokers only if a sink gets a group that no connector has.
+async fn find_busy_groups(connection: &Connection, connect: &mut ObservedConnect) -> Result<(), Error> {
+    let joining = connect.targets.keys().filter(|name| connect.cursors.is_unused(name));
+    let joining: Vec<(String, String)> =
+        joining.filter_map(|name| Some((name.clone(), connect.target(name)?.group(name)?))).collect();
+    if !joining.is_empty() {
+        let active = Box::pin(Cluster::connect(connection)).await?.active_groups().await?;
+        connect.cursors.busy = joining.into_iter().filter(|(_, group)| active.contains(group)).map(|it| it.0).collect();
+    }
+    Ok(())
 }
 
 /// Reads the connectors that a run has changed.
@@ -140,6 +155,10 @@ fn read(
         let keys = passwords.entry(class.to_owned()).or_insert_with(|| client.password_keys(class));
         keys.as_ref().map(|keys| keys.contains(key))
     };
+    let mut numbering = Numbering::default();
+    for (name, info) in &infos {
+        numbering.add_current(name, info.direction().unwrap_or(ConnectorKind::Source), &info.config);
+    }
     for (name, Wanted { declared, applied, earlier, later, .. }) in wanted {
         let mut target = match (&declared, &earlier) {
             (Some(DesiredConnector { kind, config, .. }), _) => {
@@ -159,6 +178,13 @@ fn read(
             ),
             (None, None) => None,
         };
+        if let Some(Ok(target)) = &target
+            && let Ok(raw) = values.raw_config(target)
+        {
+            numbering.add_target(&name, target.kind, &raw);
+        } else if later.is_some() && earlier.is_none() {
+            numbering.add_deletion(&name);
+        }
         if let Some(info) = infos.get(&name) {
             let known =
                 [later.as_ref(), target.as_ref().and_then(|it| it.as_ref().ok()), applied.as_ref(), earlier.as_ref()];
@@ -184,7 +210,7 @@ fn read(
         }
         targets.extend(target.map(|target| (name, target)));
     }
-    Ok(ObservedConnect { connectors: Reply::Told(connectors), targets, kafka_cluster_id })
+    Ok(ObservedConnect { connectors: Reply::Told(connectors), targets, kafka_cluster_id, cursors: numbering.cursors })
 }
 
 impl ConnectClient {

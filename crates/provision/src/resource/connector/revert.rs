@@ -1,6 +1,8 @@
 //! The inverse of a change to a connector.
 
-use super::model::SetConnector;
+use std::collections::BTreeSet;
+
+use super::model::{ConnectorDefinition, SetConnector};
 use crate::resource::change::Change;
 use crate::resource::revert::{Reversal, RevertState, compared, unreadable};
 use crate::resource::state::Observed;
@@ -25,6 +27,11 @@ pub(crate) fn check(change: &SetConnector, observed: &Observed) -> RevertState {
     let mut pairs = now.or(connect.target(name)).into_iter().zip(change.before.iter().chain(&change.after));
     if pairs.any(|(here, recorded)| here.is_elsewhere(recorded)) {
         return RevertState::Blocked("the run has changed another Connect cluster".into());
+    }
+    let conflict =
+        |before: &ConnectorDefinition| connect.cursors.conflict((name, before.kind), (&BTreeSet::new(), false));
+    if let Some(problem) = change.before.as_ref().and_then(conflict) {
+        return RevertState::Blocked(problem.what);
     }
     let [now, before, after] = [now, change.before.as_ref(), change.after.as_ref()].map(|it| it.map(|it| &it.config));
     match (compared(&now, &before, &after, Change::SetConnector(change.clone())), connect.targets.get(name)) {

@@ -1,6 +1,6 @@
 //! Says what a connector will read again, and what stays behind, when it is deleted, replaced or reset.
 
-use topology::ir::ConnectorKind;
+use topology::ir::{ConfigText, ConnectorKind, replication_slot};
 
 use super::model::{ConnectorDefinition, SetConnector};
 use crate::model::risk::Risk;
@@ -13,6 +13,12 @@ const OFFSET_KEYS: [&str; 6] = [
     "topic.prefix",
     "database.server.name",
     "file",
+];
+
+/// The words of keys that tune a connector or name its login, and so do not decide which data it copies, or where to.
+const TUNING_WORDS: [&str; 16] = [
+    "backoff", "batch", "buffer", "errors", "interval", "manifest", "ms", "override", "queue", "retries", "sasl",
+    "ssl", "tasks", "timeout", "user", "username",
 ];
 
 /// What a connector does once its offsets are reset, in full sentences.
@@ -34,7 +40,10 @@ pub(crate) fn risks(change: &SetConnector) -> Vec<Risk> {
         (Some(before), None) => {
             [Some(deleted(&change.connector, before)), slot(before)].into_iter().flatten().collect()
         }
-        (Some(before), Some(after)) => updated(before, after),
+        (Some(before), Some(after)) => match updated(before, after) {
+            losses if losses.is_empty() => Vec::from_iter(continued(&change.connector, before, after)),
+            losses => losses,
+        },
         (None, _) => Vec::new(),
     };
     texts.into_iter().map(Risk::disruption).collect()
@@ -54,13 +63,13 @@ fn deleted(name: &str, definition: &ConnectorDefinition) -> String {
 
 /// What a source for PostgreSQL leaves in its database.
 fn slot(definition: &ConnectorDefinition) -> Option<String> {
-    let is_postgres = matches!(definition.class().rsplit('.').next(), Some("PostgresConnector" | "Postgres"));
-    let slot = definition.setting("slot.name").unwrap_or("debezium");
+    let [slot, ..] = replication_slot(definition.class(), |key| definition.setting(key))?;
     let publication = definition.setting("publication.name").unwrap_or("dbz_publication");
-    (is_postgres && definition.setting("slot.drop.on.stop") != Some("true")).then(|| {
+    (definition.setting("slot.drop.on.stop") != Some("true")).then(|| {
         format!(
             "The replication slot `{slot}` and the publication `{publication}` stay in the database. PostgreSQL keeps its log \
-             for an unused slot until the disk is full, so drop the slot with `pg_drop_replication_slot`."
+             for an unused slot until the disk is full. Unless another connector uses the slot, drop it with \
+             `pg_drop_replication_slot`."
         )
     })
 }
@@ -77,6 +86,25 @@ pub(super) fn updated(before: &ConnectorDefinition, after: &ConnectorDefinition)
         risks.push(format!("The new slot lacks the changes that the old one has not delivered. {left}"));
     }
     risks
+}
+
+/// The risk of an update that keeps the offsets, but may select other data or another target. Each class has its own keys
+/// for that, so every key counts unless it is known not to.
+fn continued(name: &str, before: &ConnectorDefinition, after: &ConnectorDefinition) -> Option<String> {
+    let is_tuning = |key: &str| {
+        // A sink reads a new topic from its start.
+        key == "topics" || ConfigText::is_secret_key(key) || key.split('.').any(|word| TUNING_WORDS.contains(&word))
+    };
+    let mut keys = after.config.keys().chain(before.config.keys());
+    let key = keys.find(|key| before.config.get(*key) != after.config.get(*key) && !is_tuning(key))?.escape_debug();
+    let consequence = match after.kind {
+        ConnectorKind::Source => "It takes no new snapshot, so it misses the existing data of a new table or database",
+        ConnectorKind::Sink => "A new target lacks the earlier ones",
+    };
+    Some(format!(
+        "It continues from its offsets, so the change of `{key}` applies only to later records. {consequence}. To copy \
+         everything again, run `topology connectors reset {name}` afterwards."
+    ))
 }
 
 /// The risk of a new connector that has the class of a removed one.

@@ -96,12 +96,16 @@ impl ConnectorStatus {
 impl InstanceStatus {
     /// The innermost exception of its trace, on one line. The outer ones only say that the task has failed.
     pub fn cause(&self) -> Option<String> {
-        const MAX_CHARACTERS: usize = 500;
+        /// A longer message keeps this many characters of its start and of its end, because it may quote a record or an offset.
+        const KEPT: usize = 250;
         let innermost = self.trace.as_deref()?.rsplit("\nCaused by: ").next()?;
         let message = innermost.lines().take_while(|line| !line.starts_with('\t')).flat_map(str::split_whitespace);
         let message = message.collect::<Vec<_>>().join(" ");
-        let cause: String = message.chars().filter(|c| !c.is_control()).take(MAX_CHARACTERS).collect();
-        (!cause.is_empty()).then_some(cause)
+        let mut cause: Vec<char> = message.chars().filter(|c| !c.is_control()).collect();
+        if cause.len() > 2 * KEPT {
+            cause.splice(KEPT..cause.len() - KEPT, " ... ".chars());
+        }
+        (!cause.is_empty()).then(|| String::from_iter(cause))
     }
 }
 

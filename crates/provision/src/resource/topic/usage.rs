@@ -101,6 +101,11 @@ impl Cluster {
         Ok(readers)
     }
 
+    /// The groups that have members, of those that this principal may describe.
+    pub(crate) async fn active_groups(&self) -> Result<BTreeSet<String>, Error> {
+        Ok(self.listed_groups().await?.into_iter().filter(is_alive).map(|group| group.group_id).collect())
+    }
+
     /// Lists the groups of every type. Fails if a broker does not list its groups.
     async fn listed_groups(&self) -> Result<Vec<ConsumerGroupListing>, Error> {
         let responses = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;

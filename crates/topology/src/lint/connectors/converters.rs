@@ -38,8 +38,9 @@ connectors:
 pub(super) const NULL_REPLACED: Rule = Rule {
     code: "connector::null-replaced",
     severity: Severity::Error,
-    summary: "A source that writes typed JSON, and does not set `replace.null.with.default`.",
-    why: "By default `JsonConverter` replaces a null by the default value of its field, such as that of a database column.",
+    summary: "A connector whose `JsonConverter` knows the fields of a record, and does not set `replace.null.with.default`.",
+    why: "By default `JsonConverter` replaces a null by the default value of its field, such as that of a database column. \
+          For a topic of `bytes`, whose fields may have no defaults, this is a warning.",
     example: "\
 schemas: { note: titled.json }
 topics: { notes: { value: note, framing: none, external: true } }
@@ -72,7 +73,8 @@ pub(super) fn check(topology: &Topology, connector: &Connector, findings: &mut V
     for side in [Side::Key, Side::Value] {
         let converter = Converter { topology, connector, side, key: converter_key(side) };
         let mut topics = connector.topics.iter().map(|topic| &topology[topic.value]);
-        findings.extend(topics.find_map(|topic| converter.mismatch(topic)).or_else(|| converter.ignored_setting()));
+        let mismatch = topics.find_map(|topic| converter.mismatch(topic));
+        findings.extend(mismatch.or_else(|| converter.ignored_setting()).or_else(|| converter.replaced_nulls()));
     }
 }
 
@@ -108,6 +110,35 @@ impl<'t> Converter<'t> {
             .filter(|_| self.own_class().is_none())?;
         let what = format!("is not set, so a worker ignores `{name}`");
         Some(self.finding(&MISMATCH, &what, format!("add `{}: CLASS` to its `config`", self.key)))
+    }
+
+    /// Checks whether `JsonConverter` would replace the nulls in a value. It does so in both directions, if it has a schema.
+    fn replaced_nulls(&self) -> Option<Diagnostic> {
+        let Self { topology, connector, key, .. } = self;
+        let class = self.own_class().or_else(|| topology.worker_property(key));
+        // Most workers default to `JsonConverter`, and Debezium gives fields the defaults of their columns.
+        let is_json =
+            class.map_or(connector.class.value.starts_with("io.debezium."), |it| short_name(it) == Some("Json"));
+        let has_defaults = connector.kind == ConnectorKind::Source
+            || (!self.is_plain() && self.setting("schema.content").is_none_or(|it| it.contains("\"default\"")));
+        if self.side == Side::Key || !is_json || !has_defaults || self.setting("replace.null.with.default").is_some() {
+            return None;
+        }
+        let values = connector.topics.iter().map(|topic| topology[topic.value].value.value);
+        let severity = values.filter_map(|value| match value {
+            Payload::Schema(_) | Payload::OneOf(_) => Some(Severity::Error),
+            Payload::Bytes => Some(Severity::Warning),
+            _ => None,
+        });
+        let class = if self.own_class().is_some() { String::new() } else { format!("`{key}: {JSON}` and ") };
+        let help = format!("set {class}`{key}.replace.null.with.default: false`, or `true` if that is intended");
+        let finding = self.finding(&NULL_REPLACED, "would replace each null by the default of its field", help);
+        Some(Diagnostic { severity: severity.max()?, ..finding })
+    }
+
+    /// Whether `JsonConverter` has no envelope with a schema.
+    fn is_plain(&self) -> bool {
+        self.setting("schemas.enable").is_some_and(|flag| flag.trim().eq_ignore_ascii_case("false"))
     }
 
     fn mismatch(&self, topic: &Topic) -> Option<Diagnostic> {
@@ -157,32 +188,24 @@ impl<'t> Converter<'t> {
     /// Checks the settings of `JsonConverter` for a topic of plain JSON.
     fn json_settings(&self, topic: &Topic) -> Option<Diagnostic> {
         let (key, is_source) = (self.key, self.connector.kind == ConnectorKind::Source);
-        let is_plain = self.setting("schemas.enable").is_some_and(|flag| flag.trim().eq_ignore_ascii_case("false"));
-        if !is_plain && (is_source || self.setting("schema.content").is_none()) {
+        if self.is_plain() {
+            return None;
+        }
+        let Some(content) = self.setting("schema.content").filter(|_| !is_source) else {
             let what =
                 format!("wraps each record in `schema` and `payload`, which topic `{}` does not have", topic.name);
             let alternative = if is_source { String::new() } else { format!(", or give it `{key}.schema.content`") };
             return Some(self.finding(&MISMATCH, &what, format!("set `{key}.schemas.enable: false`{alternative}")));
-        }
-        if !is_plain {
-            let Loss { path, needs } = schema_content::loss(self.topology, topic, self.setting("schema.content")?)?;
-            let (verb, help) = match needs {
-                Some(name) => ("change", format!("give it the type `{name}` in `{key}.schema.content`")),
-                None => (
-                    "drop",
-                    format!("add it to `{key}.schema.content`; the transformation `ReplaceField` can omit it again"),
-                ),
-            };
-            return Some(self.finding(
-                &LOST_PROPERTY,
-                &format!("would {verb} `{path}` of topic `{}`", topic.name),
-                help,
-            ));
-        }
-        (is_source && self.setting("replace.null.with.default").is_none()).then(|| {
-            let help = format!("set `{key}.replace.null.with.default: false`, or `true` if that is intended");
-            self.finding(&NULL_REPLACED, "would replace each null by the default of its field", help)
-        })
+        };
+        let Loss { path, needs } = schema_content::loss(self.topology, topic, content)?;
+        let (verb, help) = match needs {
+            Some(name) => ("change", format!("give it the type `{name}` in `{key}.schema.content`")),
+            None => (
+                "drop",
+                format!("add it to `{key}.schema.content`; the transformation `ReplaceField` can omit it again"),
+            ),
+        };
+        Some(self.finding(&LOST_PROPERTY, &format!("would {verb} `{path}` of topic `{}`", topic.name), help))
     }
 }
 

@@ -14,7 +14,8 @@ topics:
 ";
 const SOURCE: &str = "class: FileStreamSource, writes: [lines]";
 const SINK: &str = "class: FileStreamSink, reads: [lines]";
-const DEBEZIUM: &str = "class: io.debezium.connector.postgresql.PostgresConnector, writes: [db.public.users]";
+const DEBEZIUM: &str = "class: io.debezium.connector.postgresql.PostgresConnector, writes: [db.public.users], \
+                        allow: { connector::null-replaced: test }";
 const JSON: &str = "value.converter: org.apache.kafka.connect.json.JsonConverter";
 
 fn manifest(connector: &str, rest: &str) -> String {
@@ -63,6 +64,12 @@ fn a_connector_is_checked_against_its_topics() {
         (notes("reads", &content("")), Some("lost-property")),
         (notes("writes", "value.converter.schema.content: '{}'"), Some("converter")),
         (notes("writes", plain), Some("null-replaced")),
+        (notes("reads", &content(r#"{"field": "text", "type": "string", "default": "a"}"#)), Some("null-replaced")),
+        (format!("class: C, reads: [db.public.users], config: {{ {JSON} }}"), Some("null-replaced")),
+        (format!("class: C, reads: [db.public.users], config: {{ {JSON}, {plain} }}"), None),
+        ("class: io.debezium.Sink, reads: [db.public.users]".to_owned(), Some("null-replaced")),
+        (format!("{SINK}, config: {{ errors.tolerance: all }}"), Some("dropped-records")),
+        (format!("{SINK}, dead_letters: db.public.users, config: {{ errors.tolerance: all }}"), None),
     ] {
         let found = codes(&manifest(&connector, ""));
         let found: Vec<&str> = found.iter().map(|code| code.trim_start_matches("connector::")).collect();
@@ -94,6 +101,19 @@ fn each_environment_is_checked_with_its_overrides() {
     );
     let avro = "environments: { a: { cluster: {}, connect: { config: { value.converter: AvroConverter } } } }";
     assert_eq!(codes(&manifest("class: C, reads: [orders]", avro)), [""; 0]);
+}
+
+#[test]
+fn environments_with_workers_of_their_own_share_no_slot() {
+    let found = |host: &str, overrides: &str| {
+        let environment = |name: &str| format!("cluster: {{}}, connect: {{ url: 'https://{name}' }}");
+        let rest =
+            format!("environments: {{ a: {{ {} }}, b: {{ {}, {overrides} }} }}", environment("a"), environment("b"));
+        codes(&manifest(&format!("{DEBEZIUM}, config: {{ database.hostname: '{host}' }}"), &rest))
+    };
+    assert_eq!(found("db", ""), ["connector::shared-slot"]);
+    assert_eq!(found("db", "connectors: { one: { config: { slot.name: b } } }"), [""; 0]);
+    assert_eq!(found("${DB_HOST}", ""), [""; 0]);
 }
 
 #[test]
