@@ -122,6 +122,8 @@ pub struct Conversion {
     pub converted: Converted,
     /// The number of its connectors.
     pub connectors: usize,
+    /// Whether its manifest has skipped connectors as comments.
+    pub has_comments: bool,
 }
 
 /// Like [`convert`], and also counts the connectors.
@@ -144,9 +146,11 @@ pub fn convert_detailed(
     let places = subjects::read_schemas(&mut draft, &sources, read);
     let most = draft.found.topics.values().map(|topic| topic.replication_factor).max();
     let (gaps, unresolved) = gaps(std::mem::take(&mut draft.unresolved), &sources);
-    let details = Details { acls, connectors: std::mem::take(&mut draft.connectors), ..Details::default() };
-    let imported =
+    let (connectors, incomplete) = connectors::select(&mut draft);
+    let details = Details { acls, connectors, ..Details::default() };
+    let mut imported =
         import::import_with_gaps(name, &Place::Here { brokers: most.unwrap_or(0) }, (&draft.found, &details), &gaps);
+    imported.files.entry("topology.yaml".to_owned()).or_default().push_str(&incomplete);
     for (subject, why) in imported.left_out {
         if let Some(place) = places.get(&subject) {
             draft.skip(*place, &format!("subject `{subject}`"), "", &why);
@@ -166,7 +170,7 @@ pub fn convert_detailed(
         left_out: draft.omissions.into_iter().map(|omission| to_skipped(omission, &sources)).collect(),
         unresolved,
     };
-    Ok(Conversion { converted, connectors: details.connectors.len() })
+    Ok(Conversion { converted, connectors: details.connectors.len(), has_comments: !incomplete.is_empty() })
 }
 
 /// Reads a file that another one refers to.

@@ -48,8 +48,8 @@ fn a_connector_of_strimzi_gets_its_topics_and_a_variable_for_its_password() {
     assert_contains(&text, &expected);
     assert!(!text.contains("hunter2"), "{text}");
     assert_contains(
-        &imported("strimzi", &STRIMZI.replace("public.orders\n", "public.*\n"), 1),
-        &["its topics are not known"],
+        &imported("strimzi", &STRIMZI.replace("public.orders\n", "public.*\n"), 0),
+        &["its topics are not known; the manifest has it as a comment", "\n#   orders-cdc:\n"],
     );
 }
 
@@ -58,5 +58,8 @@ fn a_connector_of_jikkou_names_other_topics_as_external() {
     let expected =
         ["reads: [orders, refunds]", "tasks: 2", "dead_letters: failed", "copy_$${topic}", "refunds: { external: true"];
     assert_contains(&imported("jikkou", JIKKOU, 0), &expected);
-    assert_contains(&imported("jikkou", &JIKKOU.replace("RUNNING", "PAUSED"), 1), &["it is not running"]);
+    assert_contains(
+        &imported("jikkou", &JIKKOU.replace("RUNNING", "PAUSED"), 0),
+        &["it is not running", "#   archive:"],
+    );
 }

@@ -1,13 +1,33 @@
 //! Converts a `KafkaConnector`, which Strimzi and Jikkou write alike, apart from the key of its class.
+//!
+//! `apply` leaves an undeclared connector alone. So one that cannot be converted whole is skipped rather than unresolved,
+//! and the manifest has it as a comment.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::draft::Draft;
 use super::node::{Kind, Node, Section};
 use crate::import::FoundConnector;
+use crate::source::Location;
+use crate::yaml::{Yaml, comment};
+
+/// A connector of the files.
+#[derive(Debug)]
+pub(super) struct Drafted {
+    name: String,
+    connector: FoundConnector,
+    /// Identifies its Connect cluster.
+    workers: String,
+    place: Location,
+    of: String,
+    /// Why it cannot be declared.
+    obstacle: Option<String>,
+}
 
 /// Reads the class, the tasks, the configuration and the state in a `spec`.
-pub(super) fn take(name: String, class_key: &str, spec: &mut Section, draft: &mut Draft) {
-    let mut connector = FoundConnector::default();
-    for (place, key, node) in spec.settings("config") {
+pub(super) fn take((name, workers): (String, String), class_key: &str, spec: &mut Section, draft: &mut Draft) {
+    let (mut connector, mut obstacle) = (FoundConnector::default(), None);
+    for (_, key, node) in spec.settings("config") {
         let value = match &node.kind {
             Kind::Null => continue,
             Kind::List(items) => {
@@ -17,7 +37,7 @@ pub(super) fn take(name: String, class_key: &str, spec: &mut Section, draft: &mu
         };
         match value {
             Ok(value) => drop(connector.config.insert(key, value)),
-            Err(why) => draft.unresolved(place, &format!("`{key}`"), &spec.of, &why),
+            Err(why) => obstacle = Some(format!("`{key}`: {why}")),
         }
     }
     for (key, own) in
@@ -31,11 +51,35 @@ pub(super) fn take(name: String, class_key: &str, spec: &mut Section, draft: &mu
     }
     let state = spec.text("state", draft).filter(|state| !state.eq_ignore_ascii_case("running"));
     if spec.flag("pause", draft) || state.is_some() {
-        let why = "it is not running, and `apply` starts a connector that it creates";
-        draft.unresolved(spec.place, "the state", &spec.of, why);
+        obstacle = Some("it is not running, and `apply` starts a connector that it creates".to_owned());
     }
-    let known = draft.connectors.entry(name).or_insert_with(|| connector.clone());
-    if known.config != connector.config {
-        draft.unresolved(spec.place, &spec.of, "", "the connector is already declared with other values");
+    draft.connectors.push(Drafted { name, connector, workers, place: spec.place, of: spec.of.clone(), obstacle });
+}
+
+/// The connectors to declare, and the comment with the others, which are reported as skipped.
+pub(super) fn select(draft: &mut Draft) -> (BTreeMap<String, FoundConnector>, String) {
+    let all = std::mem::take(&mut draft.connectors);
+    let names: Vec<String> = draft.found.topics.keys().cloned().collect();
+    let topics: BTreeSet<&str> = names.iter().map(String::as_str).collect();
+    let (mut declared, mut skipped) = (BTreeMap::new(), Vec::new());
+    for Drafted { name, connector, workers, place, of, obstacle } in &all {
+        let differs = |other: &Drafted| other.name == *name && other.connector.config != connector.config;
+        let why = match obstacle {
+            Some(why) => Some(why.as_str()),
+            None if *workers != all[0].workers => Some("it is on another Connect cluster than the first connector"),
+            None if all.iter().any(differs) => Some("it is declared twice, with other values"),
+            None => connector.lack(&topics),
+        };
+        let Some(why) = why else {
+            declared.insert(name.clone(), connector.clone());
+            continue;
+        };
+        draft.skip(*place, of, "", &format!("{why}; the manifest has it as a comment"));
+        skipped.push((name.clone(), connector.entry(name, &topics)));
     }
+    if skipped.is_empty() {
+        return (declared, String::new());
+    }
+    let lines: Vec<String> = Yaml::section(&skipped).lines().map(comment).collect();
+    (declared, format!("\n# Complete these, and move them under `connectors`.\n{}\n", lines.join("\n")))
 }

@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::Format;
 
 use super::acls::Rule;
+use super::connectors::Drafted;
 use super::node::{Kind, Node, Settings};
 use super::number::whole;
-use crate::import::{Found, FoundConnector, FoundService, FoundTopic};
+use crate::import::{Found, FoundService, FoundTopic};
 use crate::kafka::topic_config;
 use crate::lint;
 use crate::name::{GroupId, ServiceName, TopicName};
@@ -48,7 +49,7 @@ pub(super) enum Slot {
 pub(super) struct Draft {
     pub(super) found: Found,
     pub(super) acls: Vec<Rule>,
-    pub(super) connectors: BTreeMap<String, FoundConnector>,
+    pub(super) connectors: Vec<Drafted>,
     pub(super) omissions: Vec<Omission>,
     pub(super) unresolved: Vec<(Slot, Omission)>,
     pub(super) schemas: Vec<DeclaredSubject>,

@@ -77,7 +77,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             "KafkaClientQuota" => quota(resource, draft),
             "KafkaConnector" => {
                 let (name, mut spec) = resource.spec(draft);
-                connectors::take(name, "connectorClass", &mut spec, draft);
+                connectors::take((name, String::new()), "connectorClass", &mut spec, draft);
                 spec.end(UNKNOWN, draft);
             }
             _ => draft.skip(resource.section.place, &resource.section.of, "", NO_EQUIVALENT),

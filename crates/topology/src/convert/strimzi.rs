@@ -49,7 +49,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             }
             "KafkaTopic" => topic(Resource::of(of, name, document, draft), draft),
             "KafkaUser" => user(Resource::of(of, name, document, draft), draft),
-            "KafkaConnector" => connector(Resource::of(of, name, document, draft), draft),
+            "KafkaConnector" => connector(of, name, document, draft),
             _ => draft.skip(
                 place,
                 &of,
@@ -68,20 +68,20 @@ struct Resource {
 
 impl Resource {
     fn of(of: String, name: String, document: Node, draft: &mut Draft) -> Self {
-        // The label of a connector names its Connect cluster.
-        let (label_key, namespace_key) = match document.get("kind").and_then(Node::as_text) {
-            Some("KafkaConnector") => ("KafkaConnector.metadata.labels", "KafkaConnector.metadata.namespace"),
-            Some("KafkaUser") => ("strimzi.io/cluster", "KafkaUser.metadata.namespace"),
-            _ => ("strimzi.io/cluster", "KafkaTopic.metadata.namespace"),
-        };
         if let Some(label) = document.at(&["metadata", "labels", "strimzi.io/cluster"]) {
-            draft.cluster(label.place, label_key, label.as_text().unwrap_or_default());
+            draft.cluster(label.place, "strimzi.io/cluster", label.as_text().unwrap_or_default());
         }
         // The namespace identifies the cluster too, because each Strimzi operator watches one namespace. Topics and
         // users are checked separately, because their operators may watch different namespaces.
         if let Some(namespace) = document.at(&["metadata", "namespace"]) {
-            draft.cluster(namespace.place, namespace_key, namespace.as_text().unwrap_or_default());
+            let is_user = document.get("kind").and_then(Node::as_text) == Some("KafkaUser");
+            let key = if is_user { "KafkaUser.metadata.namespace" } else { "KafkaTopic.metadata.namespace" };
+            draft.cluster(namespace.place, key, namespace.as_text().unwrap_or_default());
         }
+        Self::on_any_cluster(of, name, document, draft)
+    }
+
+    fn on_any_cluster(of: String, name: String, document: Node, draft: &mut Draft) -> Self {
         let mut resource = Section::of(of, document, draft);
         let mut metadata = resource.inner("metadata", draft);
         let spec = resource.inner("spec", draft);
@@ -110,8 +110,12 @@ fn topic(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     draft.topic(&topic);
 }
 
-fn connector(Resource { name, mut spec }: Resource, draft: &mut Draft) {
-    connectors::take(name, "class", &mut spec, draft);
+fn connector(of: String, name: String, document: Node, draft: &mut Draft) {
+    // The label of a connector names its Connect cluster.
+    let text = |path: &[&str]| document.at(path).and_then(Node::as_text).unwrap_or_default();
+    let workers = [text(&["metadata", "namespace"]), text(&["metadata", "labels", "strimzi.io/cluster"])].join("/");
+    let Resource { name, mut spec } = Resource::on_any_cluster(of, name, document, draft);
+    connectors::take((name, workers), "class", &mut spec, draft);
     for key in ["autoRestart", "listOffsets", "alterOffsets"] {
         spec.skip(key, "it configures Strimzi's operator", draft);
     }

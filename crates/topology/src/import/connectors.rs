@@ -88,7 +88,14 @@ impl FoundConnector {
         }
     }
 
-    fn entry(&self, name: &str, existing: &BTreeSet<&str>) -> Yaml {
+    /// What a declaration would lack.
+    pub(crate) fn lack(&self, existing: &BTreeSet<&str>) -> Option<&'static str> {
+        let class = self.setting("connector.class").is_none().then_some("it has no class");
+        class.or_else(|| self.used_topics(existing).is_empty().then_some("its topics are not known"))
+    }
+
+    /// Its declaration.
+    pub(crate) fn entry(&self, name: &str, existing: &BTreeSet<&str>) -> Yaml {
         let (kind, topics) = (self.direction(), self.used_topics(existing));
         let class =
             self.setting("connector.class").map_or_else(|| Yaml::unresolved("enter the connector's class"), Yaml::text);
