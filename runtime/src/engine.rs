@@ -13,8 +13,10 @@
 //! * [`failure`], [`failure_router`]: why a record failed, and its routing to a retry topic or the dead-letter topic.
 //! * [`enrich`], [`mod@header`]: external lookups and header access for flows. [`reply`]: replies to commands.
 //! * [`latency`]: processing-time metrics. [`flow_settings`]: the settings that user code sees.
+//!   [`mod@blocking`]: blocking work in a task.
 
 pub(crate) mod application;
+mod blocking;
 pub(crate) mod enrich;
 pub(crate) mod failure;
 pub(crate) mod failure_router;
@@ -40,6 +42,7 @@ pub(crate) mod transactions;
 pub(crate) mod watermark;
 pub(crate) mod worker;
 
+pub(crate) use blocking::blocking;
 pub(crate) use failure::{Attempt, Failure};
 pub(crate) use raw::RawRecord;
 pub(crate) use route::Route;

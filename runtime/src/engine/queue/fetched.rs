@@ -101,7 +101,8 @@ impl FetchedQueue {
 
     /// Gives a partition without a committed offset the position 0, if its log starts there. Blocks.
     pub(crate) fn locate_start(&mut self) {
-        let log_start = || self.queue.cached_log_start().or_else(|| self.queue.query_log_start(QUERY_TIMEOUT));
+        let query = || crate::engine::blocking(|| self.queue.query_log_start(QUERY_TIMEOUT));
+        let log_start = || self.queue.cached_log_start().or_else(query);
         // Any other offset could belong to a deleted topic, and would then skip records.
         self.handed_out = self.handed_out.or_else(|| log_start().filter(|start| *start == 0));
     }

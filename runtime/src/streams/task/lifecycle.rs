@@ -116,8 +116,14 @@ impl Lifecycle for StreamTask {
             task_state.stores.state.each(&mut |_, store| store.start_no_new_format());
         }
         task_state.checkpoint.align(&topics, &mut inputs);
-        // The checkpoint that opens a partition needs an offset, even before the first record.
-        self.closed_inputs(partition).for_each(|(input, _)| inputs[input].locate_start());
+        // The checkpoint that opens a partition needs an offset, even before the first record. A sequencer finds its own.
+        for (input, _) in self.closed_inputs(partition).filter(|_| !self.needs_ends()) {
+            inputs[input].locate_start();
+            if inputs[input].positions().contains(&None) {
+                // It commits nothing before its first record, so the source tasks must not wait for it.
+                task_state.awaited = None;
+            }
+        }
         task_state.tracker = Tracker::new(&self.plan, &self.resources, partition);
         task_state.tracker.restore(&mut task_state.stores);
         // Tests create a new task for each step, and track the idle time themselves.

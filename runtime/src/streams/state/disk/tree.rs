@@ -14,11 +14,11 @@ use std::thread;
 use lsm_tree::compaction::Leveled;
 use lsm_tree::config::PinningPolicy;
 use lsm_tree::{AbstractTree as _, AnyTree, Config, Guard as _, SeqNo, SequenceNumberCounter, Slice};
-use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::budget::Budget;
 use super::directory::{Lease, at};
 use super::{Scan, verify};
+use crate::engine::blocking;
 use crate::service::panics;
 
 /// The sequence number of all reads. There are no snapshots, so compaction may drop every overwritten value.
@@ -363,12 +363,4 @@ pub(super) fn corrupt(reason: &str) -> io::Error {
 /// Whether an error comes from a corrupt or stalled store, as opposed to a full or read-only disk.
 pub(crate) fn is_repaired_by_rebuild(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::TimedOut)
-}
-
-/// Runs blocking work, and lets the runtime move its other tasks to another thread meanwhile.
-fn blocking<T>(work: impl FnOnce() -> T) -> T {
-    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
-        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
-        _ => work(),
-    }
 }
