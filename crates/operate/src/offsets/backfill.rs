@@ -9,6 +9,7 @@ use codec::flow_record::{FlowRecord, Link, TopicGraph};
 use records::Place;
 use records::read::Range;
 use topology::Topology;
+use topology::compatibility::allows_stranded_results;
 use topology::ir::Service;
 
 use super::Offsets;
@@ -29,7 +30,9 @@ pub(super) fn refuse_unfinished(
     let Some(flow) = flows.get(&service.name) else { return Ok(()) };
     for source in new_sources {
         let topic = topology.topic_on_cluster(source);
-        let is_at_end = offsets.iter().any(|(id, offset)| id.0 == topic && *offset >= group.positions[id].bounds.end);
+        let own = offsets.iter().filter(|(id, _)| id.0 == topic);
+        let at_end: Vec<bool> = own.map(|(id, offset)| *offset >= group.positions[id].bounds.end).collect();
+        let is_at_end = at_end.contains(&true);
         let changelogs = changelogs_fed_by(flow, source).into_iter().map(|name| format!("{}{name}", topology.prefix()));
         let changelogs: BTreeSet<String> = changelogs.filter(|name| is_at_end && is_used(context, name)).collect();
         if changelogs.is_empty() {
@@ -43,8 +46,11 @@ pub(super) fn refuse_unfinished(
                 return Err(refusal(group.name(), source, (writer.name.as_str(), &place)));
             }
         }
-        NewSource { context, topology, flows: &flows, flow, topic: source }
-            .check_paths_to(Vec::from_iter(changelogs))?;
+        // After an earlier time, the new path reads what the old one has left. An idle partition is at its end even then.
+        if !at_end.contains(&false) {
+            NewSource { context, topology, flows: &flows, flow, topic: source }
+                .check_paths_to(Vec::from_iter(changelogs), allows_stranded_results(topology, service))?;
+        }
     }
     Ok(())
 }

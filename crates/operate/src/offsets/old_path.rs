@@ -31,10 +31,11 @@ pub(super) struct NewSource<'a> {
 }
 
 impl NewSource<'_> {
-    /// Checks the paths to the stores with these changelogs, which have their names on the cluster.
-    pub(super) fn check_paths_to(&self, changelogs: Vec<String>) -> Result<(), Failure> {
+    /// Checks the paths to the stores with these changelogs, which have their names on the cluster. `skips_unread` is the
+    /// processor's `allow`.
+    pub(super) fn check_paths_to(&self, changelogs: Vec<String>, skips_unread: bool) -> Result<(), Failure> {
         let last = interrupt::block_on(async { Ok(flow_records::last(&self.context.cluster, changelogs).await) })?;
-        if let Some(changelog) = last.unread.first() {
+        if let Some(changelog) = last.unread.first().filter(|_| !skips_unread) {
             let reason = format!("cannot read changelog `{changelog}`, which records the path that it replaces");
             return Err(self.refusal(&reason, "run the command with Read on that changelog, or"));
         }
