@@ -123,7 +123,7 @@ pub struct Conversion {
     /// The number of its connectors.
     pub connectors: usize,
     /// Whether its manifest has skipped connectors as comments.
-    pub has_comments: bool,
+    pub has_skipped_connectors: bool,
 }
 
 /// Like [`convert`], and also counts the connectors.
@@ -170,7 +170,7 @@ pub fn convert_detailed(
         left_out: draft.omissions.into_iter().map(|omission| to_skipped(omission, &sources)).collect(),
         unresolved,
     };
-    Ok(Conversion { converted, connectors: details.connectors.len(), has_comments: !incomplete.is_empty() })
+    Ok(Conversion { converted, connectors: details.connectors.len(), has_skipped_connectors: !incomplete.is_empty() })
 }
 
 /// Reads a file that another one refers to.

@@ -58,6 +58,9 @@ fn a_connector_of_jikkou_names_other_topics_as_external() {
     let expected =
         ["reads: [orders, refunds]", "tasks: 2", "dead_letters: failed", "copy_$${topic}", "refunds: { external: true"];
     assert_contains(&imported("jikkou", JIKKOU, 0), &expected);
+    let elsewhere = JIKKOU.replace("workers", "others").replace("tasksMax: 2", "tasksMax: 3");
+    let both = imported("jikkou", &format!("{JIKKOU}---\n{elsewhere}"), 0);
+    assert_contains(&both, &["on another Connect cluster", "\n    tasks: 2\n", "\n#     tasks: 3\n"]);
     assert_contains(
         &imported("jikkou", &JIKKOU.replace("RUNNING", "PAUSED"), 0),
         &["it is not running", "#   archive:"],

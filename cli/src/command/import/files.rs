@@ -31,13 +31,13 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     let implicit = if tool == Tool::Terraform { siblings::implicit(&args.paths, terminal) } else { Vec::new() };
     let files = args.paths.iter().chain(&implicit).map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let conversion = convert_detailed(tool, &name, files, &|path| read_referenced(&args.paths, path));
-    let Conversion { converted, connectors, has_comments, .. } = conversion.map_err(|unreadable| {
+    let Conversion { converted, connectors, has_skipped_connectors, .. } = conversion.map_err(|unreadable| {
         let Unreadable { sources, diagnostics } = unreadable;
         terminal.findings(&sources, &diagnostics);
         Failure::findings("the files have errors; nothing was written")
     })?;
     let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = &converted;
-    let is_empty = topics + acls + users + quotas + connectors + unresolved.len() == 0 && !has_comments;
+    let is_empty = topics + acls + users + quotas + connectors + unresolved.len() == 0 && !has_skipped_connectors;
     let written = if is_empty {
         Err(Failure::findings("these files declare no topics, ACLs, users or quotas; nothing was written"))
     } else {

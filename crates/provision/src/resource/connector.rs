@@ -2,13 +2,13 @@
 //!
 //! A worker returns a configuration with its secrets, or with masks in their place. `value` translates it back into the
 //! terms of the manifest while it is read, so that nothing after `observe` holds a secret. `validate` has a worker check
-//! the steps of a plan, and `cursor` finds shared groups and slots. `startup` waits for tasks, and `import` reads connectors
+//! the steps of a plan, and `sharing` finds shared groups and slots. `startup` waits for tasks, and `import` reads connectors
 //! for a new manifest. `storage` recognises the topics of the workers, and `diagnosis` is their check in `doctor`.
 
 pub(crate) mod model;
 mod settings;
 mod value;
-mod cursor;
+mod sharing;
 pub(crate) mod status;
 pub(crate) mod client;
 pub(super) mod redaction;

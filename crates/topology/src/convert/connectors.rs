@@ -63,7 +63,9 @@ pub(super) fn select(draft: &mut Draft) -> (BTreeMap<String, FoundConnector>, St
     let topics: BTreeSet<&str> = names.iter().map(String::as_str).collect();
     let (mut declared, mut skipped) = (BTreeMap::new(), Vec::new());
     for Drafted { name, connector, workers, place, of, obstacle } in &all {
-        let differs = |other: &Drafted| other.name == *name && other.connector.config != connector.config;
+        let differs = |other: &Drafted| {
+            (&other.name, &other.workers) == (name, workers) && other.connector.config != connector.config
+        };
         let why = match obstacle {
             Some(why) => Some(why.as_str()),
             None if *workers != all[0].workers => Some("it is on another Connect cluster than the first connector"),

@@ -76,8 +76,9 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             "KafkaUser" | "User" => user(resource, draft),
             "KafkaClientQuota" => quota(resource, draft),
             "KafkaConnector" => {
+                let workers = resource.identity.first().cloned().flatten().unwrap_or_default();
                 let (name, mut spec) = resource.spec(draft);
-                connectors::take((name, String::new()), "connectorClass", &mut spec, draft);
+                connectors::take((name, workers), "connectorClass", &mut spec, draft);
                 spec.end(UNKNOWN, draft);
             }
             _ => draft.skip(resource.section.place, &resource.section.of, "", NO_EQUIVALENT),
@@ -155,15 +156,13 @@ fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
         "KafkaClientQuota" => {
             vec![text(&["spec", "type"]), text(&["spec", "entity", "user"]), text(&["spec", "entity", "clientId"])]
         }
+        "KafkaConnector" => vec![text(&["metadata", "labels", CONNECT_CLUSTER]), Some(name.clone())],
         _ => vec![Some(name.clone())],
     };
     if let Some(provider) = text(&["metadata", "annotations", "jikkou.io/provider"])
         .filter(|_| kind.starts_with("Kafka") && kind != "KafkaConnector")
     {
         draft.cluster(document.place, "jikkou.io/provider", &provider);
-    }
-    if let Some(cluster) = text(&["metadata", "labels", CONNECT_CLUSTER]) {
-        draft.cluster(document.place, CONNECT_CLUSTER, &cluster);
     }
     let mut section = Section::of(of, document, draft);
     drop((section.take("apiVersion"), section.take("kind")));

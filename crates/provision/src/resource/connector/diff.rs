@@ -123,7 +123,7 @@ impl Comparison<'_> {
         };
         let shared = || {
             let removed = self.removed_names().map(String::as_str).collect();
-            self.observed.connect.cursors.conflict((name, after.kind), (&removed, self.deletes_connectors()))
+            self.observed.connect.subscriptions.conflict((name, after.kind), (&removed, self.deletes_connectors()))
         };
         if let Some(problem) = self.other_cluster(name, declared).or_else(|| self.not_owned(name)).or_else(shared) {
             return Err(problem);

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use topology::Topology;
 use topology::ir::{ConfigText, Connector, ConnectorKind};
 
-use super::cursor::Cursors;
+use super::sharing::Subscriptions;
 use crate::model::config::Override;
 use crate::model::reply::Reply;
 use crate::resource::Applied;
@@ -71,7 +71,7 @@ pub struct ObservedConnect {
     /// The id of the Kafka cluster that the workers use.
     pub kafka_cluster_id: Option<String>,
     #[serde(default)]
-    pub(super) cursors: Cursors,
+    pub(super) subscriptions: Subscriptions,
 }
 
 /// An existing connector.

@@ -6,8 +6,8 @@ use topology::Topology;
 use topology::ir::{ConfigText, ConnectorKind};
 
 use super::client::{ConnectClient, Info};
-use super::cursor::Numbering;
 use super::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, ObservedConnector};
+use super::sharing::Numbering;
 use super::status::ConnectorStatus;
 use super::value::{Values, is_declared};
 use crate::client::cluster::Cluster;
@@ -56,12 +56,13 @@ pub(crate) async fn declared(
 
 /// Finds the sinks that would join a group with members. Asks the brokers only if a sink gets a group that no connector has.
 async fn find_busy_groups(connection: &Connection, connect: &mut ObservedConnect) -> Result<(), Error> {
-    let joining = connect.targets.keys().filter(|name| connect.cursors.is_unused(name));
+    let joining = connect.targets.keys().filter(|name| connect.subscriptions.is_unused(name));
     let joining: Vec<(String, String)> =
         joining.filter_map(|name| Some((name.clone(), connect.target(name)?.group(name)?))).collect();
     if !joining.is_empty() {
         let active = Box::pin(Cluster::connect(connection)).await?.active_groups().await?;
-        connect.cursors.busy = joining.into_iter().filter(|(_, group)| active.contains(group)).map(|it| it.0).collect();
+        connect.subscriptions.busy =
+            joining.into_iter().filter(|(_, group)| active.contains(group)).map(|it| it.0).collect();
     }
     Ok(())
 }
@@ -210,7 +211,12 @@ fn read(
         }
         targets.extend(target.map(|target| (name, target)));
     }
-    Ok(ObservedConnect { connectors: Reply::Told(connectors), targets, kafka_cluster_id, cursors: numbering.cursors })
+    Ok(ObservedConnect {
+        connectors: Reply::Told(connectors),
+        targets,
+        kafka_cluster_id,
+        subscriptions: numbering.subscriptions,
+    })
 }
 
 impl ConnectClient {

@@ -29,7 +29,7 @@ pub(crate) fn check(change: &SetConnector, observed: &Observed) -> RevertState {
         return RevertState::Blocked("the run has changed another Connect cluster".into());
     }
     let conflict =
-        |before: &ConnectorDefinition| connect.cursors.conflict((name, before.kind), (&BTreeSet::new(), false));
+        |before: &ConnectorDefinition| connect.subscriptions.conflict((name, before.kind), (&BTreeSet::new(), false));
     if let Some(problem) = change.before.as_ref().and_then(conflict) {
         return RevertState::Blocked(problem.what);
     }

@@ -16,9 +16,9 @@ const OFFSET_KEYS: [&str; 6] = [
 ];
 
 /// The words of keys that tune a connector or name its login, and so do not decide which data it copies, or where to.
-const TUNING_WORDS: [&str; 16] = [
-    "backoff", "batch", "buffer", "errors", "interval", "manifest", "ms", "override", "queue", "retries", "sasl",
-    "ssl", "tasks", "timeout", "user", "username",
+const TUNING_WORDS: [&str; 15] = [
+    "backoff", "batch", "buffer", "errors", "interval", "manifest", "ms", "override", "retries", "sasl", "ssl",
+    "tasks", "timeout", "user", "username",
 ];
 
 /// What a connector does once its offsets are reset, in full sentences.
@@ -93,7 +93,8 @@ pub(super) fn updated(before: &ConnectorDefinition, after: &ConnectorDefinition)
 fn continued(name: &str, before: &ConnectorDefinition, after: &ConnectorDefinition) -> Option<String> {
     let is_tuning = |key: &str| {
         // A sink reads a new topic from its start.
-        key == "topics" || ConfigText::is_secret_key(key) || key.split('.').any(|word| TUNING_WORDS.contains(&word))
+        let has_word = key.split('.').any(|word| TUNING_WORDS.contains(&word)) && !key.ends_with(".bootstrap.servers");
+        key == "topics" || ConfigText::is_secret_key(key) || has_word
     };
     let mut keys = after.config.keys().chain(before.config.keys());
     let key = keys.find(|key| before.config.get(*key) != after.config.get(*key) && !is_tuning(key))?.escape_debug();

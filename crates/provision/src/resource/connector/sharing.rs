@@ -1,7 +1,7 @@
-//! Finds connectors that would share a cursor: the consumer group of a sink, or the replication slot of a source.
+//! Finds connectors that would share a subscription: the consumer group of a sink, or the replication slot of a source.
 //!
-//! Each record passes a cursor once, so two connectors that share one each miss a part, while both report that they run.
-//! Cursors are compared with every connector of the workers, whoever owns it.
+//! Either delivers each record once, so two connectors that share one each miss a part, while both report that they run.
+//! Subscriptions are compared with every connector of the workers, whoever owns it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,39 +12,39 @@ use super::client::RawConfig;
 use super::diff::problem;
 use crate::model::problem::Problem;
 
-/// The cursors of all connectors. They are numbered, because the address of a database may come from a variable.
+/// The subscriptions of all connectors. They are numbered, because the address of a database may come from a variable.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Cursors {
-    /// The cursor of each existing connector.
+pub(crate) struct Subscriptions {
+    /// The subscription of each existing connector.
     current: BTreeMap<String, usize>,
-    /// The cursor that each declared connector should get; `None` if it should have none.
+    /// The subscription that each declared connector should get; `None` if it should have none.
     target: BTreeMap<String, Option<usize>>,
     /// The sinks whose new group has members that are not connectors of these workers.
     pub(super) busy: BTreeSet<String>,
 }
 
-/// Builds [`Cursors`] from the configurations as a worker has them.
+/// Builds [`Subscriptions`] from the configurations as a worker has them.
 #[derive(Default)]
 pub(super) struct Numbering {
     numbers: BTreeMap<Vec<String>, usize>,
-    pub(super) cursors: Cursors,
+    pub(super) subscriptions: Subscriptions,
 }
 
 impl Numbering {
     pub(super) fn add_current(&mut self, name: &str, kind: ConnectorKind, config: &RawConfig) {
         if let Some(number) = self.number(name, kind, config) {
-            self.cursors.current.insert(name.to_owned(), number);
+            self.subscriptions.current.insert(name.to_owned(), number);
         }
     }
 
     pub(super) fn add_target(&mut self, name: &str, kind: ConnectorKind, config: &RawConfig) {
         let number = self.number(name, kind, config);
-        self.cursors.target.insert(name.to_owned(), number);
+        self.subscriptions.target.insert(name.to_owned(), number);
     }
 
     /// Adds a connector that `undo` deletes.
     pub(super) fn add_deletion(&mut self, name: &str) {
-        self.cursors.target.insert(name.to_owned(), None);
+        self.subscriptions.target.insert(name.to_owned(), None);
     }
 
     fn number(&mut self, name: &str, kind: ConnectorKind, config: &RawConfig) -> Option<usize> {
@@ -63,13 +63,13 @@ impl Numbering {
     }
 }
 
-impl Cursors {
-    /// Whether a connector should get a cursor that no existing connector has.
+impl Subscriptions {
+    /// Whether a connector should get a subscription that no existing connector has.
     pub(super) fn is_unused(&self, name: &str) -> bool {
         self.target.get(name).copied().flatten().is_some_and(|own| self.current.values().all(|other| *other != own))
     }
 
-    /// The problem of a connector that would take a cursor which stays in use. `removed` has the owned connectors that are
+    /// The problem of a connector that would take a subscription which stays in use. `removed` has the owned connectors that are
     /// no longer declared, and `deletes` says whether the plan deletes them.
     pub(super) fn conflict(
         &self,
@@ -77,7 +77,7 @@ impl Cursors {
         (removed, deletes): (&BTreeSet<&str>, bool),
     ) -> Option<Problem> {
         let own = self.target.get(name).copied().flatten().filter(|own| self.current.get(name) != Some(own))?;
-        let (cursor, key) = match kind {
+        let (subscription, key) = match kind {
             ConnectorKind::Source => ("replication slot", "`slot.name` and `publication.name`"),
             ConnectorKind::Sink => ("consumer group", "`group`"),
         };
@@ -96,7 +96,7 @@ impl Cursors {
             ),
             None => return None,
         };
-        let what = format!("connector `{name}` would share the {cursor} {what}");
+        let what = format!("connector `{name}` would share the {subscription} {what}");
         Some(problem(name, what, "Each would miss the records that the other receives.", &help))
     }
 }
