@@ -136,6 +136,7 @@ pub(super) const RULES: &[Rule] = &[
     PLUGIN_VERSIONS,
     converters::MISMATCH,
     converters::NULL_REPLACED,
+    converters::NULL_MAY_BE_REPLACED,
     schema_content::LOST_PROPERTY,
 ];
 

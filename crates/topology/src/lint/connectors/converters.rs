@@ -39,8 +39,7 @@ pub(super) const NULL_REPLACED: Rule = Rule {
     code: "connector::null-replaced",
     severity: Severity::Error,
     summary: "A connector whose `JsonConverter` knows the fields of a record, and does not set `replace.null.with.default`.",
-    why: "By default `JsonConverter` replaces a null by the default value of its field, such as that of a database column. \
-          For a topic of `bytes`, whose fields may have no defaults, this is a warning.",
+    why: "By default `JsonConverter` replaces a null by the default value of its field, such as that of a database column.",
     example: "\
 schemas: { note: titled.json }
 topics: { notes: { value: note, framing: none, external: true } }
@@ -55,6 +54,22 @@ connectors:
     class: PostgresConnector
     writes: [notes]
     config: { value.converter: Json, value.converter.schemas.enable: false, value.converter.replace.null.with.default: false }
+",
+};
+
+pub(super) const NULL_MAY_BE_REPLACED: Rule = Rule {
+    code: "connector::null-may-be-replaced",
+    severity: Severity::Warning,
+    summary: "A connector that may use `JsonConverter` on a topic of `bytes`, and does not set `replace.null.with.default`.",
+    why: "If a field of its records has a default, such as that of a database column, the converter replaces a null by it.",
+    example: "\
+topics: { rows: { value: bytes, external: true } }
+connectors: { copy: { class: JdbcSinkConnector, reads: [rows], config: { value.converter: Json } } }
+",
+    fix: "\
+topics: { rows: { value: bytes, external: true } }
+connectors:
+  copy: { class: JdbcSinkConnector, reads: [rows], config: { value.converter: Json, value.converter.replace.null.with.default: false } }
 ",
 };
 
@@ -125,15 +140,15 @@ impl<'t> Converter<'t> {
             return None;
         }
         let values = connector.topics.iter().map(|topic| topology[topic.value].value.value);
-        let severity = values.filter_map(|value| match value {
-            Payload::Schema(_) | Payload::OneOf(_) => Some(Severity::Error),
-            Payload::Bytes => Some(Severity::Warning),
+        let rules = values.filter_map(|value| match value {
+            Payload::Schema(_) | Payload::OneOf(_) => Some(&NULL_REPLACED),
+            Payload::Bytes => Some(&NULL_MAY_BE_REPLACED),
             _ => None,
         });
+        let rule = rules.max_by_key(|rule| rule.severity)?;
         let class = if self.own_class().is_some() { String::new() } else { format!("`{key}: {JSON}` and ") };
         let help = format!("set {class}`{key}.replace.null.with.default: false`, or `true` if that is intended");
-        let finding = self.finding(&NULL_REPLACED, "would replace each null by the default of its field", help);
-        Some(Diagnostic { severity: severity.max()?, ..finding })
+        Some(self.finding(rule, "would replace each null by the default of its field", help))
     }
 
     /// Whether `JsonConverter` has no envelope with a schema.

@@ -15,7 +15,7 @@ topics:
 const SOURCE: &str = "class: FileStreamSource, writes: [lines]";
 const SINK: &str = "class: FileStreamSink, reads: [lines]";
 const DEBEZIUM: &str = "class: io.debezium.connector.postgresql.PostgresConnector, writes: [db.public.users], \
-                        allow: { connector::null-replaced: test }";
+                        allow: { connector::null-may-be-replaced: test }";
 const JSON: &str = "value.converter: org.apache.kafka.connect.json.JsonConverter";
 
 fn manifest(connector: &str, rest: &str) -> String {
@@ -65,9 +65,9 @@ fn a_connector_is_checked_against_its_topics() {
         (notes("writes", "value.converter.schema.content: '{}'"), Some("converter")),
         (notes("writes", plain), Some("null-replaced")),
         (notes("reads", &content(r#"{"field": "text", "type": "string", "default": "a"}"#)), Some("null-replaced")),
-        (format!("class: C, reads: [db.public.users], config: {{ {JSON} }}"), Some("null-replaced")),
+        (format!("class: C, reads: [db.public.users], config: {{ {JSON} }}"), Some("null-may-be-replaced")),
         (format!("class: C, reads: [db.public.users], config: {{ {JSON}, {plain} }}"), None),
-        ("class: io.debezium.Sink, reads: [db.public.users]".to_owned(), Some("null-replaced")),
+        ("class: io.debezium.Sink, reads: [db.public.users]".to_owned(), Some("null-may-be-replaced")),
         (format!("{SINK}, config: {{ errors.tolerance: all }}"), Some("dropped-records")),
         (format!("{SINK}, dead_letters: db.public.users, config: {{ errors.tolerance: all }}"), None),
     ] {
