@@ -71,20 +71,17 @@ pub(crate) fn packs_follow_a_checkpoint_that_earlier_releases_refuse() {
     let cluster = prepared();
     let state = tempfile::tempdir().expect("a temporary directory can be created");
     let environment = [("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"))];
+    let orders: Vec<String> = (0..ORDERS).map(|number| number.to_string()).collect();
+    admin::write(&cluster, "orders", 0, &orders);
     let service = Service::start("counter with dead letters", &cluster, &environment);
-    let mut written = 0;
-    let mut has_packs = || {
-        let orders: Vec<String> = (written..written + 20).map(|order| order.to_string()).collect();
-        admin::write(&cluster, "orders", 0, &orders);
-        written += 20;
-        expect_counts(&cluster, written, &service);
-        admin::committed_messages(&cluster, BY_CUSTOMER.name()).iter().any(|record| record.key().is_none())
-    };
-    assert!(!has_packs());
+    expect_counts(&cluster, ORDERS, &service);
+    assert!(admin::committed_messages(&cluster, BY_CUSTOMER.name()).iter().any(|record| record.key().is_none()));
+
+    // A checkpoint follows the counts of its own transaction, so one that precedes them all was committed without input.
     let state_records = admin::committed_pairs(&cluster, CHANGELOGS[1]);
-    let checkpoint = state_records.iter().rfind(|(key, _)| key == b"\xff\xfftopology-checkpoint");
+    let mut before_counts = state_records.iter().take_while(|(key, _)| key.starts_with(b"\xff\xff"));
+    let checkpoint = before_counts.find(|(key, _)| key == b"\xff\xfftopology-checkpoint");
     assert_eq!(checkpoint.map(|(_, value)| value[0]), Some(3));
-    poll::until("a pack is written", 60, || has_packs().then_some(()).ok_or_else(|| service.output()));
 }
 
 #[track_caller]

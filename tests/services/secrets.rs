@@ -30,6 +30,8 @@ consumers:
     topics: [sales]
     command: [sleep, "600"]
     settings: { salt: { type: secret }, database: none, jdbc: none, cache: "redis://:MARKER@cache" }
+connectors:
+  copy: { class: Copy, reads: [sales], environments: [workers], config: { value.converter: ByteArray, db.secret: "${SECRET}" } }
 environments:
   written:
     cluster: &cluster
@@ -53,6 +55,11 @@ environments:
   command:
     cluster: *cluster
     registry: { url: "http://REFUSING/", headers: { X-Upstream: "http://ada:MARKER@up", X-Other: "${REFUSING_URL}" }, token: { command: ["false", "http://ada:MARKER@idp"] } }
+  workers:
+    cluster: *cluster
+    registry: { url: "http://ada:MARKER@REGISTRY" }
+    connect: { url: "http://ada:MARKER@REFUSING/", headers: { X-Connect-Key: MARKER } }
+    services: *services
   local:
     cluster: { provider: embedded, brokers: 1, ephemeral: true }
     registry: { url: "${REGISTRY_URL}" }
@@ -73,6 +80,8 @@ const CONNECTING: &str = "plan --format json; plan --format markdown; apply --ye
 /// These commands fail early, because running them in full would require compiling a processor.
 const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; query log; \
     aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a";
+const CONNECTORS: &str = "connectors status; connectors offsets copy; connectors pause copy; connectors resume copy; \
+    connectors restart copy; connectors reset copy --yes";
 const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; cost; \
     graph --format html; export grafana monitoring; export dockerfile; explain cluster::written-password; manifest-schema; \
     schema diff order.avsc order.avsc; schema fmt order.avsc --check; schema canonical order.avsc; schema fingerprint order.avsc; \
@@ -202,12 +211,16 @@ fn commands_print_no_secret(cluster: &Cluster) {
         dotenv.contains("SALT yourself: it is required") && dotenv.contains("CACHE yourself: its value"),
         "{dotenv}"
     );
+    shell.run_all(RESOLVING, "workers");
+    shell.run_all(CONNECTORS, "workers");
+    refusing.wait_for(&["GET /connectors", &format!("x-connect-key: {MARKER}")]);
     shell.run_all(CONNECTING, "variables");
     shell.run_all(CONNECTING, "written");
     shell.run_all(PROCESSING, "written");
     assert!(shell.run("runs").stdout.contains("shop"), "the plan was applied");
 
     console_prints_no_secret(&mut shell, "written", &registry);
+    console_prints_no_secret(&mut shell, "workers", &registry);
     console_prints_no_secret(&mut shell, "variables", &refusing.address);
     for outcome in shell.run_all(RUNNING, "local") {
         outcome.expect_code(0);

@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use topology_tests::binary;
 
 /// The values to try for a path parameter, by the segment that precedes it.
-const PARAMETERS: [(&str, &str); 8] = [
-    ("actions", "move restart replay elect reassign cancel"),
+const PARAMETERS: [(&str, &str); 9] = [
+    ("actions", "move restart replay elect reassign cancel pause-connector"),
     ("brokers", "1"),
+    ("connectors", "copy"),
     ("groups", "shop-log"),
     ("runs", "none"),
     ("schemas", "sales-value"),
