@@ -1,7 +1,9 @@
 //! Tests Kafka Connect connectors.
 
+mod acls;
 mod faults;
 mod import;
 mod project;
+mod rebalance;
 mod status;
 mod worker;

@@ -57,6 +57,11 @@ impl Connect {
 
     /// Starts a worker, and waits until it is healthy. All workers on one cluster form one group.
     pub fn start(bootstrap_servers: &str) -> Self {
+        Self::start_with(bootstrap_servers, BTreeMap::new())
+    }
+
+    /// Like [`Self::start`], with more worker properties.
+    pub fn start_with(bootstrap_servers: &str, properties: BTreeMap<String, String>) -> Self {
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let defaults = [
             ("key.converter", STRING_CONVERTER),
@@ -73,7 +78,7 @@ impl Connect {
             group: "connect".to_owned(),
             topics: ["configs", "offsets", "status"].map(|content| format!("connect-{content}")),
             plugins: vec![file_plugin()],
-            config: defaults.iter().map(owned).collect(),
+            config: defaults.iter().map(owned).chain(properties).collect(),
             variables: BTreeMap::new(),
         };
         let spec = prepare(&worker, &folder);
