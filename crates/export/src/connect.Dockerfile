@@ -5,8 +5,9 @@
 ARG BASE=quay.io/strimzi/kafka:1.2.0-kafka-4.3.1
 
 FROM maven:3.9-eclipse-temurin-17 AS plugins
-RUN --mount=type=bind,target=/context --mount=type=cache,sharing=locked,target=/root/.m2/repository <<'END'
+RUN --mount=type=bind,target=/context --mount=type=cache,sharing=locked,target=/var/cache/maven <<'END'
 set -eu
+export MAVEN_OPTS=-Dmaven.repo.local=/var/cache/maven
 mkdir /plugins
 # Each function installs a plugin in the directory $1.
 library() {

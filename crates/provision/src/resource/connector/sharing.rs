@@ -1,7 +1,7 @@
 //! Finds connectors that would share a subscription: the consumer group of a sink, or the replication slot of a source.
 //!
 //! Either delivers each record once, so two connectors that share one each miss a part, while both report that they run.
-//! Subscriptions are compared with every connector of the workers, whoever owns it.
+//! Subscriptions are compared with every connector of the workers, including those of other manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
