@@ -140,15 +140,26 @@ impl Revenue {
         assert_eq!(self.worker(), worker);
     }
 
-    /// A renamed source takes over its slot only if the old one is deleted.
+    /// A renamed source takes over its slot or its publication only if the old one is deleted.
     fn a_slot_has_one_connector(&self) {
         let manifest = self.folder.join("topology.yaml");
+        let original = fs::read(&manifest).expect("the manifest exists");
         edit(&manifest, "  orders-cdc:", "  renamed:");
         let refusal = self.run(&["plan"]).expect_code(1).stdout;
         assert_contains(&refusal, &["`renamed` would share the replication slot of connector `orders-cdc`"]);
         let plan = self.run(&["plan", "--delete"]).expect_code(0).stdout;
         assert_contains(&plan, &["it lacks the offsets", "Unless another connector uses the slot"]);
-        edit(&manifest, "  renamed:", "  orders-cdc:");
+
+        let (mode, host) = ("publication.autocreate.mode: ", "database.hostname: ");
+        edit(&manifest, "slot.name: revenue", "slot.name: other");
+        edit(&manifest, &format!("{mode}disabled"), &format!("{mode}filtered"));
+        assert_contains(
+            &self.run(&["plan"]).expect_code(1).stdout,
+            &["share the publication of connector `orders-cdc`"],
+        );
+        edit(&manifest, &format!("{host}\"${{PGHOST}}\""), &format!("{host}127.1"));
+        assert_contains(&self.run(&["plan"]).stdout, &["has a publication of the same name at another address"]);
+        fs::write(&manifest, original).expect("the manifest is writable");
     }
 
     /// The commands for records read and write the plain JSON of the connectors.

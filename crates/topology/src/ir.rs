@@ -103,7 +103,7 @@ pub use service::{
 };
 pub use setting::Setting;
 pub(crate) use source_topics::implied_topics;
-pub use source_topics::replication_slot;
+pub use source_topics::{publication, replication_slot};
 pub use stored::{StoredAccumulator, StoredRows};
 pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
 #[doc(hidden)]

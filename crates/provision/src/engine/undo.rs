@@ -107,7 +107,7 @@ impl Undo<'_> {
                     return;
                 }
                 self.findings.steps.push(Step {
-                    risks: reversal.lost.into_iter().map(str::to_owned).collect(),
+                    risks: reversal.lost.into_iter().chain(change.risk_as_undo()).map(str::to_owned).collect(),
                     ..Step::new(id, format!("run {} changed it", self.run.id), change)
                 });
             }

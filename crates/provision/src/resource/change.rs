@@ -289,6 +289,11 @@ impl Change {
         }
     }
 
+    /// What can go wrong because this change reverts another.
+    pub(crate) fn risk_as_undo(&self) -> Option<&'static str> {
+        if let Self::SetConnector(change) = self { connector::revert::risk(change) } else { None }
+    }
+
     /// Checks this change, which is the [`Self::reversal`] of `done`, against the current state of its resource.
     pub(crate) fn revert_state(self, done: &Self, observed: &Observed) -> RevertState {
         match self {

@@ -10,6 +10,16 @@ use serde::{Deserialize, Serialize};
 use crate::secret::contains_password;
 use crate::template::MissingVariable;
 
+/// What precedes a secret within a value, in lower case.
+const SECRET_LEADS: [&str; 6] = [
+    "password=",
+    "secret=",
+    "authorization:bearer ",
+    "authorization:basic ",
+    "begin private key-----",
+    "begin rsa private key-----",
+];
+
 /// A configuration value as it is written.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -117,12 +127,13 @@ impl ConfigText {
         !self.0.is_empty() && self.parts().iter().all(|part| matches!(part, ConfigPart::Literal(_)))
     }
 
-    /// Whether it reveals a secret as the value of `key`: the key is that of a secret, or a URL or a JAAS configuration
-    /// has a password.
+    /// Whether it reveals a secret as the value of `key`: the key is that of a secret, or the value has one, as a URL, a
+    /// JAAS configuration, an HTTP header or a key file can.
     pub fn reveals_secret(&self, key: &str) -> bool {
-        let lower = self.0.to_ascii_lowercase();
-        let options = ["password=", "secret="].into_iter().flat_map(|name| lower.split(name).skip(1));
-        let mut options = options.map(|rest| rest.trim_start_matches(['"', '\'', '\\']));
+        let lower = self.0.to_ascii_lowercase().replace("authorization: ", "authorization:");
+        let options = SECRET_LEADS.into_iter().flat_map(|lead| lower.split(lead).skip(1));
+        let oracle = lower.strip_prefix("jdbc:oracle:").and_then(|url| Some(url.split_once('@')?.0.split_once('/')?.1));
+        let mut options = options.chain(oracle).map(|rest| rest.trim_start_matches(['"', '\'', '\\', '\n']));
         let has_password = options.any(|rest| !rest.is_empty() && !rest.starts_with(['$', ';', '&', ' ']));
         let is_flag = matches!(self.0.as_str(), "true" | "false");
         // The colon of a reference would be taken for the one that precedes a password.
@@ -139,7 +150,7 @@ impl ConfigText {
 
     /// Whether the name of a configuration key says that its value is a secret.
     pub fn is_secret_key(key: &str) -> bool {
-        const ENDINGS: [&str; 15] = [
+        const ENDINGS: [&str; 16] = [
             "password",
             "passwd",
             ".pwd",
@@ -153,6 +164,7 @@ impl ConfigText {
             ".secret.access.key",
             ".private.key",
             ".account.key",
+            ".credentials.json",
             ".keystore.key",
             ".auth.user.info",
         ];
@@ -198,6 +210,13 @@ mod tests {
             ("connection.url", "jdbc:postgresql://db/a?password=${env:PASSWORD}", false),
             ("connection.uri", "mongodb://app:hunter2@db", true),
             ("connection.uri", "mongodb://${env:USER}:${env:PASSWORD}@db", false),
+            ("connection.url", "jdbc:oracle:thin:scott/hunter2@db:1521/a", true),
+            ("connection.url", "jdbc:oracle:thin:scott/${PASSWORD}@db:1521/a", false),
+            ("connection.url", "jdbc:oracle:thin:@//db:1521/a", false),
+            ("gcs.credentials.json", "{}", true),
+            ("keyfile", r#"{"private_key": "-----BEGIN PRIVATE KEY-----\nhunter2"}"#, true),
+            ("headers", "Authorization: Bearer hunter2", true),
+            ("headers", "Authorization:Basic ${LOGIN}", false),
             ("sasl.jaas.config", r#"Plain required username="${USER}" password="hunter2";"#, true),
             ("sasl.jaas.config", r#"OAuth required clientId="${ID}" clientSecret="hunter2";"#, true),
             ("sasl.jaas.config", r#"Plain required username="app" password="${PASSWORD}";"#, false),

@@ -1,4 +1,5 @@
-//! What the configuration of a source connector implies, for the classes that are known: its topics and its replication slot.
+//! What the configuration of a source connector implies, for the classes that are known: its topics, its replication slot and its
+//! publication.
 
 /// The packages of the Debezium connectors that name a topic `PREFIX.ENTRY` for each entry of their include list.
 const NAMED_BY_ENTRY: [&str; 6] = ["postgresql", "mysql", "mariadb", "oracle", "db2", "mongodb"];
@@ -42,7 +43,18 @@ pub(crate) fn implied_topics<'c>(
 pub fn replication_slot<'c>(class: &str, setting: impl Fn(&str) -> Option<&'c str>) -> Option<[&'c str; 3]> {
     let keys = [("slot.name", "debezium"), ("database.hostname", ""), ("database.port", "5432")];
     let is_postgres = matches!(class.rsplit('.').next(), Some("PostgresConnector" | "Postgres"));
-    is_postgres.then(|| keys.map(|(key, default)| setting(key).unwrap_or(default)))
+    let [slot, host, port] = keys.map(|(key, default)| setting(key).unwrap_or(default));
+    let is_loopback = ["127.0.0.1", "::1", "[::1]"].contains(&host) || host.eq_ignore_ascii_case("localhost");
+    is_postgres.then_some([slot, if is_loopback { "localhost" } else { host }, port])
+}
+
+/// The name, the database, the host and the port of the publication of such a source, and whether the source replaces its
+/// tables by its own.
+pub fn publication<'c>(class: &str, setting: impl Fn(&str) -> Option<&'c str>) -> Option<([&'c str; 4], bool)> {
+    let [_, host, port] = replication_slot(class, &setting)?;
+    let (name, database) = (setting("publication.name").unwrap_or("dbz_publication"), setting("database.dbname"));
+    let is_filtered = setting("publication.autocreate.mode").is_some_and(|mode| mode.eq_ignore_ascii_case("filtered"));
+    Some(([name, database.unwrap_or_default(), host, port], is_filtered))
 }
 
 /// Whether a transformation may change the topic of a record.

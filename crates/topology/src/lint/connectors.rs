@@ -2,7 +2,7 @@
 //!
 //! * [`converters`]: whether a converter fits the type of a topic.
 //! * [`schema_content`]: whether a sink's converter is given every property.
-//! * [`slots`]: whether two sources share a replication slot.
+//! * [`slots`]: whether two sources share a replication slot or a publication.
 
 mod converters;
 mod schema_content;
@@ -130,6 +130,7 @@ pub(super) const RULES: &[Rule] = &[
     NO_WORKERS,
     UNDECLARED_TOPIC,
     slots::SHARED_SLOT,
+    slots::SHARED_PUBLICATION,
     SHARED_GROUP,
     ABORTED_RECORDS,
     DROPPED_RECORDS,

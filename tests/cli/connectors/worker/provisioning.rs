@@ -63,6 +63,8 @@ connectors:
     project.expect("plan --delete", 0, &["- connector life.archive", "offsets stay in consumer group"]);
     project.expect("destroy --yes --accept-loss life.lines", 0, &["- connector life.tail", "3 of 3 steps done"]);
     assert_eq!(connect.request("GET", "/connectors/life.archive", None).0, 404);
+    let undo = project.undo().replace(" --yes", "");
+    project.expect(&undo, 2, &["+ connector life.archive", "copies again what a successor has copied"]);
 }
 
 /// `owner` runs the sink `life.archive`.
@@ -91,6 +93,8 @@ connectors: {{ rival: {{ class: FileStreamSink, reads: [life.lines], group: {gro
 
     project::edit(&owner.path("topology.yaml"), "/out", "/new");
     owner.expect("plan", 0, &["the change of `file` applies only to later records", "connectors reset life.archive"]);
+    project::edit(&owner.path("topology.yaml"), "prefix: life.", "prefix: next.");
+    owner.expect("plan", 0, &["It was `life.archive` before the prefix changed"]);
 }
 
 #[test]

@@ -3,6 +3,8 @@
 //! Writing an identical configuration restarts a connector, so only a difference or a failure gives a step. Unlike a
 //! topic, a connector without an owner is never changed: its name is all that it has in common with the declaration.
 
+use std::collections::BTreeSet;
+
 use topology::ir::ConnectorKind;
 
 use super::model::{ConnectorDefinition, DesiredConnector, SetConnector};
@@ -121,10 +123,9 @@ impl Comparison<'_> {
             Some(Some(failure)) if is_same => ("restart", failure.split(':').next().unwrap_or_default()),
             Some(_) => ("update", "its configuration differs from the manifest"),
         };
-        let shared = || {
-            let removed = self.removed_names().map(String::as_str).collect();
-            self.observed.connect.subscriptions.conflict((name, after.kind), (&removed, self.deletes_connectors()))
-        };
+        let (subscriptions, removed) = (&self.observed.connect.subscriptions, self.removed_names());
+        let removed = (&removed.map(String::as_str).collect::<BTreeSet<_>>(), self.deletes_connectors());
+        let shared = || subscriptions.conflict(name, removed);
         if let Some(problem) = self.other_cluster(name, declared).or_else(|| self.not_owned(name)).or_else(shared) {
             return Err(problem);
         }
@@ -134,7 +135,7 @@ impl Comparison<'_> {
         if let Some(problem) = self.unaccepted_reread(name, &losses.collect::<Vec<_>>()) {
             return Err(problem);
         }
-        let risks = successions.into_iter().map(|succession| succession.risk).collect();
+        let risks = successions.into_iter().map(|it| it.risk).chain(subscriptions.risk(name, removed)).collect();
         let before = if is_same { Some(after.clone()) } else { before };
         let (after, unchecked_keys) = (Some(after.clone()), declared.unchecked_keys.clone());
         let change = Change::SetConnector(SetConnector { connector: name.to_owned(), before, after, unchecked_keys });
@@ -197,7 +198,18 @@ impl Comparison<'_> {
         }
     }
 
-    /// The risks of a new connector that may replace an owned one: under another name, or on another Connect cluster.
+    /// The name under which this environment has applied a connector before its prefix changed.
+    fn under_earlier_prefix(&self, name: &str) -> Option<&str> {
+        let own = self.desired.environment.as_ref()?;
+        self.claims.log.available()?.iter().find_map(|(claimed, claim)| {
+            let Claimed::Connector(old) = claimed else { return None };
+            let prefix = claim.manifest.strip_suffix(&own.topology).filter(|prefix| *prefix != own.prefix)?;
+            let is_same = old.strip_prefix(prefix)? == name.strip_prefix(&own.prefix)?;
+            (is_same && claim.environments.contains(&own.name)).then_some(old.as_str())
+        })
+    }
+
+    /// The risks of a new connector that may replace an owned one: under another name or prefix, or on another Connect cluster.
     fn predecessors(&self, name: &str, new: &ConnectorDefinition) -> Vec<Succession> {
         let own = self.claims.log.available().and_then(|records| records.get(&Claimed::Connector(name.to_owned())));
         let moved = own.and_then(ConnectorDefinition::applied).filter(|old| old.url != new.url);
@@ -212,6 +224,8 @@ impl Comparison<'_> {
         let stays = |old: &str| format!("`{old}` keeps running beside it until you apply with `--delete`.");
         let risks = [
             moved.map(|old| Succession { risk: risk::moved(old), loses_offsets: old.kind == ConnectorKind::Source }),
+            self.under_earlier_prefix(name)
+                .map(|old| Succession { risk: risk::prefixed(old, new.kind), loses_offsets: true }),
             renamed.map(|(earlier, old)| Succession {
                 risk: risk::renamed((earlier, old), (name, new)),
                 loses_offsets: old.group(earlier).is_none_or(|group| new.group(name) != Some(group)),

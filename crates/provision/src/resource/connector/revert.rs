@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::model::{ConnectorDefinition, SetConnector};
+use super::model::SetConnector;
 use crate::resource::change::Change;
 use crate::resource::revert::{Reversal, RevertState, compared, unreadable};
 use crate::resource::state::Observed;
@@ -18,6 +18,13 @@ pub(crate) fn reversal(change: &SetConnector) -> Reversal {
     Reversal::by(Change::SetConnector(SetConnector { before, after, ..change.clone() }))
 }
 
+/// The risk of a change that `undo` makes.
+pub(crate) fn risk(change: &SetConnector) -> Option<&'static str> {
+    change.adds().then_some(
+        "It continues from the offsets that it had when it was deleted, so it copies again what a successor has copied since.",
+    )
+}
+
 pub(crate) fn check(change: &SetConnector, observed: &Observed) -> RevertState {
     let (name, connect) = (&change.connector, &observed.connect);
     if connect.connectors.available().is_none() {
@@ -28,9 +35,7 @@ pub(crate) fn check(change: &SetConnector, observed: &Observed) -> RevertState {
     if pairs.any(|(here, recorded)| here.is_elsewhere(recorded)) {
         return RevertState::Blocked("the run has changed another Connect cluster".into());
     }
-    let conflict =
-        |before: &ConnectorDefinition| connect.subscriptions.conflict((name, before.kind), (&BTreeSet::new(), false));
-    if let Some(problem) = change.before.as_ref().and_then(conflict) {
+    if let Some(problem) = connect.subscriptions.conflict(name, (&BTreeSet::new(), false)) {
         return RevertState::Blocked(problem.what);
     }
     let [now, before, after] = [now, change.before.as_ref(), change.after.as_ref()].map(|it| it.map(|it| &it.config));

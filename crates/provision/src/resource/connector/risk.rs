@@ -126,6 +126,15 @@ pub(super) fn renamed(
     }
 }
 
+/// The risk of creating a connector that the environment has applied under another prefix.
+pub(super) fn prefixed(old: &str, kind: ConnectorKind) -> String {
+    format!(
+        "It was `{old}` before the prefix changed, and lacks those offsets. {} The old connector is not deleted, nor is its \
+         replication slot; run `topology destroy` with the old prefix first.",
+        reset_risk(kind)
+    )
+}
+
 /// The risk of creating a connector that was last applied to another Connect cluster.
 pub(super) fn moved(old: &ConnectorDefinition) -> String {
     let offsets = if old.kind == ConnectorKind::Source { format!(" {}", reset_risk(old.kind)) } else { String::new() };

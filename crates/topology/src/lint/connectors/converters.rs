@@ -60,8 +60,8 @@ connectors:
 pub(super) const NULL_MAY_BE_REPLACED: Rule = Rule {
     code: "connector::null-may-be-replaced",
     severity: Severity::Warning,
-    summary: "A connector that may use `JsonConverter` on a topic of `bytes`, and does not set `replace.null.with.default`.",
-    why: "If a field of its records has a default, such as that of a database column, the converter replaces a null by it.",
+    summary: "`JsonConverter` on a topic of `bytes`, or a transformation of Debezium's records, without `replace.null.with.default`.",
+    why: "If a field of its records has a default, such as that of a database column, either replaces a null by it.",
     example: "\
 topics: { rows: { value: bytes, external: true } }
 connectors: { copy: { class: JdbcSinkConnector, reads: [rows], config: { value.converter: Json } } }
@@ -91,6 +91,41 @@ pub(super) fn check(topology: &Topology, connector: &Connector, findings: &mut V
         let mismatch = topics.find_map(|topic| converter.mismatch(topic));
         findings.extend(mismatch.or_else(|| converter.ignored_setting()).or_else(|| converter.replaced_nulls()));
     }
+    if has_debezium_records(topology, connector) {
+        let aliases = connector.setting("transforms").unwrap_or_default().split(',');
+        findings.extend(aliases.filter_map(|alias| replacing_transformation(connector, alias.trim())));
+    }
+}
+
+/// Whether the records of a connector have the schemas of Debezium, whose fields have the defaults of their columns.
+fn has_debezium_records(topology: &Topology, connector: &Connector) -> bool {
+    let is_debezium = |it: &Connector| it.class.value.starts_with("io.debezium.");
+    let feeds = |source: &Connector| source.writes().any(|out| connector.reads().any(|own| own.value == out.value));
+    is_debezium(connector) || topology.existing_connectors().any(|source| is_debezium(source) && feeds(source))
+}
+
+/// Checks a transformation of values that replaces nulls as the converter does.
+fn replacing_transformation(connector: &Connector, alias: &str) -> Option<Diagnostic> {
+    const REPLACING: [&str; 9] = [
+        "Cast$Value",
+        "ExtractField$Value",
+        "ExtractNewRecordState",
+        "HeaderFrom$Value",
+        "InsertField$Value",
+        "MaskField$Value",
+        "ReplaceField$Value",
+        "SetSchemaMetadata$Value",
+        "TimestampConverter$Value",
+    ];
+    let class = &connector.config.get(&format!("transforms.{alias}.type"))?.value;
+    let key = format!("transforms.{alias}.replace.null.with.default");
+    (REPLACING.contains(&class.value.written().rsplit('.').next()?) && connector.setting(&key).is_none()).then(|| {
+        let subject = format!("transformation `{alias}` of connector `{}`", connector.name);
+        NULL_MAY_BE_REPLACED
+            .finding(format!("{subject} would replace each null by the default of its field"))
+            .label(class.location, "this transformation")
+            .help(format!("set `{key}: false`, or `true` if that is intended"))
+    })
 }
 
 impl<'t> Converter<'t> {
@@ -131,9 +166,9 @@ impl<'t> Converter<'t> {
     fn replaced_nulls(&self) -> Option<Diagnostic> {
         let Self { topology, connector, key, .. } = self;
         let class = self.own_class().or_else(|| topology.worker_property(key));
-        // Most workers default to `JsonConverter`, and Debezium gives fields the defaults of their columns.
+        // Most workers default to `JsonConverter`.
         let is_json =
-            class.map_or(connector.class.value.starts_with("io.debezium."), |it| short_name(it) == Some("Json"));
+            class.map_or_else(|| has_debezium_records(topology, connector), |it| short_name(it) == Some("Json"));
         let has_defaults = connector.kind == ConnectorKind::Source
             || (!self.is_plain() && self.setting("schema.content").is_none_or(|it| it.contains("\"default\"")));
         if self.side == Side::Key || !is_json || !has_defaults || self.setting("replace.null.with.default").is_some() {

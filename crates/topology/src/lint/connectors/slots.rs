@@ -1,11 +1,12 @@
-//! Checks that no two sources share a replication slot, within an environment or across environments.
+//! Checks that no two sources share a replication slot or a filtered publication, within an environment or across
+//! environments.
 //!
 //! `plan` compares a source with all connectors of its workers, but does not see the workers of other environments.
 
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{ConnectProvider, Connector, Topology, replication_slot};
+use crate::ir::{ConnectProvider, Connector, Topology, publication, replication_slot};
 use crate::rule::Rule;
 use crate::source::Location;
 
@@ -29,8 +30,28 @@ connectors:
 ",
 };
 
+pub(super) const SHARED_PUBLICATION: Rule = Rule {
+    code: "connector::shared-publication",
+    severity: Severity::Error,
+    summary: "Two sources with one publication, of which one has `publication.autocreate.mode: filtered`.",
+    why: "That source limits the publication to its own tables, so the other gets no changes. Debezium's default \
+          publication is `dbz_publication`.",
+    example: "\
+topics: { orders: { value: bytes, external: true }, users: { value: bytes, external: true } }
+connectors:
+  orders: { class: PostgresConnector, writes: [orders], config: { slot.name: orders, publication.autocreate.mode: filtered } }
+  users: { class: PostgresConnector, writes: [users], config: { slot.name: users } }
+",
+    fix: "\
+topics: { orders: { value: bytes, external: true }, users: { value: bytes, external: true } }
+connectors:
+  orders: { class: PostgresConnector, writes: [orders], config: { slot.name: orders, publication.autocreate.mode: filtered } }
+  users: { class: PostgresConnector, writes: [users], config: { slot.name: users, publication.name: users } }
+",
+};
+
 /// Checks the sources of the current environments against each other.
-pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+pub(super) fn check<'t>(topology: &'t Topology, findings: &mut Vec<Diagnostic>) {
     let mut users: BTreeMap<[&str; 3], &Connector> = BTreeMap::new();
     for (source, slot) in sources(topology) {
         let first = *users.entry(slot).or_insert(source);
@@ -39,6 +60,19 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let finding = finding.label(place(source), "this uses the same slot").label(place(first), "as this");
             findings.push(finding.help("give each its own `slot.name` and `publication.name`"));
         }
+    }
+    let of =
+        |(source, _): (&'t Connector, _)| Some((source, publication(&source.class.value, |key| source.setting(key))?));
+    let all: Vec<_> = sources(topology).filter_map(of).collect();
+    for (index, (source, (own, is_filtered))) in all.iter().enumerate() {
+        let earlier = all[..index].iter().find(|(_, (other, filters))| other == own && (*is_filtered || *filters));
+        findings.extend(earlier.map(|(first, _)| {
+            SHARED_PUBLICATION
+                .finding(format!("connectors `{}` and `{}` use the publication `{}`", first.name, source.name, own[0]))
+                .label(source.declared, "this uses the same publication")
+                .label(first.declared, "as this")
+                .help("give each its own `publication.name`")
+        }));
     }
 }
 
@@ -54,7 +88,7 @@ pub(in crate::lint) fn check_environments(topology: &Topology, findings: &mut Ve
     for environment in deployed.map(|environment| environment.name.as_str()) {
         let view = topology.with_environment(Some(environment));
         for (source, slot) in sources(&view) {
-            if slot.iter().any(|part| part.contains("${")) || ["", "localhost", "127.0.0.1"].contains(&slot[1]) {
+            if slot.iter().any(|part| part.contains("${")) || ["", "localhost"].contains(&slot[1]) {
                 continue;
             }
             let first = *users.entry(slot.map(str::to_owned)).or_insert(environment);

@@ -94,6 +94,10 @@ fn each_environment_is_checked_with_its_overrides() {
     assert_eq!(prod(""), [""; 0]);
     assert_eq!(prod("connectors: { one: { config: { slot.name: two } } }"), ["connector::shared-slot"]);
     assert_eq!(prod("connectors: { one: { config: { slot.name: two, database.port: 1 } } }"), [""; 0]);
+    let hosts = "one: { config: { slot.name: two, database.hostname: 127.0.0.1 } }, two: { config: { database.hostname: localhost } }";
+    assert_eq!(prod(&format!("connectors: {{ {hosts} }}")), ["connector::shared-slot"]);
+    let filtered = "connectors: { one: { config: { publication.autocreate.mode: filtered } } }";
+    assert_eq!(prod(filtered), ["connector::shared-publication"]);
     assert_eq!(prod("connectors: { on: { tasks: 2 } }"), ["reference::unresolved"]);
     assert_eq!(
         prod("connect: { url: 'http://connect', username: a, password: '${A}' }"),
@@ -101,6 +105,18 @@ fn each_environment_is_checked_with_its_overrides() {
     );
     let avro = "environments: { a: { cluster: {}, connect: { config: { value.converter: AvroConverter } } } }";
     assert_eq!(codes(&manifest("class: C, reads: [orders]", avro)), [""; 0]);
+}
+
+#[test]
+fn a_sink_of_debezium_keeps_its_nulls() {
+    let sink = |keys: &str| {
+        codes(&manifest(DEBEZIUM, &format!("  two: {{ class: C, reads: [db.public.users], config: {{ {keys} }} }}")))
+    };
+    let kept = format!("{JSON}, value.converter.replace.null.with.default: false");
+    let cast = format!("{kept}, transforms: t, transforms.t.type: org.apache.kafka.connect.transforms.Cast$Value");
+    assert_eq!(sink(""), ["connector::null-may-be-replaced"]);
+    assert_eq!(sink(&cast), ["connector::null-may-be-replaced"]);
+    assert_eq!(sink(&format!("{cast}, transforms.t.replace.null.with.default: false")), [""; 0]);
 }
 
 #[test]
