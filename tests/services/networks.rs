@@ -212,6 +212,10 @@ pub(crate) fn errors_name_the_proxy_and_loopback_bypasses_it() {
     let arguments = ["registry", "export", "out", "--registry-url", "https://registry.invalid"];
     let output = binary::run_with(folder.path(), &arguments, &ignored).expect_code(3).stderr;
     assert_eq!(output.matches("warning: https_proxy is ignored").count(), 1, "{output}");
+    let upper_case = [&variables[..], &[("ALL_PROXY", ""), ("HTTP_PROXY", &*url)]].concat();
+    let arguments = ["registry", "export", "out", "--registry-url", "http://registry.invalid"];
+    let output = binary::run_with(folder.path(), &arguments, &upper_case).expect_code(3).stderr;
+    assert!(output.contains("from HTTP_PROXY") && proxy.take().contains("CONNECT registry.invalid:80"), "{output}");
 
     admin::create(&cluster, "orders", 1, &[]);
     admin::write(&cluster, "orders", 0, &["traced"]);

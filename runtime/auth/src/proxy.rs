@@ -1,4 +1,4 @@
-//! Chooses the proxy of an HTTP client by curl's rules. Loopback addresses are always reached directly.
+//! Chooses the proxy of an HTTP client by curl's rules, plus `HTTP_PROXY`. Loopback addresses are reached directly.
 //!
 //! `ureq` interprets the proxy variables differently, so every client of a registry, an identity provider or a
 //! collector is configured here. Requests to the instances of a service never use a proxy.
@@ -83,8 +83,10 @@ impl Route {
         let url: Uri = url.parse().unwrap_or_default();
         let variables: &[&'static str] = match url.scheme_str() {
             Some("https") => &["https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"],
-            // A CGI server sets `HTTP_PROXY` from the request header `Proxy`, so curl ignores it.
-            _ => &["http_proxy", "all_proxy", "ALL_PROXY"],
+            // A CGI server sets `HTTP_PROXY` from the request header `Proxy`.
+            _ if read("REQUEST_METHOD").is_some() => &["http_proxy", "all_proxy", "ALL_PROXY"],
+            // `HTTP_PROXY` is last, so that it never overrides the proxy that curl would choose.
+            _ => &["http_proxy", "all_proxy", "ALL_PROXY", "HTTP_PROXY"],
         };
         let (mut route, mut ignored) = (Self::default(), Vec::new());
         let Some(host) = url.host().map(normalized) else { return (route, Vec::new()) };

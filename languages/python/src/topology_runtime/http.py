@@ -60,14 +60,18 @@ class HttpClient:
             raise OSError(f"{cause} (through the proxy {urlsplit(proxy).hostname})" if proxy else str(cause)) from None
 
     def _proxy(self, url: str) -> str | None:
-        """Chooses a proxy as curl does."""
+        """Chooses a proxy as curl does, or else that of `HTTP_PROXY`."""
         parts = urlsplit(url)
         direct = self.variables.get("no_proxy") or self.variables.get("NO_PROXY") or ""
         entries = ["localhost", "127.0.0.0/8", "::1", *re.findall(r"[^,\s]+", direct.lower())]
         if any(_matches(parts.hostname or "", entry) for entry in entries):
             return None
         names = ["https_proxy", "HTTPS_PROXY"] if parts.scheme == "https" else ["http_proxy"]
-        proxies = (self.variables.get(name) for name in (*names, "all_proxy", "ALL_PROXY"))
+        names += ["all_proxy", "ALL_PROXY"]
+        # A CGI server sets `HTTP_PROXY` from the request header `Proxy`.
+        if parts.scheme == "http" and not self.variables.get("REQUEST_METHOD"):
+            names.append("HTTP_PROXY")
+        proxies = (self.variables.get(name) for name in names)
         urls = (proxy if "://" in proxy else f"http://{proxy}" for proxy in proxies if proxy)
         return next((proxy for proxy in urls if proxy.startswith(("http://", "https://"))), None)
 

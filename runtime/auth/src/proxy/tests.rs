@@ -25,6 +25,14 @@ fn the_scheme_selects_the_variable() {
 }
 
 #[test]
+fn the_upper_case_variable_applies_except_to_loopback_and_under_cgi() {
+    let proxy = ("HTTP_PROXY", "p:1");
+    assert!(!route("http://a.test", &[proxy]).is_direct());
+    assert!(route("http://127.0.0.1", &[proxy]).is_direct());
+    assert!(route("http://a.test", &[proxy, ("REQUEST_METHOD", "GET")]).is_direct());
+}
+
+#[test]
 fn loopback_and_listed_hosts_are_reached_directly() {
     for (host, list, is_direct) in [
         ("127.8.0.1:8081", "", true),
@@ -88,7 +96,7 @@ fn an_unusable_variable_is_ignored_with_a_warning() {
 fn a_failed_direct_connection_names_the_variable_to_set() {
     let explained = |url, variable| route(url, &[(variable, "p:1"), ("NO_PROXY", "b.test")]).explain("refused");
     for (url, ignored, needed) in [
-        ("http://a.test", "HTTP_PROXY", "http_proxy"),
+        ("https://a.test", "HTTP_PROXY", "https_proxy"),
         ("http://a.test", "HTTPS_PROXY", "http_proxy"),
         ("https://a.test", "http_proxy", "https_proxy"),
     ] {

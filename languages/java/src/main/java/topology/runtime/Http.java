@@ -112,6 +112,10 @@ final class Http {
         Stream<String> proxies = uri.getScheme().equals("https")
                 ? first("https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY")
                 : first("http_proxy", "all_proxy", "ALL_PROXY");
+        // A CGI server sets HTTP_PROXY from the request header `Proxy`.
+        if (uri.getScheme().equals("http") && variables.peek("REQUEST_METHOD") == null) {
+            proxies = Stream.concat(proxies, first("HTTP_PROXY"));
+        }
         return proxies.map(text -> parse(text.contains("://") ? text : "http://" + text))
                 .filter(Objects::nonNull)
                 .findFirst()

@@ -115,6 +115,22 @@ class ConnectionTest {
     }
 
     @Test
+    void theUpperCaseProxyVariableIsTheLastChoice() {
+        assertEquals("http://upper.test:1", proxy("http://a.test", "https_proxy"));
+        assertEquals("http://other.test:1", proxy("http://a.test", "http_proxy"));
+        assertEquals("http://other.test:1", proxy("http://a.test", "ALL_PROXY"));
+        assertEquals("direct", proxy("http://a.test", "REQUEST_METHOD"));
+        assertEquals("direct", proxy("http://127.0.0.1", "https_proxy"));
+        assertEquals("direct", proxy("https://a.test", "http_proxy"));
+    }
+
+    private static String proxy(String url, String otherVariable) {
+        Variables variables = new Variables(Map.of("HTTP_PROXY", "upper.test:1", otherVariable, "other.test:1"));
+        URI proxy = new Http(variables, new Tls(variables, "TOPOLOGY_")).proxyFor(URI.create(url));
+        return proxy == null ? "direct" : proxy.toString();
+    }
+
+    @Test
     void aDeserializerWaitsForTheRegistryAndASerializerNeverRegisters() throws IOException {
         Deque<String> responses = new ArrayDeque<>(List.of(
                 "503 {}",
