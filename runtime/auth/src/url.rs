@@ -1,6 +1,7 @@
 //! Separates the login and the query of a URL from its address, as soon as the URL is read.
 
 use std::fmt;
+use std::ops::Deref;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -58,9 +59,34 @@ impl From<&str> for Url {
     }
 }
 
-impl From<&String> for Url {
-    fn from(text: &String) -> Self {
-        text.as_str().into()
+/// Accepts every reference that coerces to `&str`, such as `&String`, `&&str` and `&Cow<str>`.
+impl<T: DerefToStr> From<&T> for Url {
+    fn from(text: &T) -> Self {
+        Self::from(T::deref_to_str(text))
+    }
+}
+
+impl<T: DerefToStr + ?Sized> From<&mut T> for Url {
+    fn from(text: &mut T) -> Self {
+        Self::from(T::deref_to_str(text))
+    }
+}
+
+/// A type that dereferences to `str` in any number of steps. The compiler does not coerce an `impl Into<Url>` argument.
+pub trait DerefToStr {
+    /// The string after the last step.
+    fn deref_to_str(&self) -> &str;
+}
+
+impl DerefToStr for str {
+    fn deref_to_str(&self) -> &str {
+        self
+    }
+}
+
+impl<T: Deref<Target: DerefToStr>> DerefToStr for T {
+    fn deref_to_str(&self) -> &str {
+        T::Target::deref_to_str(&**self)
     }
 }
 

@@ -1,5 +1,9 @@
 //! Tests that credentials are substituted and never printed.
 
+use std::borrow::Cow;
+use std::cell::RefCell;
+use std::sync::Arc;
+
 use topology::ir::{ExternalCluster, Registry, Sasl, SaslMechanism, SecurityProtocol};
 use topology::source::{Location, Sources, Spanned};
 use topology::template::Template;
@@ -49,4 +53,21 @@ fn names_the_setting_and_the_variable_that_is_missing() {
     let error = Connection::external(&cluster(), &registry(), |_| None).unwrap_err();
     assert_eq!(error.to_string(), "the credentials of `cluster.security.password` are incomplete");
     assert_eq!(error.help(), "set the environment variable `KAFKA_PASSWORD` and try again");
+}
+
+#[test]
+fn a_registry_address_is_a_url_or_anything_that_coerces_to_a_string_slice() {
+    const ADDRESS: &str = "http://registry.test";
+    macro_rules! accepts {
+        ($($url:expr),*) => {$(
+            let connection = Connection::local(Vec::new(), None).with_registry_at($url, |_| None).unwrap();
+            assert_eq!(connection.registry.unwrap().url, ADDRESS);
+        )*};
+    }
+    let mut owned = ADDRESS.to_owned();
+    let cell = RefCell::new(owned.clone());
+    accepts!(auth::Url::from(ADDRESS), ADDRESS, &ADDRESS, &owned, &&owned, &mut owned, owned.as_mut_str());
+    accepts!(&Cow::from(ADDRESS), &Box::<str>::from(ADDRESS), &Arc::<str>::from(ADDRESS));
+    // These do not implement `AsRef<str>`.
+    accepts!(&Arc::new(owned), &cell.borrow());
 }
