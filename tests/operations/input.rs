@@ -16,7 +16,10 @@ fn tailed(project: &TestProject, topic: &str, pointer: &str) -> Vec<Value> {
 #[test]
 fn a_record_without_its_key_is_rejected_or_else_listed_as_unreadable() {
     let project = TestProject::start();
-    project.redeclare(&[("topics:\n", "topics:\n  logs: { key: string, value: string }\n")]);
+    project.redeclare(&[
+        ("topics:\n", "topics:\n  logs: { key: string, value: string }\n"),
+        ("archive: { topics: [", "archive: { topics: [logs, "),
+    ]);
     let stderr = project.run(&["topic", "produce", "logs", "keyless"]).expect_code(1).stderr;
     assert!(stderr.contains("it has no key") && stderr.contains("`--key KEY`"), "{stderr}");
     let two = "{\"key\": \"a\", \"value\": \"one\"}\n{\"value\": \"two\"}\n";
@@ -37,6 +40,42 @@ fn a_record_without_its_key_is_rejected_or_else_listed_as_unreadable() {
     assert!(unreadable("notes").is_empty(), "a compacted topic allows tombstones");
     assert!(orders.len() == 1 && orders[0]["unreadable"]["value"].is_object(), "{orders:?}");
     project.feed(&["topic", "produce", "logs", "--records", "--allow-null-key"], &logs[0].to_string()).expect_code(0);
+}
+
+const READERS_OF_LOGS: &str = r#"processors:
+  sorter:
+    flow:
+      lines: { source: logs }
+      keyed: { key_by: lines, key: string, value: "value" }
+      out: { sink: keyed, topic: notes }
+consumers:
+  audit: { topics: [logs], external: true }
+"#;
+
+#[test]
+fn a_missing_key_is_a_warning_unless_the_topic_is_compacted_or_a_service_decodes_keys() {
+    let project = TestProject::start();
+    let topics =
+        "topics:\n  logs: { key: string, value: string }\n  rows: { cleanup: compact, key: string, value: string }\n";
+    project.redeclare(&[("topics:\n", topics), ("consumers:\n", READERS_OF_LOGS)]);
+    let produce = |topic: &str, code, expected: &str| {
+        let stderr = project.run(&["topic", "produce", topic, "keyless"]).expect_code(code).stderr;
+        assert!(stderr.contains(expected), "{stderr}");
+    };
+    produce("logs", 0, "warning: `logs` declares a key");
+    let stderr = project.run(&["topic", "produce", "logs", "--allow-null-key", "intended"]).expect_code(0).stderr;
+    assert!(!stderr.contains("declares a key"), "{stderr}");
+    produce("rows", 1, "`rows` is compacted");
+
+    let manifest = project.path().join("topology.yaml");
+    edit(&manifest, "{ cleanup: compact, ", "{ ");
+    produce("rows", 1, "`rows` is compacted on the cluster");
+    edit(&manifest, ", external: true", "");
+    produce("logs", 1, "consumer `audit`");
+    edit(&manifest, "  audit: { topics: [logs] }\n", "");
+    edit(&manifest, r#""value""#, r#""key""#);
+    produce("logs", 1, "processor `sorter`");
+    assert_eq!(tailed(&project, "logs", "/value").len(), 2);
 }
 
 #[test]

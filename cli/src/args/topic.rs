@@ -154,7 +154,7 @@ pub(crate) struct ProduceArgs {
     /// Record key: a string, or JSON if keys have a schema.
     #[arg(long, allow_hyphen_values = true)]
     pub(crate) key: Option<String>,
-    /// Write records without a key although the topic declares one. Most services treat them as poison records.
+    /// Write records without their declared key, even if a service would treat them as poison records.
     #[arg(long, conflicts_with_all = ["key", "sample"])]
     pub(crate) allow_null_key: bool,
     /// Record header. Can be repeated.

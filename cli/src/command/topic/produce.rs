@@ -26,7 +26,7 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
             "pass `--key KEY`, or `--records` for a key in each record"
         };
         producer.require_key(record).map_err(|error| {
-            rejected(args, *position)(error).help(format!("{remedy}; `--allow-null-key` writes it without one"))
+            rejected(args, *position)(error).help(format!("{remedy}; `--allow-null-key` skips this check"))
         })?;
     }
     if records.is_empty() {

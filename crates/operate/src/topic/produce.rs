@@ -2,6 +2,8 @@
 //!
 //! These are separate steps, so that a caller can validate all records before it writes the first.
 
+use std::sync::OnceLock;
+
 use records::document::read_headers;
 use records::headers::Header;
 use records::internal::{FORBIDDEN_NULL, original_bytes, original_headers};
@@ -12,6 +14,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use topology::ir::{Payload, Side};
 
+use super::null_keys;
 use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
 use crate::failure::Failure;
 use crate::interrupt;
@@ -38,6 +41,8 @@ pub struct TopicProducer<'a> {
     options: ProduceOptions<'a>,
     keys: Encoders,
     pub(super) values: Encoders,
+    /// Why every record needs a key. It is looked up for the first record without one.
+    null_key_refusal: OnceLock<Option<String>>,
 }
 
 /// A record before encoding.
@@ -80,7 +85,8 @@ impl<'a> TopicProducer<'a> {
                 .help("omit the key, or set `key` for the topic in the manifest"));
         }
         let keys = Encoders::find(context, options.topic, Side::Key)?;
-        Ok(Self { context, options, keys, values: Encoders::find(context, options.topic, Side::Value)? })
+        let values = Encoders::find(context, options.topic, Side::Value)?;
+        Ok(Self { context, options, keys, values, null_key_refusal: OnceLock::new() })
     }
 
     /// Parses a value. `None` is a tombstone.
@@ -171,16 +177,20 @@ impl<'a> TopicProducer<'a> {
         })
     }
 
-    /// Fails for a record without a key if its topic declares one.
+    /// Fails for a record that lacks its declared key, if the topic is compacted or a service would fail on the record.
     pub fn require_key(&self, record: &NewRecord) -> Result<(), ValidationError> {
-        let topic = self.options.topic;
-        let is_keyed = self.context.declared(topic).is_some_and(|topic| topic.key.value != Payload::Nothing);
-        if is_keyed && record.key.is_none() {
-            return Err(ValidationError::new(format!(
-                "it has no key, but `{topic}` declares one, so services would treat it as a poison record"
-            )));
+        if !self.lacks_key(record) {
+            return Ok(());
         }
-        Ok(())
+        match self.null_key_refusal.get_or_init(|| null_keys::refusal(self.context, self.options.topic)) {
+            Some(reason) => Err(ValidationError::new(format!("it has no key, and {reason}"))),
+            None => Ok(()),
+        }
+    }
+
+    fn lacks_key(&self, record: &NewRecord) -> bool {
+        record.key.is_none()
+            && self.context.declared(self.options.topic).is_some_and(|topic| topic.key.value != Payload::Nothing)
     }
 
     /// Describes how services would mishandle these records.
@@ -189,6 +199,13 @@ impl<'a> TopicProducer<'a> {
         let allows_null = self.context.declared(topic).is_none_or(|topic| topic.tombstones);
         if !allows_null && records.iter().any(|record| record.value.is_none()) {
             warnings.push(format!("`{topic}` is not compacted, so services treat a null value as a poison record"));
+        }
+        // A caller that skips `require_key` intends its null keys.
+        let is_checked = self.null_key_refusal.get().is_some();
+        if is_checked && records.iter().any(|record| self.lacks_key(record)) {
+            warnings.push(format!(
+                "`{topic}` declares a key, so a reader that expects one may fail on a record without a key"
+            ));
         }
         for subject in self.keys.unapplied().iter().chain(self.values.unapplied()) {
             warnings.push(format!(
