@@ -146,7 +146,7 @@ fn service_dockerfiles(
     }
     if has_rust && !root.join("Cargo.lock").exists() {
         scope.terminal.report(
-            "warning: the Dockerfile builds with `--locked`, and the project has no Cargo.lock\n    \
+            "warning: the project has no Cargo.lock, so each build of the image may use other dependencies\n    \
              help: run `topology build`, and commit that file",
         );
     }

@@ -10,7 +10,7 @@ COPY . /build
 RUN --mount=type=cache,sharing=locked,target=/usr/local/cargo/registry \
     --mount=type=cache,sharing=locked,id=topology-{{name}},target={{folder}}/target \
     find /build -path {{folder}}/target -prune -o -type f -exec touch {} + \
-    && cargo build --locked --release --workspace --bins \
+    && cargo build $(test -f Cargo.lock && echo --locked) --release --workspace --bins \
     && mkdir /services \
     && find target/release -maxdepth 1 -type f -executable -exec cp {} /services/ \;
 

@@ -1,6 +1,7 @@
 //! The build context and the lock file of the exported Dockerfiles.
 
 use std::fs;
+use std::process::Command;
 
 use topology_tests::binary::run;
 use topology_tests::project::manifest;
@@ -33,7 +34,14 @@ fn the_ignore_file_has_the_patterns_of_the_project_and_then_the_password_files()
 fn the_build_is_locked_and_a_missing_lock_file_is_reported() {
     let folder = manifest(SYSTEM);
     let export = || run(folder.path(), &["export", "dockerfile"]).expect_code(0);
-    assert!(export().stdout.contains("cargo build --locked") && export().stderr.contains("no Cargo.lock"));
+    let exported = export();
+    let build = exported.stdout.lines().find_map(|line| line.trim_end_matches('\\').split_once("&& cargo "));
+    let script = format!("echo {}", build.expect("the Dockerfile runs cargo").1);
+    let arguments = || {
+        let output = Command::new("sh").args(["-c", &script]).current_dir(folder.path()).output();
+        String::from_utf8(output.expect("the shell runs").stdout).expect("the output is UTF-8")
+    };
+    assert!(arguments().starts_with("build --release") && exported.stderr.contains("no Cargo.lock"));
     fs::write(folder.path().join("Cargo.lock"), "").expect("the file is writable");
-    assert!(!export().stderr.contains("Cargo.lock"));
+    assert!(arguments().starts_with("build --locked") && !export().stderr.contains("Cargo.lock"));
 }
