@@ -2,6 +2,7 @@
 
 mod existing;
 mod kustomization;
+mod own_resources;
 mod resources;
 
 use std::path::Path;
@@ -37,9 +38,7 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let console = console.then_some(Console { manifest });
             let deployment = Deployment { topology, environment, resources, image, credentials, console };
             let placement = kubernetes::Placement { namespace: namespace.as_ref(), allow_from };
-            let is_exported =
-                |name: &str| kubernetes::is_kustomization(name) || kubernetes::file_names().any(|own| own == name);
-            let previous = existing::previous(previous, output, is_exported)?;
+            let previous = existing::previous(previous, output, own_resources::is_exported)?;
             let mut exported =
                 kubernetes::export_over(deployment, placement, upgrade(&previous, output)).map_err(unsupported)?;
             let surplus = kustomization::keep_existing(&mut exported, output)?;

@@ -341,3 +341,33 @@ fn a_directory_has_one_kustomization_which_keeps_its_name() {
     fs::write(path("kustomization.yaml"), "resources: [services.yaml]\n").expect("the file is writable");
     assert_eq!(export(), ["kustomization.yaml"]);
 }
+
+#[test]
+fn the_kustomization_neither_removes_nor_deploys_resources_of_the_user() {
+    const RESOURCE: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: own }\n";
+    let folder = released();
+    let path = |name: &str| folder.path().join("kubernetes").join(name);
+    let write = |name: &str, text: &str| fs::write(path(name), text).expect("the file is writable");
+    let export = || {
+        let report = export_stderr(folder.path(), &KUBERNETES);
+        (report, fs::read_to_string(path("Kustomization")).expect("part of the export"))
+    };
+    write("own #1.yml", RESOURCE);
+    write("values.yaml", "replicas: 1\n");
+    fs::write(path("binary.yaml"), [0xff]).expect("the file is writable");
+    fs::create_dir(path("jobs")).expect("the directory is writable");
+    let (report, first) = export();
+    assert!(first.ends_with(".yaml\n  - \"own #1.yml\"\n"), "{first}");
+    assert!(report.contains("does not list `jobs`"), "{report}");
+
+    write("later.yaml", RESOURCE);
+    let (report, second) = export();
+    assert_eq!(second, first);
+    assert!(report.contains("does not list `later.yaml`"), "{report}");
+
+    write("Kustomization", &format!("{first}  - later.yaml\n"));
+    fs::remove_file(path("own #1.yml")).expect("the file exists");
+    let (report, third) = export();
+    assert_eq!(third, first.replace("own #1.yml", "later.yaml"));
+    assert!(!report.contains("does not list"), "{report}");
+}

@@ -1,7 +1,7 @@
 //! Reads the existing files that an export depends on: the previous export, and the `.dockerignore` of a build context.
 //!
-//! `export` reads no other file besides the manifest and its sources. A path is checked before its file type, so that a
-//! symbolic link out of the repository is refused whatever its target is.
+//! A path is checked before its file type, so that a symbolic link out of the repository is refused whatever its
+//! target is.
 
 use std::path::Path;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use export::{Exported, File, kubernetes};
 use worktree::Files;
 
-use super::existing;
+use super::{existing, own_resources};
 use crate::args::ExportOutput;
 use crate::command::Scope;
 use crate::failure::Failure;
@@ -22,8 +22,11 @@ pub(super) fn keep_existing(exported: &mut Exported, output: &ExportOutput) -> R
     } else if let Some(kept) = generated.pop() {
         // The files are sorted by name, so a kustomization that the user has renamed is last.
         if let Some(file) = exported.files.iter_mut().find(|file| file.name == kubernetes::KUSTOMIZATION) {
-            file.name = kept.name;
+            file.name.clone_from(&kept.name);
         }
+        own_resources::list(exported, folder, Some(&kept));
+    } else {
+        own_resources::list(exported, folder, None);
     }
     Ok(generated.iter().map(|file| folder.join(&file.name)).collect())
 }
