@@ -348,6 +348,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     watermarks::disk as "watermarks::" {
         state_on_disk_survives_kills_and_corruption_on_apache_kafka,
         an_unusable_state_directory_stops_the_service,
+        state_stays_in_memory_without_a_state_directory,
     }
     watermarks::inputs as "watermarks::" {
         a_timestamp_from_1970_makes_only_its_record_late,

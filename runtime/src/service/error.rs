@@ -58,11 +58,6 @@ pub(crate) enum ServiceError {
          `topology aggregates rebuild` to rebuild the state from them"
     )]
     Forgotten { events: &'static str, partition: i32 },
-    #[error(
-        "TOPOLOGY_STATE_DIR is not set, but this flow stores its state on disk (`store: disk`)\n  help: set it to a \
-         directory with enough space for the state; its contents can be deleted while the service is stopped"
-    )]
-    NoStateFolder,
     #[error("cannot read or write the state store on disk; {}", disk_advice(.0))]
     Disk(#[source] io::Error),
     #[error("a state store on disk is corrupt or stalled; check the device of TOPOLOGY_STATE_DIR")]

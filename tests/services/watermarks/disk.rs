@@ -89,9 +89,20 @@ pub(crate) fn an_unusable_state_directory_stops_the_service() {
     project.apply(&cluster);
     let file = project.folder.join("topology.yaml");
     let not_a_directory = [("TOPOLOGY_STATE_DIR", file.to_str().expect("the path is UTF-8"))];
-    for (environment, reason) in [(&[][..], "TOPOLOGY_STATE_DIR is not set"), (&not_a_directory, "topology.yaml")] {
-        let mut service = project.start(&cluster, environment);
-        let (code, log) = (service.wait_exit(), service.final_output());
-        assert!(code == 1 && log.contains("TOPOLOGY_STATE_DIR") && log.contains(reason), "{code}: {log}");
-    }
+    let mut service = project.start(&cluster, &not_a_directory);
+    let code = service.wait_exit();
+    let log = service.final_output();
+    assert!(code == 1 && log.contains("TOPOLOGY_STATE_DIR") && log.contains("topology.yaml"), "{code}: {log}");
+}
+
+pub(crate) fn state_stays_in_memory_without_a_state_directory() {
+    let project = on_disk();
+    let cluster = admin::cluster();
+    project.apply(&cluster);
+    let input = Input::generate(HOUR, 10 * SECOND, 40).closed();
+    write(&producer(&cluster), &input);
+    let service = project.start(&cluster, &[]);
+    expect_results(&cluster, &input, || service.output());
+    let log = service.stop();
+    assert_eq!(log.matches("TOPOLOGY_STATE_DIR is not set").count(), 1, "{log}");
 }

@@ -28,7 +28,7 @@ use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
-use crate::streams::state::local::service_error;
+use crate::streams::state::local::{service_error, warn_of_missing_directory};
 use crate::streams::state::restore::ClusterChangelogs;
 use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::Ends;
@@ -193,8 +193,7 @@ async fn load_globals(
 
 fn move_to_disk(tables: &mut [GlobalTable], directory: Option<&StateDirectory>) -> Result<(), ServiceError> {
     let Some(directory) = directory else {
-        // In release 0.1.0, a processor with only global tables needed no directory.
-        tracing::warn!("the global tables stay in memory, because TOPOLOGY_STATE_DIR is not set");
+        warn_of_missing_directory();
         return Ok(());
     };
     tables.iter_mut().try_for_each(|table| table.attach(directory)).map_err(service_error)

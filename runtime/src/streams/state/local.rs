@@ -1,6 +1,7 @@
 //! Opens, checks and checkpoints the stores that a task or a standby replica has on disk.
 
 use std::io;
+use std::sync::Once;
 
 use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::{LocalStore, Sealed};
@@ -11,6 +12,17 @@ use super::snapshot::ChangelogPosition;
 use super::store::Store;
 use crate::service::ServiceError;
 use crate::streams::watermark::checkpoint::Checkpointed;
+
+/// Warns once that stores which belong on disk have no directory. Their changelogs are the same in memory.
+pub(crate) fn warn_of_missing_directory() {
+    static WARNING: Once = Once::new();
+    WARNING.call_once(|| {
+        tracing::warn!(
+            "the state stays in memory despite `store: disk`, because TOPOLOGY_STATE_DIR is not set; set it to a \
+             directory with enough space for the state"
+        );
+    });
+}
 
 impl Checkpointed {
     /// Whether any of its stores belongs on disk.

@@ -157,7 +157,7 @@ pub(crate) async fn restore(
         () = partition_state.halted() => return Ok(Restored::default()),
     };
     if state.needs_disk() && cluster.directory.is_none() {
-        return Err(ServiceError::NoStateFolder);
+        super::local::warn_of_missing_directory();
     }
     let (mut backoff, mut origin) = (Backoff::startup(), Origin::default());
     if let Some(replica) = replica {

@@ -305,7 +305,6 @@ impl Replica {
             let mut state = Checkpointed::new(replicas.state_type);
             let positions = match &replicas.cluster.directory {
                 Some(directory) => state.open_disks(directory, partition, changelogs).map_err(ServiceError::Disk)?,
-                None if state.needs_disk() => return Err(ServiceError::NoStateFolder),
                 None => RestorePositions::new(),
             };
             Ok(Self { state, positions, searched: Vec::new() })
