@@ -279,6 +279,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     other_clients as "" {
         a_ten_megabyte_record_is_copied_and_a_keyless_one_is_skipped,
+        only_stateless_at_least_once_services_may_read_uncommitted_records,
         kcat_reads_its_traceparent_back_after_two_services,
     }
     outbox as "" {

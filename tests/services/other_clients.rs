@@ -2,8 +2,10 @@
 
 use std::io::Write;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
+use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::process::Service;
@@ -43,10 +45,34 @@ pub(crate) fn a_ten_megabyte_record_is_copied_and_a_keyless_one_is_skipped() {
     let send = |record| producer.send::<str, str>(record).expect("the queue has room");
     send(BaseRecord::to("scans").payload("no key"));
     send(BaseRecord::to("scans").key("s1").payload(&scan));
-    producer.flush(std::time::Duration::from_secs(30)).expect("the records are delivered");
+    producer.flush(Duration::from_mins(1)).expect("the records are delivered");
     let archiver = Service::start("archiver", &cluster, &[]);
     admin::wait_caught_up(&cluster, "archivers", "scans");
     let archive = admin::committed_values(&cluster, "archive");
     assert!(archive.len() == 1 && archive[0] == scan, "{} records; {}", archive.len(), archiver.output());
     assert!(archiver.stop().contains("its key cannot be decoded"), "the record without a key was skipped");
+}
+
+pub(crate) fn only_stateless_at_least_once_services_may_read_uncommitted_records() {
+    let cluster = admin::cluster();
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
+    let timeout = Duration::from_mins(1);
+    let producer: BaseProducer = admin::client(&cluster, &[("transactional.id", "aborting")]);
+    producer.init_transactions(timeout).expect("transactions can be initialized");
+    producer.begin_transaction().expect("a transaction begins");
+    producer.send(BaseRecord::to("orders").key("o1").payload("aborted")).expect("the queue has room");
+    producer.flush(timeout).expect("the record is delivered");
+    producer.abort_transaction(timeout).expect("the transaction is aborted");
+
+    let start = |role| Service::start(role, &cluster, &[("TOPOLOGY_KAFKA_ISOLATION_LEVEL", "read_uncommitted")]);
+    start("reader").wait_for("handled aborted", 1);
+    let _copier = start("copier");
+    poll::until("the record is copied", 60, || {
+        admin::committed_values(&cluster, "copies").pop().ok_or_else(String::new)
+    });
+    for role in ["copier once", "census"] {
+        let mut service = start(role);
+        assert_eq!(service.wait_exit(), 1, "{role}");
+        service.wait_for("must not process records of aborted transactions", 1);
+    }
 }

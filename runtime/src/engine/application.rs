@@ -217,6 +217,9 @@ impl<R: Clone> Application<R> {
         topics: &[TopicSchemas],
         service: &Service,
     ) -> Result<Option<Producer>, ServiceError> {
+        if self.exactly_once {
+            service.settings().require_read_committed()?;
+        }
         if topics.is_empty() {
             return Ok(None);
         }

@@ -36,6 +36,7 @@ pub(crate) struct Settings {
     registry: Option<RegistrySettings>,
     security: Security,
     kafka: BTreeMap<String, Secret>,
+    reads_uncommitted: bool,
     http_listen: String,
     http_state: StateAccess,
     http_tokens: HttpTokens,
@@ -150,12 +151,15 @@ impl Settings {
 
     fn read(mut env: Environment) -> Result<Self, SettingsError> {
         env.check_prefix();
-        let kafka = env.kafka_properties();
+        let mut kafka = env.kafka_properties();
+        let isolation_level = kafka.remove("isolation.level");
         let settings = Self {
             bootstrap_servers: env.bootstrap_servers(),
             registry: env.registry(),
             security: env.security(&kafka),
             kafka,
+            reads_uncommitted: isolation_level
+                .is_some_and(|level| !level.reveal().eq_ignore_ascii_case("read_committed")),
             http_listen: env.http_listen(),
             http_state: env.http_state(),
             http_tokens: env.http_tokens(),
@@ -196,6 +200,25 @@ impl Settings {
     /// librdkafka properties by name; their values can be secrets.
     pub(crate) fn kafka(&self) -> impl Iterator<Item = (&str, &str)> {
         self.kafka.iter().map(|(name, value)| (name.as_str(), value.reveal()))
+    }
+
+    /// Whether input topics are read with `read_uncommitted`. [`Self::kafka`] omits that property, because it must not
+    /// apply to the readers of changelogs and of an outbox's journal.
+    pub(crate) fn reads_uncommitted(&self) -> bool {
+        self.reads_uncommitted
+    }
+
+    /// Refuses `read_uncommitted`, for a service that is exactly-once or has state.
+    pub(crate) fn require_read_committed(&self) -> Result<(), SettingsError> {
+        if !self.reads_uncommitted {
+            return Ok(());
+        }
+        let what = "a service that is exactly-once or has state must not process records of aborted transactions; \
+                    remove the variable";
+        Err(SettingsError(vec![Problem {
+            variable: "TOPOLOGY_KAFKA_ISOLATION_LEVEL".to_owned(),
+            what: what.to_owned(),
+        }]))
     }
 
     pub(crate) fn http_listen(&self) -> &str {

@@ -66,6 +66,9 @@ impl Processor {
         let formats = self.repartition_formats(service.settings().write_format());
         let Self { mut application, streams, .. } = self;
         let has_state = !streams.catalogs.is_empty() || !streams.globals.is_empty();
+        if has_state || recovery.is_some() {
+            service.settings().require_read_committed()?;
+        }
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;

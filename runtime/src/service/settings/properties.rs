@@ -44,9 +44,6 @@ pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
         "transactional.id" => {
             Some("it is derived from the group and the instance, so that a restarted instance fences its predecessor")
         }
-        "isolation.level" => {
-            unless(&["read_committed"], "records of aborted transactions would be processed and restored into state")
-        }
         "allow.auto.create.topics" => unless(&["false"], "topics are created by `topology apply`"),
         "statistics.interval.ms" => Some("the lag metrics depend on it"),
         _ => None,

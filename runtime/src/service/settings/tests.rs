@@ -162,7 +162,7 @@ fn has_one_name_for_each_property() {
     let both = [("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "9000"), ("TOPOLOGY_KAFKA_MESSAGE_TIMEOUT_MS", "8000")];
     let message = problems(&both);
     assert!(message[0].contains("the same property as TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS"), "{message:?}");
-    assert!(problems(&[("TOPOLOGY_KAFKA_ISOLATION_LEVEL", "read_uncommitted")])[0].contains("aborted transactions"));
+    assert!(problems(&[("TOPOLOGY_KAFKA_ISOLATION_LEVEL", "dirty")])[0].contains("librdkafka rejects"));
     assert!(problems(&[("TOPOLOGY_KAFKA_REQUEST_REQUIRED_ACKS", "1")])[0].contains("records could be lost"));
 }
 

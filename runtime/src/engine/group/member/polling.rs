@@ -47,6 +47,9 @@ pub(crate) async fn run(
     }
     let topics: Vec<&'static str> = names(&routes);
     let mut config = config::consumer_config(service, group);
+    if service.settings().reads_uncommitted() {
+        config.set("isolation.level", "read_uncommitted");
+    }
     let co_partitioning = CoPartitioning::of(&routes);
     if !co_partitioning.is_empty() {
         config = config::for_group_member(config, service);
