@@ -1,6 +1,7 @@
 //! Runs `plan`, `apply` and the other provisioning commands against the embedded cluster.
 
 mod acls;
+mod doctor;
 mod external;
 mod flow_edits;
 mod frozen_broker;

@@ -3,13 +3,13 @@
 //! A failed check does not stop those that do not depend on it, so that one run shows all problems.
 
 mod acls;
+mod reachability;
 mod version;
 
 use std::time::{Duration, SystemTime};
 
 use auth::{Credentials, TrustFile};
 
-use super::unresponsive;
 use crate::client::cluster::Cluster;
 use crate::client::connection::{Connection, RegistryEndpoint};
 use crate::client::registry::Client;
@@ -99,7 +99,7 @@ fn authority(name: &'static str, file: &str) -> Option<Check> {
 }
 
 async fn brokers(cluster: &Cluster, connection: &Connection, desired: &Desired) -> Check {
-    let silent: Vec<String> = unresponsive::silent(connection).await.iter().map(ToString::to_string).collect();
+    let silent: Vec<String> = reachability::silent(cluster, connection).await.iter().map(ToString::to_string).collect();
     if !silent.is_empty() {
         let fix = "start these brokers, or make their `advertised.listeners` reachable from this machine";
         return Check::error("brokers", silent.join("; "), fix);
