@@ -137,7 +137,7 @@ fn split_list(metadata: &str) -> (&str, &str) {
     parts.unwrap_or((metadata, TRUNCATED))
 }
 
-/// Whether metadata has the list of pending results, which releases up to 81ac2068 do not write.
+/// Whether metadata has the list of pending results, which releases up to 0.2.0-beta do not write.
 pub fn lists_pending_results(metadata: &str) -> bool {
     metadata.contains(PENDING_LABEL) || metadata.contains(FORMAT_1_LABEL)
 }

@@ -3,3 +3,4 @@
 mod languages;
 pub(crate) mod manual;
 mod tutorial;
+mod upgrading;

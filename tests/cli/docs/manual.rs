@@ -157,6 +157,21 @@ fn the_index_of_the_examples_lists_every_example() {
     }
 }
 
+#[test]
+fn only_the_table_of_releases_names_their_commits() {
+    let table = Page::read("docs/reference/releases.md");
+    let is_commit = |code: &&str| code.len() >= 7 && code.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let commits: Vec<&str> = table.text.split('`').filter(is_commit).map(|commit| &commit[..7]).collect();
+    assert!(commits.len() >= 4, "{commits:?}");
+    let mut found = Vec::new();
+    let all = pages().into_iter().chain(["ARCHITECTURE.md", "CHANGELOG.md"].map(Page::read));
+    for page in all.filter(|page| page.path != table.path) {
+        let lines = page.text.lines().zip(1..).filter(|(line, _)| commits.iter().any(|commit| line.contains(commit)));
+        found.extend(lines.map(|(_, number)| format!("{}:{number}", page.path)));
+    }
+    assert!(found.is_empty(), "use the names in {} instead of commits: {found:?}", table.path);
+}
+
 /// The headings that a version in the changelog can have, in order.
 const CHANGELOG_HEADINGS: [&str; 3] = ["Added", "Changed", "Fixed"];
 const MAX_CHANGELOG_BULLETS: usize = 15;

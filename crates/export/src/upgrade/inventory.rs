@@ -30,7 +30,7 @@ impl Inventory {
         Self { partitions, digest: Some(name::hash(&facts.join("\n"))) }
     }
 
-    /// Reads the comments that [`Self::comment`] has written. Exports of release 81ac2068 have no such comments.
+    /// Reads the comments that [`Self::comment`] has written. Exports of release 0.2.0-beta have no such comments.
     pub(crate) fn read<'a>(files: impl IntoIterator<Item = &'a File>) -> Self {
         let mut inventory = Self::default();
         let lines = files.into_iter().flat_map(|file| file.text.lines());

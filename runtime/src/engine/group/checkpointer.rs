@@ -59,7 +59,7 @@ impl GroupOffset {
         self.offset.take_if(|_| is_stale)
     }
 
-    /// Whether a stateful processor of 81ac2068 or an earlier release has committed this offset.
+    /// Whether a stateful processor of 0.2.0-beta or an earlier release has committed this offset.
     pub(crate) fn is_of_earlier_release(&self) -> bool {
         self.has_checkpoint() && self.topic_id.is_none() && !offset_metadata::lists_pending_results(&self.metadata)
     }

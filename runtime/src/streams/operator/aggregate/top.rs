@@ -275,7 +275,7 @@ mod tests {
         }
     }
 
-    /// The functions have the bounds that commit `81ac2068` required.
+    /// The functions have the bounds that 0.2.0-beta required.
     #[test]
     fn added_and_restored_values_are_ordered_and_retracted_alike() {
         fn restore<T: Decode>(bytes: &[u8]) -> Top<T, 3, true> {

@@ -211,7 +211,7 @@ fn overdue_records_are_dropped() {
     assert!((0..40).any(|seed| simulate(seed, Limits::Exceeded, in_order).has_drops()));
 }
 
-/// Checks that the schedules are adversarial: the engine of `d97618be`, without watermarks, drops records in them.
+/// Checks that the schedules are adversarial: the engine of 0.1.0, without watermarks, drops records in them.
 #[test]
 fn without_watermarks_pipelines_drop_records_as_late() {
     let edit = |pipeline: &mut Pipeline| pipeline.has_watermarks = false;

@@ -25,7 +25,7 @@ pub(super) struct Pipeline {
     pub(super) disorder: i64,
     /// The grace period of every stage of the first processor.
     pub(super) grace: i64,
-    /// Whether the flow declares its watermarks. If not, it runs as it did in `d97618be`.
+    /// Whether the flow declares its watermarks. If not, it runs as it did in 0.1.0.
     pub(super) has_watermarks: bool,
 }
 
