@@ -1,11 +1,11 @@
 //! Development tasks, run as `cargo xtask TASK`.
 //!
-//! * [`mod@test`]: runs the tests, by tier.
+//! * [`mod@test`]: runs the tests by tier, and records releases for them.
 //! * [`features`]: generates the package that lets all test builds share their dependencies.
 //! * [`guard`]: checks the rules of the architecture.
 //! * [`macos`]: type-checks for macOS.
 //! * [`mod@bench`]: runs the benchmarks of `docs/reference/benchmarks.md`.
-//! * [`package`]: builds the release archive and the Debian package.
+//! * [`package`]: builds the wheel, the release archive and the Debian package.
 //! * [`screenshots`]: updates the screenshots of the console in the README and the manual.
 //! * [`shell`]: runs and times other programs. [`supervisor`] also kills the processes that they leak.
 //! * [`workspace`]: lists the packages and their targets.
@@ -27,15 +27,16 @@ use std::process::ExitCode;
 
 const USAGE: &str = "usage: cargo xtask TASK
 
-  test [TIER...]               run the tests of the tiers default, lint, interop or soak
+  test [TIER...]               run the tests of the tiers default, extended, lint, interop or soak
   test quick [CRATE]           run unit and snapshot tests
   test only SUITE [FILTER...]  run single tests of any tier
   test build                   only build the tests
   test packages TIER           list the Debian packages that a tier needs and this machine lacks
   guard                        check the architecture, the dependencies and the tiers
+  record NAME [COMMIT]         record the interfaces and stored data of a release; default: HEAD
   features                     update tests/features after a change of dependencies
   bench [NAME [JOB...]]...     run benchmarks
-  package [--profile PROFILE]  build the archive and the Debian package
+  package [--profile PROFILE]  build the wheel, the archive and the Debian package
   macos                        type-check for macOS
   screenshots [URL]            update the screenshots of the console";
 
@@ -43,7 +44,7 @@ fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let outcome = match args.as_slice() {
-        args if std::env::var_os(test::lints::WRAPPER).is_some() => test::lints::wrap(args).map(|()| ExitCode::SUCCESS),
+        args if std::env::var_os(test::units::WRAPPER).is_some() => test::units::wrap(args).map(|()| ExitCode::SUCCESS),
         ["supervise", args @ ..] => supervisor::run(args),
         args => run_task(args).map(|()| ExitCode::SUCCESS),
     };
@@ -54,7 +55,7 @@ fn main() -> ExitCode {
 }
 
 fn run_task(args: &[&str]) -> Result<(), String> {
-    if args.first() == Some(&"test") {
+    if matches!(args, ["test" | "record", ..]) {
         supervisor::stop_on_interrupt("interrupted; all processes of this run have been stopped")?;
     }
     match args {
@@ -68,6 +69,8 @@ fn run_task(args: &[&str]) -> Result<(), String> {
         ["test", "quick" | "only" | "build" | "packages", ..] => Err(USAGE.to_owned()),
         ["test", tiers @ ..] => test::run(tiers),
         ["install", tier] => test::install::run(test::tier(tier)?),
+        ["record", name] => test::record::run(name, "HEAD"),
+        ["record", name, commit] => test::record::run(name, commit),
         ["features"] => features::write(),
         ["macos"] => macos::check(),
         ["guard"] => guard::run(),

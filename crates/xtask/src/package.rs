@@ -1,49 +1,64 @@
-//! Builds a `.tar.gz` archive for any Linux and a `.deb`, each with the binary, completions, manual pages and licences.
+//! Builds a Python wheel, a `.tar.gz` archive and, on Linux, a `.deb`. All have the same binary, with completions, manual
+//! pages and licences.
 //!
-//! Both have the layout of `/usr`, so the archive can be unpacked into `/usr/local` or `~/.local`. Building them needs
-//! no tool except Cargo. Each package gets a checksum file, `NAME.sha256`, for `sha256sum --check`.
+//! The archive has the layout of `/usr`, so it can be unpacked into `/usr/local` or `~/.local`. Each package gets a
+//! checksum file, `NAME.sha256`, for `sha256sum --check`.
 //!
-//! * [`contents`]: the files to install.
-//! * [`debian`]: the control file, including the dependencies.
-//! * [`archive`]: the two archive formats.
+//! * [`build`]: the binary, with its C libraries linked statically.
+//! * [`platform`]: the oldest system on which that binary runs.
+//! * [`contents`] and [`licences`]: the files to install.
+//! * [`debian`] and [`wheel`]: the metadata of these two formats.
+//! * [`archive`] and [`zip`]: the archive formats.
 
+mod build;
+mod platform;
 mod contents;
+mod licences;
 mod debian;
+mod wheel;
 mod archive;
+mod zip;
 #[cfg(test)]
 mod tests;
 
+use std::env::consts::ARCH;
 use std::path::Path;
 use std::{fs, io};
 
 use sha2::{Digest as _, Sha256};
 
+use self::platform::Platform;
+use self::wheel::Wheel;
 use crate::shell;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Builds `topology` with this cargo profile and packs it into `target/package`.
 pub(crate) fn run(profile: &str) -> Result<(), String> {
-    let build = ["build", "--locked", "--package", "topology-cli", "--profile", profile];
-    shell::step("build", shell::cargo().args(build))?;
-    // Cargo writes the profile `dev` to `target/debug`.
-    let directory = if profile == "dev" { "debug" } else { profile };
-    let binary = shell::target().join(directory).join("topology");
-    let tree = contents::tree(&binary)?;
+    pack(&build::binary(profile)?, &shell::target().join("package"))
+}
 
-    let target = shell::target().join("package");
-    fs::create_dir_all(&target).map_err(|error| format!("cannot create `{}`: {error}", target.display()))?;
-    let (version, machine) = (env!("CARGO_PKG_VERSION"), std::env::consts::ARCH);
-    let name = archive_name(version, machine);
-    write(&target, &format!("{name}.tar.gz"), archive::tar_gz(&tree, &name))?;
-    let architecture = debian::debian_architecture(machine)?;
-    let control = debian::control(&tree, version, architecture);
-    write(&target, &format!("topology_{version}_{architecture}.deb"), archive::deb(&tree, &control))
+/// Writes all packages of a binary into a directory.
+fn pack(binary: &Path, directory: &Path) -> Result<(), String> {
+    let platform = Platform::of(binary)?;
+    let wheel = Wheel::new(VERSION, &platform.wheel_tag(ARCH))?;
+    fs::create_dir_all(directory).map_err(|error| format!("cannot create `{}`: {error}", directory.display()))?;
+    let tree = contents::tree(binary, directory)?;
+
+    write(directory, &wheel.file_name(), zip::pack(&wheel.files(&tree)))?;
+    let name = archive_name(VERSION, platform.system(), ARCH);
+    write(directory, &format!("{name}.tar.gz"), archive::tar_gz(&tree, &name))?;
+    let Platform::Linux { glibc } = platform else { return Ok(()) };
+    let architecture = debian::debian_architecture(ARCH)?;
+    let control = debian::control(&tree, VERSION, architecture, glibc);
+    write(directory, &format!("topology_{VERSION}_{architecture}.deb"), archive::deb(&tree, &control))
 }
 
 /// The archive's name without its extension. The archive's top-level directory has the same name.
 ///
 /// The `cargo binstall` metadata in `cli/Cargo.toml` and the release workflow depend on this name.
-fn archive_name(version: &str, machine: &str) -> String {
-    format!("topology-{version}-linux-{machine}")
+fn archive_name(version: &str, system: &str, machine: &str) -> String {
+    format!("topology-{version}-{system}-{machine}")
 }
 
 /// Writes a package and its checksum file.

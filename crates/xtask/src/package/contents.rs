@@ -4,8 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use super::licences;
 use crate::shell;
 
+#[derive(Clone)]
 pub(super) struct File {
     /// The path, relative to `/usr`.
     pub(super) path: String,
@@ -14,7 +16,7 @@ pub(super) struct File {
 }
 
 impl File {
-    fn text(path: String, bytes: Vec<u8>) -> Self {
+    pub(super) fn text(path: String, bytes: Vec<u8>) -> Self {
         Self { path, is_program: false, bytes }
     }
 }
@@ -29,43 +31,26 @@ const COMPLETIONS: [(&str, &str); 3] = [
 ];
 
 /// All files to install: the binary, the completions and manual pages that it generates, and the licences.
-pub(super) fn tree(binary: &Path) -> Result<Vec<File>, String> {
+///
+/// The manual pages are also left in `scratch`.
+pub(super) fn tree(binary: &Path, scratch: &Path) -> Result<Vec<File>, String> {
     let program = read(binary)?;
     let mut files = vec![File { path: PROGRAM.to_owned(), is_program: true, bytes: program }];
     for (shell, path) in COMPLETIONS {
         let script = shell::output(Command::new(binary).args(["completions", shell]))?;
         files.push(File::text(path.to_owned(), script.into_bytes()));
     }
-    files.extend(manual(binary)?);
-    for name in ["LICENSE-MIT", "LICENSE-APACHE"] {
-        files.push(File::text(format!("share/doc/topology/{name}"), read(&shell::root().join(name))?));
+    files.extend(manual(binary, scratch)?);
+    for (name, text) in licences::all()? {
+        files.push(File::text(format!("{}{name}", licences::DIRECTORY), text.into_bytes()));
     }
-    let uplot = read(&shell::root().join("crates/console/src/assets/uplot/LICENSE"))?;
-    files.push(File::text("share/doc/topology/LICENSE-uPlot".to_owned(), uplot));
-    files.push(File::text("share/doc/topology/copyright".to_owned(), COPYRIGHT.into()));
     files.sort_by(|one, other| one.path.cmp(&other.path));
     Ok(files)
 }
 
-/// The licences, in Debian's machine-readable copyright format.
-const COPYRIGHT: &str = "\
-Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/
-Upstream-Name: topology
-
-Files: *
-Copyright: 2026 The topology contributors
-License: MIT or Apache-2.0
- The texts are in LICENSE-MIT and LICENSE-APACHE beside this file.
-
-Files: crates/console/src/assets/uplot/*
-Copyright: 2022 Leon Sorokin
-License: MIT
- The text is in LICENSE-uPlot beside this file.
-";
-
 /// Runs the binary to generate a manual page for every command.
-fn manual(binary: &Path) -> Result<Vec<File>, String> {
-    let directory = shell::target().join("package/man");
+fn manual(binary: &Path, scratch: &Path) -> Result<Vec<File>, String> {
+    let directory = scratch.join("man");
     drop(fs::remove_dir_all(&directory));
     shell::output(Command::new(binary).arg("man").arg(&directory))?;
     let failed = |error: std::io::Error| format!("`{}` cannot be read: {error}", directory.display());
