@@ -273,6 +273,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     #[cfg(feature = "tls")]
     networks as "networks::" {
         commands_accept_the_broker_certificates_that_services_accept,
+        commands_trust_system_roots_that_openssl_does_not_find,
         a_renewed_ca_is_trusted_without_a_restart,
         errors_name_the_proxy_and_loopback_bypasses_it,
         a_service_raises_its_limit_of_open_files,
@@ -359,6 +360,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_partition_that_is_added_while_running_loses_nothing,
         a_short_producer_delay_closes_a_window_within_a_second,
     }
+    watermarks::json_output as "watermarks::" { released_fields_and_metrics_still_exist }
     watermarks::manifest as "watermarks::" { manifest_tests_run_on_the_declared_partitions }
     watermarks::producers as "watermarks::producers::" {
         batching_and_a_fast_clock_make_no_record_late_on_the_embedded_cluster,
@@ -377,7 +379,11 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_aggregate_is_verified_and_rebuilt(&admin::cluster()),
         a_processor_is_replayed(&admin::cluster()),
     }
-    watermarks::upgrade as "watermarks::" { released_state_is_read_in_full }
+    watermarks::upgrade as "watermarks::" {
+        released_state_is_read_in_full,
+        released_stores_on_disk_are_read_in_full,
+        released_totals_continue,
+    }
 };
 
 fn main() -> ExitCode {

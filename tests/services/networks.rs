@@ -150,6 +150,16 @@ pub(crate) fn commands_accept_the_broker_certificates_that_services_accept() {
     assert!(refused.contains("whose CA the server trusts"), "{refused}");
 }
 
+/// OpenSSL ignores a file in `SSL_CERT_DIR` that is not named by its hash, as it ignores the files of another distribution.
+pub(crate) fn commands_trust_system_roots_that_openssl_does_not_find() {
+    let authority = Identity::authority("ca", 30);
+    let (port, requests) = Identity::new("localhost", Kind::Version1, 30, Some(&authority)).serve();
+    let folder = project(&format!("localhost:{port}"), "protocol: ssl", &authority);
+    project::edit(&folder.path().join("topology.yaml"), "ca_file: ca.pem, ", "");
+    let output = binary::run_with(folder.path(), &["plan"], &[("SSL_CERT_DIR", ".")]).expect_code(3).stderr;
+    assert!(requests.try_recv().is_ok(), "{output}");
+}
+
 pub(crate) fn a_renewed_ca_is_trusted_without_a_restart() {
     let (expired, renewed) = (Identity::authority("ca", 0), Identity::authority("ca", 3));
     let server = Identity::new("broker", Kind::Modern, 30, Some(&renewed));

@@ -3,7 +3,8 @@
 //! librdkafka reads certificates only once, and the Rust client refreshes a token only while it is polled, without SASL
 //! extensions. `handshake`, `trust` and `oauthbearer` work around these limits, and `rebootstrap` reconnects a client
 //! that has lost all of its brokers. `producer` is the client of every transactional writer, and `epoch` protects it
-//! from delayed requests. These modules are the only `unsafe` code of the crate.
+//! from delayed requests. These modules are the only `unsafe` code of the crate. `system_roots` locates the
+//! system's CA certificates.
 
 mod epoch;
 #[cfg(feature = "tls")]
@@ -11,6 +12,8 @@ mod handshake;
 mod oauthbearer;
 mod producer;
 mod rebootstrap;
+#[cfg(feature = "tls")]
+mod system_roots;
 #[cfg(test)]
 mod tests;
 #[cfg(feature = "tls")]
@@ -92,6 +95,8 @@ impl ClientConfig {
         #[cfg(feature = "tls")]
         openssl::init();
         let mut properties = self.properties.clone();
+        #[cfg(feature = "tls")]
+        system_roots::locate(&mut properties);
         // The Rust client sets its own log level, which hides the output of the `debug` property. The level is raised
         // only on request, because log lines queue up in a client that is rarely polled.
         if self.get("debug").is_some() && tracing::enabled!(target: "kafka", tracing::Level::TRACE) {

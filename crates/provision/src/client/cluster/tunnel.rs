@@ -13,7 +13,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs as _};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{io, thread};
 
@@ -29,6 +29,11 @@ use crate::model::error::{Error, Reason};
 
 /// The pause after a failure to accept a connection, which repeats while the process has no free file descriptor.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
+
+/// The system's CA certificates. A statically linked OpenSSL finds them only on the distribution that it was built for.
+static SYSTEM_ROOTS: LazyLock<Vec<X509>> = LazyLock::new(|| {
+    rustls_native_certs::load_native_certs().certs.iter().filter_map(|der| X509::from_der(der).ok()).collect()
+});
 
 /// The proxy. It stops accepting connections when it is dropped.
 pub(crate) struct Tunnel {
@@ -184,7 +189,10 @@ impl Dialer {
                 let mut trusted = X509::stack_from_pem(&file.current()?)?.into_iter();
                 trusted.try_for_each(|certificate| context.cert_store_mut().add_cert(certificate))?;
             }
-            None => context.set_default_verify_paths()?,
+            None => {
+                context.set_default_verify_paths()?;
+                SYSTEM_ROOTS.iter().try_for_each(|root| context.cert_store_mut().add_cert(root.clone()))?;
+            }
         }
         if let Some(own) = self.credentials.certificate()? {
             let mut chain = X509::stack_from_pem(&own.chain)?.into_iter();
