@@ -23,6 +23,7 @@ mod librdkafka;
 mod lint;
 mod manifest_schema;
 mod mermaid;
+mod open_files;
 mod provision;
 mod registered_schemas;
 mod renamed_services;

@@ -33,9 +33,16 @@ impl From<ResponseError> for ApiError {
 }
 
 impl From<std::io::Error> for ApiError {
-    fn from(_: std::io::Error) -> Self {
-        ResponseError::KafkaStorageError.into()
+    fn from(error: std::io::Error) -> Self {
+        storage_error(&error).into()
     }
+}
+
+/// Logs a failure of the disk, whose cause no response has a field for, and returns its error code.
+pub(crate) fn storage_error(error: &std::io::Error) -> ResponseError {
+    let help = host::open_files::advice(&error.to_string());
+    tracing::error!(%error, help, "cannot read or write the data directory");
+    ResponseError::KafkaStorageError
 }
 
 /// Returns the default message of an error, as in Kafka's `Errors` enum.

@@ -6,11 +6,14 @@
 //!   this implementation.
 //! * `portable`: uses the `sysinfo` crate, `lsof` and `sysctl`. With the feature `portable` it also runs on Linux, for
 //!   tests.
+//!
+//! [`open_files`] manages the limit of open files.
 
 #[cfg(target_os = "linux")]
 mod linux;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 mod portable;
+pub mod open_files;
 
 use std::any::Any;
 use std::io;

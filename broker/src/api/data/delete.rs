@@ -7,6 +7,7 @@ use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
 use super::lookup::{self, ServedBy};
 use crate::api::machine::{Context, Machine, Outcome};
+use crate::protocol::api_error::storage_error;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 use crate::storage::metadata::{TopicPartition, is_internal};
 
@@ -53,7 +54,7 @@ fn delete(
         return Err(ResponseError::OffsetOutOfRange);
     }
     if let Some(log) = key.and_then(|key| machine.logs.get_mut(key)) {
-        log.delete_before(to).map_err(|_| ResponseError::KafkaStorageError)?;
+        log.delete_before(to).map_err(|error| storage_error(&error))?;
     }
     Ok(to.max(start))
 }

@@ -14,6 +14,7 @@ use kafka_protocol::messages::{
 
 use super::lookup::{self, ServedBy};
 use crate::api::machine::{Context, Machine, Outcome};
+use crate::protocol::api_error::storage_error;
 use crate::storage::log::{Log, TimestampAndOffset};
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::{Partition, TopicPartition};
@@ -110,7 +111,7 @@ fn below(
     bound: i64,
     found: io::Result<Option<TimestampAndOffset>>,
 ) -> Result<Option<TimestampAndOffset>, ResponseError> {
-    let found = found.map_err(|_| ResponseError::KafkaStorageError)?;
+    let found = found.map_err(|error| storage_error(&error))?;
     Ok(found.filter(|found| found.offset < bound))
 }
 

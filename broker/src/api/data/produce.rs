@@ -16,6 +16,7 @@ use crate::api::data;
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::schema_validation::SchemaValidator;
 use crate::api::transaction::admission::{self, Support, Writer};
+use crate::protocol::api_error::storage_error;
 use crate::protocol::records::header::{Compression, Header, TimestampType};
 use crate::protocol::records::validate::{RecordValidator, Rules, ValidationError, validate};
 use crate::storage::config::TopicConfig;
@@ -200,7 +201,7 @@ fn append(
             Ok(Appended { first_offset, log_append_time: timestamp, log_start })
         }
         Check::Append => {
-            let first_offset = log.append(&valid.batch, leader_epoch).map_err(|_| ResponseError::KafkaStorageError)?;
+            let first_offset = log.append(&valid.batch, leader_epoch).map_err(|error| storage_error(&error))?;
             let log_start = log.start_offset();
             data::appended(machine, key);
             Ok(Appended { first_offset, log_append_time: valid.log_append_time, log_start })

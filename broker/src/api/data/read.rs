@@ -9,6 +9,7 @@ use super::lookup::{self, Node, ServedBy};
 use super::offsets::epoch_end;
 use super::session::{FetchParams, PartitionRef, TopicRef};
 use crate::api::machine::{Context, Machine};
+use crate::protocol::api_error::storage_error;
 use crate::protocol::records::Header;
 use crate::storage::log::Log;
 use crate::storage::metadata::acl::{Operation, ResourceType};
@@ -200,7 +201,7 @@ fn take(
     if params.offset >= bound || (max == 0 && !first) {
         return Ok(PartitionRead { data, urgent: false });
     }
-    let records = log.read(params.offset, bound, max).map_err(|_| ResponseError::KafkaStorageError)?;
+    let records = log.read(params.offset, bound, max).map_err(|error| storage_error(&error))?;
     if records.len() > max && !first {
         return Ok(PartitionRead { data, urgent: false });
     }

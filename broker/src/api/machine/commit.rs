@@ -7,6 +7,10 @@ use crate::storage::metadata::change::Change;
 impl Machine {
     /// Writes changes to the journal and applies them in order. If the journal cannot be written, nothing changes.
     pub(crate) fn commit(&mut self, changes: Vec<Change>) -> std::io::Result<()> {
+        self.write_and_apply(changes).inspect_err(|error| tracing::error!(%error, "cannot store a metadata change"))
+    }
+
+    fn write_and_apply(&mut self, changes: Vec<Change>) -> std::io::Result<()> {
         self.journal.append(&changes)?;
         let (mut moved, mut created) = (Vec::new(), false);
         for change in changes {

@@ -112,6 +112,13 @@ fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
     Ok(socket)
 }
 
+/// Logs a failure to accept a connection, and waits for others to close: the process is probably out of file descriptors.
+pub(crate) async fn back_off(error: std::io::Error) {
+    let help = host::open_files::advice(&error.to_string());
+    tracing::warn!(%error, help, "cannot accept a connection");
+    tokio::time::sleep(Duration::from_millis(50)).await;
+}
+
 async fn accept_connections(
     shared: &Arc<Shared>,
     broker: i32,
@@ -124,11 +131,7 @@ async fn accept_connections(
             Ok((stream, peer)) => {
                 connections.spawn(serve(Arc::clone(shared), broker, Arc::clone(acceptor), stream, peer));
             }
-            Err(error) => {
-                // The process is probably out of file descriptors. Wait for some existing connections to close.
-                tracing::warn!(%error, "cannot accept a connection");
-                tokio::time::sleep(Duration::from_millis(50)).await;
-            }
+            Err(error) => back_off(error).await,
         }
         while connections.try_join_next().is_some() {}
     }

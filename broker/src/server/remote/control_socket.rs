@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use super::{Line, Reply, Request, VERSION};
 use crate::api::fault::inject;
 use crate::error::{Error, FaultError};
+use crate::server::net::acceptor::back_off;
 use crate::server::net::shared::Shared;
 
 /// The maximum length of a request, in bytes.
@@ -30,8 +31,11 @@ pub(crate) fn open(shared: Arc<Shared>, path: &Path) -> Result<impl Future<Outpu
     Ok(async move {
         let _guard = guard;
         let mut clients = JoinSet::new();
-        while let Ok((stream, _)) = socket.accept().await {
-            clients.spawn(serve_client(Arc::clone(&shared), stream));
+        loop {
+            match socket.accept().await {
+                Ok((stream, _)) => drop(clients.spawn(serve_client(Arc::clone(&shared), stream))),
+                Err(error) => back_off(error).await,
+            }
             while clients.try_join_next().is_some() {}
         }
     })

@@ -4,11 +4,13 @@ use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
-/// The maximum number of open segment files. A thousand topics with eight partitions each, plus a few hundred
-/// connections, must stay well below the common limit of 1,024 descriptors. Reopening a file takes microseconds.
-const MAX_OPEN_FILES: usize = 256;
+/// The maximum number of open segment files. Reopening a file takes microseconds.
+const MAX_OPEN_FILES: u64 = 256;
+
+/// How many files stay open. Three quarters of the process's limit are left for connections.
+static CAPACITY: LazyLock<u64> = LazyLock::new(|| (host::open_files::limit() / 4).min(MAX_OPEN_FILES));
 
 /// Open segment files, by the id of their [`SegmentData`](super::segment_data::SegmentData).
 #[derive(Debug, Default)]
@@ -32,12 +34,12 @@ impl FileCache {
             *used = uses;
             return Ok(Arc::clone(file));
         }
-        let file = Arc::new(OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?);
-        if open.files.len() >= MAX_OPEN_FILES
+        if open.files.len() as u64 >= *CAPACITY
             && let Some(oldest) = open.files.iter().min_by_key(|(_, (_, used))| *used).map(|(id, _)| *id)
         {
             open.files.remove(&oldest);
         }
+        let file = Arc::new(OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?);
         open.files.insert(id, (Arc::clone(&file), uses));
         Ok(file)
     }

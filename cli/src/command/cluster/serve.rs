@@ -16,6 +16,9 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
 
+/// Below this limit of open files, a few services can exhaust it. Their connections then time out without a reason.
+const MIN_OPEN_FILES: u64 = 1024;
+
 #[derive(Clone, Debug)]
 pub(super) struct ClusterServer {
     pub(super) folder: PathBuf,
@@ -130,6 +133,9 @@ impl ClusterServer {
         let control = found.control.clone().unwrap_or_default();
         let mut record = Record::of_this_process(addresses, control, self.options.ephemeral).map_err(cannot)?;
         record.notes = recovery_notes(&found.recovery);
+        if host::open_files::limit() < MIN_OPEN_FILES {
+            record.notes.push(format!("only a few clients can connect, because {}", host::open_files::remedy()));
+        }
         record.write(&self.folder).map_err(cannot)?;
         Ok(record)
     }
