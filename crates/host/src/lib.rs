@@ -59,6 +59,12 @@ pub trait Host: Sync {
     /// The process that listens on a TCP port.
     fn listener(&self, port: u16) -> Option<u32>;
 
+    /// Fails with [`io::ErrorKind::AddrInUse`] if binding this TCP port on one address would take connections away from a
+    /// program that listens on all addresses, as Docker does. macOS allows such a bind; Linux refuses it by itself.
+    fn check_wildcard_listener(&self, _port: u16) -> io::Result<()> {
+        Ok(())
+    }
+
     /// The processes that still hold a deleted file open. `file` is the canonical path that the file had.
     fn holders_of_deleted(&self, file: &Path) -> Vec<u32>;
 

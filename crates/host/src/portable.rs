@@ -3,11 +3,13 @@
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read as _};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use socket2::{Domain, Socket, Type};
 use sysinfo::UpdateKind::Always;
 use sysinfo::{Pid, ProcessRefreshKind, ProcessStatus, ProcessesToUpdate, System};
 
@@ -80,6 +82,19 @@ impl Host for Portable {
 
     fn listener(&self, port: u16) -> Option<u32> {
         output("lsof", &["-nP", "-t", &format!("-iTCP:{port}"), "-sTCP:LISTEN"]).ok()?.lines().next()?.parse().ok()
+    }
+
+    fn check_wildcard_listener(&self, port: u16) -> io::Result<()> {
+        // The socket never listens, so the firewall does not prompt.
+        let bind = |ip: IpAddr| -> io::Result<()> {
+            let address = SocketAddr::new(ip, port);
+            let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+            socket.set_reuse_address(true)?;
+            socket.bind(&address.into())
+        };
+        let wildcards = [IpAddr::V4(Ipv4Addr::UNSPECIFIED), IpAddr::V6(Ipv6Addr::UNSPECIFIED)];
+        let mut errors = wildcards.into_iter().filter_map(|ip| bind(ip).err());
+        errors.find(|error| error.kind() == io::ErrorKind::AddrInUse).map_or(Ok(()), Err)
     }
 
     fn holders_of_deleted(&self, file: &Path) -> Vec<u32> {

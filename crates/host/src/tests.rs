@@ -58,3 +58,12 @@ fn a_socket_in_a_deep_directory_is_reachable_and_does_not_prevent_a_sync() {
     current().sync_directory(root.path()).unwrap();
     assert!(current().sync_directory(&root.path().join("missing")).is_err());
 }
+
+#[test]
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+fn a_listener_on_all_addresses_is_detected() {
+    let listener = std::net::TcpListener::bind("0.0.0.0:0").unwrap();
+    let error = portable::Portable.check_wildcard_listener(listener.local_addr().unwrap().port()).unwrap_err();
+    assert_eq!(error.kind(), io::ErrorKind::AddrInUse);
+    portable::Portable.check_wildcard_listener(0).unwrap();
+}

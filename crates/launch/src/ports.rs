@@ -179,12 +179,14 @@ pub fn plan(folder: &EnvironmentFolder, requests: &[PortRequest], mode: Mode, ou
 
 /// Returns those of `ports` that are in use. A port that is free now may be taken a moment later.
 pub fn taken(ports: &[(String, u16)]) -> Vec<TakenPort> {
-    let is_taken = |port: u16| {
-        let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, port));
-        bound.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
-    };
+    let is_taken = |port: u16| bind(port).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse);
     let taken = ports.iter().filter(|(_, port)| is_taken(*port));
     taken.map(|(label, port)| TakenPort { label: label.clone(), port: *port, owner: owner_of(*port) }).collect()
+}
+
+fn bind(port: u16) -> io::Result<TcpListener> {
+    host::current().check_wildcard_listener(port)?;
+    TcpListener::bind((Ipv4Addr::LOCALHOST, port))
 }
 
 struct Planner {
@@ -202,7 +204,7 @@ impl Planner {
         } else if self.ours.contains(&port) {
             true
         } else {
-            TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map(|listener| self.reserved.push(listener)).is_ok()
+            bind(port).map(|listener| self.reserved.push(listener)).is_ok()
         };
         if free {
             self.plan.ports.insert(label.to_owned(), port);

@@ -331,6 +331,7 @@ pub async fn serve_with_credentials(
     let users = config.http.users.as_deref().map(Users::load).transpose().map_err(Error::Users)?;
     let tls = config.http.tls.clone().map(Tls::load).transpose().map_err(Error::Tls)?.map(Arc::new);
     let listen = |source| Error::Listen { listen: config.listen, source };
+    host::current().check_wildcard_listener(config.listen.port()).map_err(listen)?;
     let listener = TcpListener::bind(config.listen).await.map_err(listen)?;
     let address = listener.local_addr().map_err(listen)?;
     let url = advertised_url(&config, address)?;

@@ -58,5 +58,6 @@ impl Ports {
 }
 
 async fn bind(port: u16) -> std::io::Result<TcpListener> {
+    host::current().check_wildcard_listener(port)?;
     TcpListener::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port))).await
 }

@@ -51,14 +51,17 @@ pub(super) fn external_url(args: &ConsoleArgs) -> Result<ExternalUrl, Failure> {
 }
 
 pub(super) async fn listen(address: IpAddr, port: Option<u16>) -> Result<TcpListener, Failure> {
-    let first = TcpListener::bind((address, port.unwrap_or(PORT))).await;
+    let preferred = port.unwrap_or(PORT);
+    let first = match host::current().check_wildcard_listener(preferred) {
+        Ok(()) => TcpListener::bind((address, preferred)).await,
+        Err(error) => Err(error),
+    };
     let listener = match (first, port) {
         (Err(_), None) => TcpListener::bind((address, 0)).await,
         (first, _) => first,
     };
     listener.map_err(|error| {
-        let port = port.unwrap_or(PORT);
-        Failure::environment(format!("cannot listen on port {port} of {address}"))
+        Failure::environment(format!("cannot listen on port {preferred} of {address}"))
             .because(&error)
             .help("omit `--port` to use a free port")
     })
