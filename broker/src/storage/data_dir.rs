@@ -31,8 +31,9 @@ const CLEAN_SHUTDOWN_FILE: &str = "clean-shutdown";
 const FORMAT: u32 = 1;
 
 /// Files that other parts of this program can create before the cluster first opens the directory: locks, saved ports,
-/// the control socket, and the log and process record of a background cluster.
-const OWN_FILES: [&str; 6] = [LOCK_FILE, "lock", "ports.json", "control.sock", "cluster.log", "served.json"];
+/// the control socket, and the log and process record of a background cluster. The Finder of macOS adds `.DS_Store`.
+const OWN_FILES: [&str; 7] =
+    [LOCK_FILE, "lock", "ports.json", "control.sock", "cluster.log", "served.json", ".DS_Store"];
 
 /// The repairs that were needed to open a data directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

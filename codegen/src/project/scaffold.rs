@@ -39,7 +39,7 @@ debug = false
 "#;
 
 /// A pattern with a final `/` would not match a symbolic link to another disk.
-pub(super) const GITIGNORE: &str = "/target\n/.topology\n";
+pub(super) const GITIGNORE: &str = "/target\n/.topology\n.DS_Store\n";
 
 /// The scaffold files, which are written only once.
 pub fn files(topology: &Topology) -> Vec<File> {

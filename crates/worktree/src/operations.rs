@@ -14,6 +14,9 @@ use crate::resolve::boundary;
 /// The read limit: 64 MiB plus one byte, so that callers can detect and reject a larger file.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024 + 1;
 
+/// The file that the Finder of macOS leaves in the directories that it shows.
+const FINDER_FILE: &str = ".DS_Store";
+
 /// An entry of a directory.
 #[derive(Debug)]
 pub struct Entry {
@@ -56,13 +59,14 @@ impl Files<'_> {
         options.open(self.resolve(path)?)
     }
 
-    /// The entries of a directory, sorted by name.
+    /// The entries of a directory, sorted by name, without the Finder's `.DS_Store`.
     pub fn list(self, directory: impl AsRef<Path>) -> io::Result<Vec<Entry>> {
         let mut entries = Vec::new();
         for entry in fs::read_dir(self.resolve(directory)?)? {
             let entry = entry?;
             entries.push(Entry { name: entry.file_name(), kind: entry.file_type()? });
         }
+        entries.retain(|entry| !(entry.name == FINDER_FILE && entry.kind.is_file()));
         entries.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(entries)
     }
@@ -109,9 +113,13 @@ impl Files<'_> {
         fs::remove_file(self.resolve_entry(path.as_ref())?)
     }
 
-    /// Deletes a directory if it is empty.
+    /// Deletes a directory if it is empty, apart from the Finder's `.DS_Store`.
     pub fn remove_empty_directory(self, path: impl AsRef<Path>) -> io::Result<()> {
-        fs::remove_dir(self.resolve_entry(path.as_ref())?)
+        let directory = self.resolve_entry(path.as_ref())?;
+        if !directory.is_symlink() && self.list(path).is_ok_and(|entries| entries.is_empty()) {
+            drop(fs::remove_file(directory.join(FINDER_FILE)));
+        }
+        fs::remove_dir(directory)
     }
 
     /// Deletes a directory with its content. Links are deleted rather than followed, even if `path` itself is a link.
