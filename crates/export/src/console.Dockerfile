@@ -1,7 +1,11 @@
 # syntax=docker/dockerfile:1
-# Builds the image of the console from the installed Linux binary of `topology`. Export this file again before each build,
-# because it lists the files of the manifest.
-#   docker build --file console.Dockerfile --build-context cli="$(dirname "$(command -v topology)")" --tag {{image}} {{context}}
+# Builds the image of the console from a Linux binary of `topology`. Export this file again before each build, because it
+# lists the files of the manifest. First name the directory of the binary. On Linux, use the installed one:
+#   cli=$(dirname "$(realpath "$(command -v topology)")")
+# On macOS, unpack the Linux archive of the same version, for the architecture of the image:
+#   cli=$(mktemp -d)/bin && tar xzf topology-*-linux-*.tar.gz --strip-components 1 -C "${cli%/bin}"
+# Then build:
+#   docker build --file console.Dockerfile --build-context cli="$cli" --tag {{image}} {{context}}
 
 FROM debian:trixie-slim
 # CA certificates and the OpenSSL library.
