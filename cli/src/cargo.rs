@@ -88,11 +88,19 @@ pub(crate) async fn build(
     if target.as_ref().is_some_and(|target| target.was_cleaned) {
         terminal.step("Building", "from scratch: another checkout used the same target directory");
     }
-    let progress = RefCell::new(Progress::new(terminal, log(project)));
     let mut command = command(&project.root, profile, run, terminal);
     for (name, value) in target.iter().flat_map(|target| librdkafka::environment(&target.directory)) {
         command = command.env(name, value);
     }
+    if target.as_ref().is_some_and(|target| target.is_relocated) {
+        let (name, value) = target::RELOCATION;
+        terminal.info(&format!(
+            "note: librdkafka does not compile in a path with a space, so intermediate files go to cargo's home \
+             directory; before you run cargo yourself, run `export {name}='{value}'`"
+        ));
+        command = command.env(name, value);
+    }
+    let progress = RefCell::new(Progress::new(terminal, log(project)));
     let building = command.run(|stream, line| match stream {
         Stream::Out => collected.parse_line(line),
         Stream::Error => collected.stderr.extend(progress.borrow_mut().parse_line(line).map(str::to_owned)),

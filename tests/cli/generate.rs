@@ -64,8 +64,10 @@ fn a_manifest_with_errors_generates_nothing() {
 fn a_target_path_that_breaks_librdkafka_is_reported_before_the_build() {
     let shop = project::shop("it-space");
     let target = shop.join("my target").to_string_lossy().into_owned();
-    let outcome = binary::run_with(&shop, &["build"], &[("CARGO_TARGET_DIR", &target)]).expect_code(1);
-    for expected in ["my target", "librdkafka does not compile in a path that contains a space", "CARGO_TARGET_DIR"] {
+    let outcome = binary::run_with(&shop, &["build"], &[("CARGO_BUILD_BUILD_DIR", &target)]).expect_code(1);
+    for expected in
+        ["my target", "librdkafka does not compile in a path that contains a space", "CARGO_BUILD_BUILD_DIR"]
+    {
         assert!(outcome.stderr.contains(expected), "{expected}: {}", outcome.transcript());
     }
     assert!(!shop.join("my target").exists(), "nothing was built");

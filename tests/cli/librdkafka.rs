@@ -45,7 +45,11 @@ impl Build {
         fs::write(source.join("Makefile"), MAKEFILE).unwrap();
         let mut make = Command::new("make");
         make.args(["-C", "src", "librdkafka.a"]).current_dir(out);
-        make.env("MAKEFILES", binary::repository().join("cli/src/cargo/librdkafka.mk"));
+        // The makefile is named as in this repository, in a checkout whose path has a space.
+        let makefile = out.join("src copy.mk");
+        fs::copy(binary::repository().join("cli/src/cargo/librdkafka.mk"), &makefile).unwrap();
+        let value = include_str!("../../.cargo/config.toml").lines().find_map(|line| line.strip_prefix("MAKEFILES = "));
+        make.env("MAKEFILES", value.unwrap().trim_matches('\'')).env("LIBRDKAFKA_MAKEFILE", makefile);
         make.env("XDG_CACHE_HOME", cache).env("CFLAGS", format!("-I{}", out.display()));
         make.envs([
             ("CARGO_PKG_NAME", self.package),

@@ -16,7 +16,7 @@ const MAKEFILES: &str = "MAKEFILES";
 
 const MAKEFILE: &str = include_str!("librdkafka.mk");
 
-/// The variables for a build in this target directory.
+/// The variables for a build in this directory. Its path must contain no space, at which `make` splits [`MAKEFILES`].
 pub(super) fn environment(target: &Path) -> impl Iterator<Item = (&'static str, OsString)> {
     // librdkafka's configure script fails without a C++ compiler, although no C++ is compiled.
     let compiler = (!has_cpp_compiler()).then(|| ("CXX", env::var_os("CC").unwrap_or_else(|| "cc".into())));
@@ -29,7 +29,7 @@ fn has_cpp_compiler() -> bool {
     env::var_os("CXX").is_some() || env::split_paths(&path).any(|directory| has_one(&directory))
 }
 
-/// Writes the makefile into Cargo's target directory, and returns the value of [`MAKEFILES`].
+/// Writes the makefile into Cargo's build directory, and returns the value of [`MAKEFILES`].
 ///
 /// Returns `None` if the file cannot be written: Cargo reports an unwritable directory itself, and the build also works
 /// without the file.

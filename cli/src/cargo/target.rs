@@ -1,6 +1,7 @@
 //! Prepares Cargo's target directory for a build of the services.
 //!
-//! librdkafka, which all services link, does not compile in a path that contains a space.
+//! librdkafka, which all services link, does not compile in a path that contains a space. The intermediate artifacts
+//! of such a project therefore go to Cargo's home directory. The executables stay in the target directory.
 //!
 //! Two checkouts of a project can share a target directory, through `CARGO_TARGET_DIR` or Cargo's configuration. Their
 //! packages have the same names, and Cargo compares only modification times, so it would reuse the artifacts of one
@@ -21,10 +22,16 @@ use crate::failure::Failure;
 /// The vendored packages. Cargo rebuilds them when their source differs; see [`crate::runtime_source`].
 const SHARED: [&str; 3] = ["topology-client-auth", "topology-codec", "topology-runtime"];
 
+/// The variable and the value that move a project's intermediate artifacts. Cargo expands the placeholders.
+pub(super) const RELOCATION: (&str, &str) = ("CARGO_BUILD_BUILD_DIR", "{cargo-cache-home}/build/{workspace-path-hash}");
+
 /// Cargo's target directory, ready for a build.
 #[derive(Debug)]
 pub(super) struct Target {
+    /// The directory of intermediate artifacts. Its path contains no space.
     pub(super) directory: PathBuf,
+    /// Whether the build needs [`RELOCATION`].
+    pub(super) is_relocated: bool,
     /// Whether the artifacts of another checkout were removed.
     pub(super) was_cleaned: bool,
 }
@@ -42,9 +49,13 @@ pub(super) async fn prepare(
     profile: Profile,
     cargo: impl Fn() -> Helper,
 ) -> Result<Option<Target>, Failure> {
-    let Some(workspace) = Workspace::find(cargo()).await else { return Ok(None) };
-    if workspace.target.to_string_lossy().contains(char::is_whitespace) {
-        return Err(path_has_space(&workspace.target));
+    let Some(configured) = Workspace::find(cargo()).await else { return Ok(None) };
+    let is_relocated = configured.build.is_none() && has_space(&configured.target);
+    let cargo = || if is_relocated { cargo().env(RELOCATION.0, RELOCATION.1) } else { cargo() };
+    let workspace = if is_relocated { Workspace::find(cargo()).await.unwrap_or(configured) } else { configured };
+    let directory = workspace.build.as_ref().unwrap_or(&workspace.target).clone();
+    if has_space(&directory) {
+        return Err(path_has_space(&directory));
     }
     let folder = workspace.target.join(profile.folder());
     disk::check_paths(Files::NAMED, [&folder].into_iter().chain(&workspace.build))
@@ -62,7 +73,11 @@ pub(super) async fn prepare(
             }
         }
     }
-    Ok(Some(Target { directory: workspace.target, was_cleaned: is_foreign }))
+    Ok(Some(Target { directory, is_relocated, was_cleaned: is_foreign }))
+}
+
+fn has_space(path: &Path) -> bool {
+    path.to_string_lossy().contains(char::is_whitespace)
 }
 
 fn path_has_space(target: &Path) -> Failure {
@@ -70,7 +85,7 @@ fn path_has_space(target: &Path) -> Failure {
     Failure::findings(format!(
         "the services cannot be built in `{place}`: librdkafka does not compile in a path that contains a space"
     ))
-    .help("move the project, or set CARGO_TARGET_DIR to a path without spaces")
+    .help("set CARGO_BUILD_BUILD_DIR to a path without spaces")
 }
 
 /// The result of `cargo metadata`.
