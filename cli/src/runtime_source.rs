@@ -1,11 +1,17 @@
 //! Embeds the source of the crates that generated services link.
 //!
 //! `generate` writes these three crates into a project, so that it builds anywhere with only public crates besides
-//! them.
+//! them. A manifest with `runtime: { path: DIR }` uses the crates in that directory instead.
+
+use std::path::Path;
 
 use codegen::File;
 use include_dir::{Dir, include_dir};
 use sha2::{Digest as _, Sha256};
+use topology::Topology;
+use topology::ir::RuntimeSource;
+
+use crate::failure::Failure;
 
 static RUNTIME: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/src");
 static AUTH: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/auth/src");
@@ -18,6 +24,23 @@ pub(crate) fn files() -> Vec<File> {
     files.extend(package("generated/runtime/auth", include_str!("../../runtime/auth/Cargo.toml"), &AUTH));
     files.extend(package("generated/codec", include_str!("../../codec/Cargo.toml"), &CODEC));
     files
+}
+
+/// Fails if Rust services need the runtime from a directory that lacks it, as in a copy of an example.
+pub(crate) fn check_path(root: &Path, topology: &Topology) -> Result<(), Failure> {
+    let RuntimeSource::Path(path) = &topology.runtime else { return Ok(()) };
+    let package = root.join(path).join("runtime/Cargo.toml");
+    if package.exists() || topology.as_declared().generated_services().next().is_none() {
+        return Ok(());
+    }
+    let message = format!(
+        "the Rust services cannot be built: the manifest has `runtime: {{ path: {path} }}`, but `{}` does not exist",
+        package.display()
+    );
+    Err(Failure::findings(message).help(
+        "delete the key `runtime` from the manifest to use the runtime that is built into `topology`, or set its `path` \
+         to a clone of topology's repository",
+    ))
 }
 
 fn package(path: &str, manifest: &str, source: &Dir<'_>) -> Vec<File> {

@@ -25,6 +25,7 @@ use crate::failure::Failure;
 use crate::humanize::seconds;
 use crate::plural::counted;
 use crate::project::Project;
+use crate::runtime_source;
 use crate::terminal::Terminal;
 
 /// How many lines of a failed tool's output are printed.
@@ -62,6 +63,7 @@ pub(crate) async fn build(
     run: &RunId,
     terminal: Terminal,
 ) -> Result<Built, Failure> {
+    runtime_source::check_path(&project.root, topology)?;
     let mut runtimes = BTreeMap::new();
     // Cargo comes last, so that a missing tool is reported before the longest build.
     for language in topology.as_declared().languages() {

@@ -37,6 +37,7 @@ mod teams;
 mod toolchains;
 mod up;
 mod workflows;
+mod workstation;
 
 use std::path::Path;
 

@@ -11,6 +11,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::generation;
 use crate::project::Project;
+use crate::runtime_source;
 use crate::stubs;
 use crate::terminal::Terminal;
 
@@ -22,6 +23,9 @@ pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Fail
     }
     let written = generation::write(&project, topology)?;
     generation::report(&written, scope.terminal);
+    if let Err(failure) = runtime_source::check_path(&project.root, topology) {
+        scope.terminal.info(&format!("warning: {}", failure.sentence()));
+    }
     Ok(ExitStatus::Clean)
 }
 
