@@ -69,7 +69,7 @@ jobs:
       - name: install the toolchain of rust-toolchain.toml
         run: rustup toolchain install
       - run: cargo xtask package
-      - name: install both packages
+      - name: install the Debian package and the archive
         working-directory: target/package
         run: |
           version=${GITHUB_REF_NAME#v}
@@ -87,17 +87,63 @@ jobs:
           cp "$GITHUB_WORKSPACE/rust-toolchain.toml" .
           /usr/local/bin/topology up --detach --wait
           /usr/local/bin/topology down
+      - uses: astral-sh/setup-uv@v6
+      - name: install the wheel, and run a Python service without Rust
+        run: bash .github/smoke-wheel.sh target/package/*.whl
       - uses: actions/upload-artifact@v4
         with:
-          name: packages-${{ runner.arch }}
+          name: packages-linux-${{ runner.arch }}
           path: |
             target/package/*.tar.gz
             target/package/*.deb
+            target/package/*.whl
+            target/package/*.sha256
+          if-no-files-found: error
+
+  package-macos:
+    needs: version
+    # Apple silicon. The packages need at least the runner's version of macOS.
+    runs-on: macos-15
+    steps:
+      - uses: actions/checkout@v4
+      - name: install the toolchain of rust-toolchain.toml, and OpenSSL
+        run: |
+          rustup toolchain install
+          brew install openssl@3
+          echo "OPENSSL_DIR=$(brew --prefix openssl@3)" >> "$GITHUB_ENV"
+      - run: cargo xtask package
+      - name: install the archive
+        working-directory: target/package
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          shasum --algorithm 256 --check ./*.sha256
+          tar xzf "topology-$version-darwin-aarch64.tar.gz" --strip-components 1 -C "$RUNNER_TEMP"
+          test "$("$RUNNER_TEMP/bin/topology" --version)" = "topology $version"
+      - name: create and start a project, in a path with a space and with the limit of open files of a terminal
+        run: |
+          ulimit -Sn 256
+          PATH=$RUNNER_TEMP/bin:$PATH
+          mkdir "$RUNNER_TEMP/my projects"
+          cd "$RUNNER_TEMP/my projects"
+          topology new smoke
+          cd smoke
+          cp "$GITHUB_WORKSPACE/rust-toolchain.toml" .
+          topology up --detach --wait
+          topology down
+      - uses: astral-sh/setup-uv@v6
+      - name: install the wheel, and run a Python service without Rust
+        run: bash .github/smoke-wheel.sh target/package/*.whl
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-macos-${{ runner.arch }}
+          path: |
+            target/package/*.tar.gz
+            target/package/*.whl
             target/package/*.sha256
           if-no-files-found: error
 
   publish:
-    needs: [test, package]
+    needs: [test, package, package-macos]
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
@@ -113,4 +159,4 @@ jobs:
           if [[ $GITHUB_REF_NAME == *-* ]]; then options+=(--prerelease); fi
           gh release create "$GITHUB_REF_NAME" "${options[@]}" \
             --notes "See the [changelog]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)." \
-            ./*.tar.gz ./*.deb ./*.sha256
+            ./*.tar.gz ./*.deb ./*.whl ./*.sha256
