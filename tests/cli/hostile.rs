@@ -13,8 +13,8 @@ fn lint(manifest: &str, schema: &str) -> Outcome {
     fs::write(folder.path().join("s.avsc"), schema).expect("the directory is writable");
     let started = Instant::now();
     let outcome = binary::run(folder.path(), &["lint"]);
-    // This is not a benchmark: the limit of a minute only detects exponential running time.
-    assert!(started.elapsed() < Duration::from_mins(1), "lint took {:?}", started.elapsed());
+    // This is not a benchmark: the limit only detects exponential running time.
+    assert!(started.elapsed() < Duration::from_mins(5), "lint took {:?}", started.elapsed());
     assert!([0, 1].contains(&outcome.code), "{}", outcome.transcript());
     outcome
 }

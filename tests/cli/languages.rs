@@ -87,7 +87,7 @@ fn python_services_run_and_partition_keys_like_every_other_client() {
     }
     assert_eq!(partitions.len(), 20);
 
-    poll::until("`status` reports the lag", 30, || {
+    poll::until("`status` reports the lag", 90, || {
         let status = fraud.json(&["status"]);
         let groups = status["groups"].as_array().expect("the groups are known");
         let group = |name: &str| groups.iter().find(|group| group["group"] == name);

@@ -83,7 +83,7 @@ pub(crate) fn the_console_works_in_a_browser(scenario: &mut Scenario) {
 /// phone widths are skipped, because they do not depend on the cluster.
 pub(crate) fn the_console_shows_the_cluster(scenario: &mut Scenario, controller: &str) {
     let console = address(scenario);
-    poll::until("the overview names the controller", 30, || {
+    poll::until("the overview names the controller", 90, || {
         let page = ureq::get(&console).call().and_then(|mut page| page.body_mut().read_to_string());
         let page = page.map_err(|error| error.to_string())?;
         if page.contains(&format!("<dt>Controller</dt><dd>{controller} ")) { Ok(()) } else { Err(page) }

@@ -11,7 +11,7 @@ pub(crate) fn poison_records_are_logged_and_counted(scenario: &mut Scenario) {
     let metrics = scenario.http("billing") + "/metrics";
     let before = failed_attempts(&metrics);
     produce_poison(scenario);
-    poll::until("three poison records are counted", 30, || {
+    poll::until("three poison records are counted", 90, || {
         let now = failed_attempts(&metrics);
         if now - before >= 3.0 { Ok(()) } else { Err(format!("{now} failed, {before} before")) }
     });

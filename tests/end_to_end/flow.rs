@@ -71,7 +71,7 @@ pub(crate) fn logs_follow_one_service(scenario: &mut Scenario) {
 }
 
 pub(crate) fn kafka_topics_describes_the_topics_as_declared(scenario: &mut Scenario) {
-    let status = scenario.status_until("the endpoints are known", 30, |status| status["endpoints"].is_object());
+    let status = scenario.status_until("the endpoints are known", 90, |status| status["endpoints"].is_object());
     let servers = status["endpoints"]["bootstrap_servers"].as_str().expect("brokers are known");
     let kafka = kafka::distribution();
     let mut tool = Command::new(&kafka.java.program);
@@ -98,7 +98,7 @@ pub(crate) fn the_python_client_exchanges_records_with_the_shop(scenario: &mut S
     let sent = python(scenario, "order.py", &["python-1"]);
     assert_eq!(sent["unsent"], 0, "{sent}");
     let shop = scenario.shop();
-    poll::until("billing handles the payment of the order from python", 30, || {
+    poll::until("billing handles the payment of the order from python", 90, || {
         let log = binary::run(&shop, &["logs", "billing", "-n", "100000"]).stdout;
         if log.contains("python-1") { Ok(()) } else { Err(log.lines().rev().take(3).collect()) }
     });

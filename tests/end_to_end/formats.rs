@@ -18,7 +18,7 @@ pub(crate) fn undecodable_records_are_skipped_and_counted(scenario: &mut Scenari
     let before = metrics.each_ref().map(|metrics| failed_attempts(metrics));
     let sent = python(parcels, "parcels.py", &["poison"]);
     assert_eq!(sent["errors"], json!([null, null, null, null, null]), "the broker accepts their schema ids");
-    poll::until("poison records of each format are counted", 30, || {
+    poll::until("poison records of each format are counted", 90, || {
         let now = metrics.each_ref().map(|metrics| failed_attempts(metrics));
         let counted = [now[0] - before[0], now[1] - before[1]];
         if counted[0] >= 3.0 && counted[1] >= 2.0 { Ok(()) } else { Err(format!("{counted:?}")) }
@@ -91,7 +91,7 @@ fn assert_round_trip(parcels: &mut Scenario, arguments: &[&str]) {
     assert!(has("city", "Graz".into()) && has("city", "Linz".into()), "{found:#}");
     assert!(has("reason", format!("where is {number}").into()), "{found:#}");
     assert_eq!(found["dispatches"][0]["city"], "Graz");
-    poll::until("the consumer has handled every derived record", 30, || {
+    poll::until("the consumer has handled every derived record", 90, || {
         let log = parcels.run(&["logs", "helpdesk", "-n", "100000"]).stdout;
         let expected = [
             format!("parcel {number} was sent to Linz"),

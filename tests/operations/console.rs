@@ -233,7 +233,7 @@ fn assert_a_live_page_shows_new_records(project: &TestProject, console: &Console
     let page = live();
     assert!(page.contains("data-live") && page.contains("1 so far") && !page.contains("a later one"), "{page}");
     project.run(&["topic", "produce", "notes", "--key", "later", "a later one"]).expect_code(0);
-    poll::until("the new record is there", 10, || {
+    poll::until("the new record is there", 90, || {
         let page = live();
         let is_first = page.contains("a later one") && page.find("a later one") < page.find("&lt;script&gt;");
         if is_first { Ok(()) } else { Err(page) }

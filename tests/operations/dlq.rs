@@ -33,7 +33,7 @@ fn project() -> TestProject {
     ] {
         dead_letter_order(&client, &failed);
     }
-    client.flush(Duration::from_secs(10)).expect("the records are delivered");
+    client.flush(Duration::from_mins(1)).expect("the records are delivered");
     project
 }
 
@@ -71,7 +71,7 @@ fn values(project: &TestProject) -> Vec<Vec<u8>> {
     partitions.add_partition_offset("orders", 1, Offset::Beginning).expect("a valid offset");
     client.assign(&partitions).expect("the partition is assigned");
     let mut values = Vec::new();
-    poll::until("all orders are read", 30, || {
+    poll::until("all orders are read", 90, || {
         let next = client.poll(Duration::from_millis(100));
         values.extend(next.and_then(Result::ok).and_then(|order| order.payload().map(<[u8]>::to_vec)));
         if values.len() == 3 { Ok(()) } else { Err(format!("{} orders", values.len())) }
@@ -112,7 +112,7 @@ fn dead_letters_are_listed_and_shown_with_their_reasons() {
     let client: BaseProducer = project.client().create().expect("a valid client config");
     let foreign = BaseRecord::to("shop-billing-dead-letters").key("k").payload("no headers");
     client.send(foreign).map_err(|(error, _)| error).expect("the queue has room");
-    client.flush(Duration::from_secs(10)).expect("the record is delivered");
+    client.flush(Duration::from_mins(1)).expect("the record is delivered");
     binary::assert_contains(
         &project.run(&["dlq", "list"]).expect_code(0).stderr,
         &["not listed: 1 record without the headers", "`topology topic tail shop-billing-dead-letters --until-end`"],
@@ -164,7 +164,7 @@ fn a_stateful_processor_is_sent_only_the_records_that_it_can_process() {
     let client: BaseProducer = project.client().create().expect("a valid client config");
     let fail = |topic| {
         dead_letter(&client, ("tally", topic), &Failed { offset: 0, kind: "rejected", error: "no", value: b"x" });
-        client.flush(Duration::from_secs(10)).expect("the record is delivered");
+        client.flush(Duration::from_mins(1)).expect("the record is delivered");
     };
     let retried = || project.lines(&["topic", "tail", "shop-tally-retry", "--until-end"]);
     let expect_refusal = |args: &[&str]| {

@@ -115,7 +115,7 @@ fn skip_works_on_the_first_record_of_an_internal_topic() {
     let client: BaseProducer = project.client().create().expect("a valid client config");
     for (service, topic) in [("billing", "shop-billing-retry-1m"), ("count", "shop-count-by-text-repartition")] {
         client.send(BaseRecord::to(topic).partition(0).key("a").payload("b")).expect("the queue has room");
-        client.flush(Duration::from_secs(10)).expect("the record is delivered");
+        client.flush(Duration::from_mins(1)).expect("the record is delivered");
         let output = || project.run(&["offsets", "show", service]).expect_code(0).stdout;
         assert!(output().contains(topic), "a record is unconsumed: {}", output());
         project.run(&["offsets", "skip", service, &format!("{topic}:0:0")]).expect_code(0);
@@ -136,7 +136,7 @@ fn a_pack_shows_single_records_and_is_not_skipped(project: &TestProject, client:
     let headers = OwnedHeaders::new().insert(Header { key: codec::pack::HEADER, value: Some(&pack.header()) });
     let record = BaseRecord::<(), [u8]>::to(topic).partition(0).payload(pack.value()).headers(headers);
     client.send(record).expect("the queue has room");
-    client.flush(Duration::from_secs(10)).expect("the record is delivered");
+    client.flush(Duration::from_mins(1)).expect("the record is delivered");
     let records = project.lines(&["topic", "tail", topic, "--until-end"]);
     let records: Vec<Value> = records.iter().map(|record| json!([record["offset"], record["key"]])).collect();
     assert_eq!(records, [json!([0, "a"]), json!([1, "x"]), json!([1, "y"]), json!([1, "z"])]);
@@ -192,7 +192,7 @@ fn reset_fails_and_names_the_active_members() {
         .create()
         .expect("a valid client config");
     consumer.subscribe(&["orders"]).expect("a client can subscribe");
-    poll::until("the consumer has joined the group", 30, || {
+    poll::until("the consumer has joined the group", 90, || {
         drop(consumer.poll(Duration::from_millis(100)));
         let output = project.run(&["offsets", "show", "billing"]).stdout;
         if output.contains("somebody on 127.0.0.1") { Ok(()) } else { Err(output) }

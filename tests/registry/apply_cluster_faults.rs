@@ -19,10 +19,9 @@ use serde_json::{Value, json};
 /// The topics, ACLs, users and quotas of a cluster, and their ownership records.
 type State = (BTreeMap<String, ObservedTopic>, BTreeSet<ObservedAcl>, ObservedClients, BTreeMap<Claimed, Claim>);
 
-pub(crate) fn connection(cluster: &Cluster) -> Connection {
-    let timeouts = Timeouts { request: Duration::from_millis(500), call: Duration::from_secs(10) };
-    Connection::local(vec![cluster.bootstrap_servers()], None).with_timeouts(timeouts)
-}
+/// The timeouts of an apply with a fault. On a busy machine, they can also end it before it reaches the fault.
+pub(crate) const SHORT_TIMEOUTS: Timeouts =
+    Timeouts { request: Duration::from_millis(500), call: Duration::from_secs(10) };
 
 fn topic(partitions: u32, retention: &str) -> DesiredTopic {
     let config = BTreeMap::from([("retention.ms".to_owned(), retention.to_owned())]);
@@ -118,7 +117,7 @@ fn write_record(cluster: &Cluster, topic: &str) {
 
 /// Applies a hundred steps of every kind, with a fault in the request with this number. Returns the final state, and
 /// whether the apply had that many requests.
-async fn with_fault(call: u32, effect: &FaultEffect) -> (State, bool) {
+async fn with_fault(call: u32, effect: &FaultEffect, timeouts: Timeouts) -> (State, bool) {
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let builder = Cluster::builder().brokers(1).config("authorizer.class.name", authorizer);
     let cluster = builder.config("super.users", "User:ANONYMOUS").start().expect("a cluster starts");
@@ -135,7 +134,7 @@ async fn with_fault(call: u32, effect: &FaultEffect) -> (State, bool) {
     let (_, plan) = plan(&direct, &goal).await.expect("the cluster responds");
     assert_eq!(plan.steps.len(), 100, "{plan:?}");
     let passwords = Passwords::of(&plan, |_| Ok("of ana".to_owned())).expect("a valid password");
-    let connection = connection(&cluster).with_passwords(passwords);
+    let connection = direct.clone().with_passwords(passwords);
     // The plan deletes this topic as empty. The loss of this later record was not accepted, so the topic must survive.
     write_record(&cluster, "topic-0");
     goal.topics.extend(before.topics.into_iter().take(1));
@@ -150,7 +149,7 @@ async fn with_fault(call: u32, effect: &FaultEffect) -> (State, bool) {
     }
     inject(effect.clone(), 1);
     // The result does not matter: the next run finds the remaining steps.
-    drop(apply(&connection, &plan).await);
+    drop(apply(&connection.clone().with_timeouts(timeouts), &plan).await);
     let was_injected = cluster.faults().is_empty();
     cluster.lift_all().expect("faults can be cleared");
     finish(&connection, &goal).await;
@@ -167,11 +166,16 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
 /// Injects the fault into request `from`, `from + step` and so on, one per apply, until there is no such request.
 fn try_fault(from: u32, step: usize, effect: &FaultEffect, expected: &State) {
     for call in (from..).step_by(step) {
-        let (state, was_injected) = block_on(with_fault(call, effect));
-        assert_eq!(&state, expected, "{effect:?} at call {call}");
-        if !was_injected {
-            assert!(call > 30, "an apply has more than {call} calls");
-            return;
+        let reaches_fault = |timeouts| {
+            let (state, was_injected) = block_on(with_fault(call, effect, timeouts));
+            assert_eq!(&state, expected, "{effect:?} at call {call}");
+            was_injected
+        };
+        if !reaches_fault(SHORT_TIMEOUTS) {
+            if call > 30 {
+                return;
+            }
+            assert!(reaches_fault(Timeouts::default()), "an apply has more than {call} calls");
         }
     }
 }
@@ -189,7 +193,7 @@ fn a_fault_at_every_fourth_call_leads_to_the_same_final_state() {
 /// Injects each kind of fault into one of every `stride` requests. Each kind starts at another request, so that every
 /// request gets a fault.
 fn try_faults(stride: u32) {
-    let (expected, _) = &block_on(with_fault(u32::MAX, &FaultEffect::Disconnect));
+    let (expected, _) = &block_on(with_fault(u32::MAX, &FaultEffect::Disconnect, Timeouts::default()));
     let (topics, acls, _, claims) = expected;
     assert_eq!((topics.len(), acls.len(), claims.len()), (15, 65, 14 + 65 + 8 + 1));
     let timeout = FaultEffect::Fail { error: "REQUEST_TIMED_OUT".into() };

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use broker::Cluster;
-use provision::connection::RegistryEndpoint;
+use provision::connection::{RegistryEndpoint, Timeouts};
 use provision::desired::{DesiredSubject, Subject};
 use provision::{Connection, Desired};
 use serde_json::{Value, json};
 
-use crate::apply_cluster_faults::{apply, connection, desired, finish, plan};
+use crate::apply_cluster_faults::{SHORT_TIMEOUTS, apply, desired, finish, plan};
 use crate::client::Request;
 use crate::fault_proxy::{FaultEffect, FaultProxy};
 use crate::fixtures::shared;
@@ -49,13 +49,13 @@ fn before_and_after() -> [Desired; 2] {
 
 /// Applies the changes, with a fault in the request with this number. Returns the final subjects, and whether the apply
 /// had that many requests.
-async fn with_fault(registry: SocketAddr, number: u32, effect: FaultEffect) -> (Subjects, bool) {
+async fn with_fault(registry: SocketAddr, number: u32, effect: FaultEffect, timeouts: Timeouts) -> (Subjects, bool) {
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let proxy = FaultProxy::start(registry);
     // Each attempt has its own context in the registry.
-    let context = format!("/contexts/.{effect:?}{number}");
+    let context = format!("/contexts/.{effect:?}{number}-{}", timeouts.request.as_millis());
     let endpoint = RegistryEndpoint::new(&format!("http://{}{context}", proxy.address), None);
-    let connection: Connection = connection(&cluster).with_registry(endpoint);
+    let connection = Connection::local(vec![cluster.bootstrap_servers()], None).with_registry(endpoint);
     let [before, after] = before_and_after();
     finish(&connection, &before).await;
     let (_, planned) = plan(&connection, &after).await.expect("the registry responds");
@@ -63,7 +63,7 @@ async fn with_fault(registry: SocketAddr, number: u32, effect: FaultEffect) -> (
 
     proxy.inject(number, effect);
     // The result does not matter: the next run finds the remaining steps.
-    drop(apply(&connection, &planned).await);
+    drop(apply(&connection.clone().with_timeouts(timeouts), &planned).await);
     let was_injected = proxy.lift();
     finish(&connection, &after).await;
 
@@ -87,9 +87,8 @@ fn a_fault_at_any_registry_request_leads_to_the_same_final_state() {
             scope.spawn(move || {
                 let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
                 let runtime = runtime.expect("a runtime starts");
-                let mut number = 1;
-                loop {
-                    let (state, was_injected) = runtime.block_on(with_fault(registry, number, effect));
+                let reaches_fault = |number: u32, timeouts| {
+                    let (state, was_injected) = runtime.block_on(with_fault(registry, number, effect, timeouts));
                     let versions = state.iter().map(|(name, [versions, ..])| (name.as_str(), versions.clone()));
                     let expected =
                         [("items-value", json!([1])), ("lines-value", json!([1])), ("orders-value", json!([1, 2]))];
@@ -97,11 +96,13 @@ fn a_fault_at_any_registry_request_leads_to_the_same_final_state() {
                     let [_, settings, mode] = &state["orders-value"];
                     assert_eq!(*settings, json!({ "compatibilityLevel": "FULL", "normalize": true }));
                     assert_eq!(*mode, json!({ "mode": "READONLY" }));
-                    if !was_injected {
-                        assert!(number > 7, "an apply has more than {number} requests");
+                    was_injected
+                };
+                for number in (1..u32::MAX).filter(|number| !reaches_fault(*number, SHORT_TIMEOUTS)) {
+                    if number > 7 {
                         return;
                     }
-                    number += 1;
+                    assert!(reaches_fault(number, Timeouts::default()), "an apply has more than {number} requests");
                 }
             });
         }

@@ -108,7 +108,7 @@ fn register(client: usize, urls: &[String], stop: &AtomicBool, count: &AtomicUsi
 
 /// Waits until a registry has the schema id `last`, and returns all versions of all its subjects.
 pub(crate) fn view(registry: &Registry, last: u64) -> Value {
-    poll::until("the registry has read the log", 20, || {
+    poll::until("the registry has read the log", 90, || {
         match request("GET", &registry.endpoint(&format!("/schemas/ids/{last}")), None) {
             Ok((200, _)) => Ok(()),
             other => Err(format!("{other:?}")),

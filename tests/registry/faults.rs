@@ -107,7 +107,7 @@ fn a_suspended_leader_loses_the_leadership_and_reuses_no_id() {
                 })
             })
             .collect();
-        poll::until("the clients have started", 20, || {
+        poll::until("the clients have started", 90, || {
             if leader.get("/subjects").as_array().is_some_and(|all| !all.is_empty()) {
                 Ok(())
             } else {
@@ -136,7 +136,7 @@ fn registries_that_advertise_the_same_address_warn_and_still_write() {
     let cluster = Cluster::start();
     let shared = ["--advertise", "http://127.0.0.1:9"];
     let both = [start_registry(&cluster.servers, &shared), start_registry(&cluster.servers, &shared)];
-    poll::until("a registry warns", 30, || {
+    poll::until("a registry warns", 90, || {
         let logs = both.each_ref().map(Registry::log);
         if logs.iter().any(|log| log.contains("start each with its own --advertise")) {
             Ok(())
@@ -287,7 +287,7 @@ fn a_deleted_schemas_topic_stops_the_registry_and_is_not_recreated() {
     assert_ne!(registry.wait_exit(60), 0);
     assert!(registry.log().contains("_schemas was deleted, recreated or truncated"), "{}", registry.log());
     let admin: AdminClient<DefaultClientContext> = cluster.client_config().create().expect("a valid client config");
-    let metadata = admin.inner().fetch_metadata(None, Duration::from_secs(10)).expect("the cluster responds");
+    let metadata = admin.inner().fetch_metadata(None, Duration::from_mins(1)).expect("the cluster responds");
     assert!(metadata.topics().iter().all(|topic| topic.name() != "_schemas"), "the topic is not recreated");
 }
 
@@ -312,7 +312,7 @@ fn topics_that_would_lose_schemas_are_rejected_with_a_fix() {
 /// Starts a leader and two followers. The followers start only after the election, so they have no reason to compete.
 fn leader_and_followers(cluster: &Cluster) -> (Registry, [Registry; 2]) {
     let leader = start_registry(&cluster.servers, &[]);
-    poll::until("the registry is the leader", 30, || match leader.get("/health/ready") {
+    poll::until("the registry is the leader", 90, || match leader.get("/health/ready") {
         ready if ready["role"] == json!("leader") => Ok(()),
         ready => Err(ready.to_string()),
     });

@@ -105,7 +105,7 @@ fn write(cluster: &Cluster, records: &[(&str, Option<&str>)]) {
         }
         producer.send(record).map_err(|(error, _)| error).expect("the queue has room");
     }
-    producer.flush(Duration::from_secs(20)).expect("everything is written");
+    producer.flush(Duration::from_mins(1)).expect("everything is written");
 }
 
 fn read(cluster: &Cluster) -> Vec<(String, Option<String>)> {

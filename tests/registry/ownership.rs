@@ -187,7 +187,7 @@ fn recreate(servers: &str, topic: &str) {
     let options = AdminOptions::new();
     runtime.block_on(admin.delete_topics(&[topic], &options)).expect("the cluster responds");
     let new = NewTopic::new(topic, 1, TopicReplication::Fixed(1));
-    poll::until("the topic is recreated", 30, || match runtime.block_on(admin.create_topics([&new], &options)) {
+    poll::until("the topic is recreated", 90, || match runtime.block_on(admin.create_topics([&new], &options)) {
         Ok(results) if results.iter().all(Result::is_ok) => Ok(()),
         other => Err(format!("{other:?}")),
     });

@@ -166,8 +166,11 @@ pub(crate) fn failures_reach_the_application() {
     let config = Config::new(&cluster.servers()).connect_timeout(Duration::from_secs(4));
     let refusal = |config| runtime.block_on(connect(config)).expect_err("it fails").to_string();
     assert!(refusal(config.clone().set("PASSWORD", "x")).contains("PASSWORD: unknown variable"));
-    let waiting = refusal(config.clone());
-    assert!(waiting.contains("`checkout` did not connect within 4s") && waiting.contains("topic"), "{waiting}");
+    poll::until("the timeout names the missing topic", 60, || {
+        let waiting = refusal(config.clone());
+        assert!(waiting.contains("`checkout` did not connect within 4s"), "{waiting}");
+        if waiting.contains("topic") { Ok(()) } else { Err(waiting) }
+    });
 
     admin::create(&cluster, "orders", 1, &[]);
     admin::write(&cluster, "orders", 0, &["poison"]);

@@ -248,7 +248,7 @@ pub(crate) fn a_broker_with_stale_metadata_causes_no_record_to_be_read_again() {
         cluster.inject(fault.clone()).expect("a fault can be injected");
     }
     let second = Service::start("reader", stale, &[("TOPOLOGY_INSTANCE", "second")]);
-    let log = poll::until("the second member is assigned a partition", 30, || {
+    let log = poll::until("the second member is assigned a partition", 90, || {
         let log = second.output();
         if log.contains("do not agree") || log.contains("owns orders") { Ok(log) } else { Err(log) }
     });

@@ -48,7 +48,7 @@ impl<'a> Team<'a> {
 
     /// Repeats a command until its output contains `expected`, because brokers lag slightly behind the controller.
     pub fn wait_for(&self, arguments: &[&str], expected: &str) {
-        poll::until(expected, 20, || {
+        poll::until(expected, 90, || {
             let output = self.run(arguments).transcript();
             if output.contains(expected) { Ok(()) } else { Err(output) }
         });

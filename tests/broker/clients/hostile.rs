@@ -69,6 +69,6 @@ fn garbage() -> Vec<Vec<u8>> {
 fn assert_responds(cluster: &Cluster) {
     let client: BaseConsumer =
         ClientConfig::new().set("bootstrap.servers", &cluster.servers).create().expect("a valid client config");
-    let metadata = client.fetch_metadata(None, Duration::from_secs(20)).expect("the cluster responds");
+    let metadata = client.fetch_metadata(None, Duration::from_mins(1)).expect("the cluster responds");
     assert_eq!(metadata.brokers().len(), 3);
 }

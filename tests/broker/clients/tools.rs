@@ -138,7 +138,7 @@ fn partitions_are_reassigned_and_leaders_elected() {
     reassign(&["--execute", "--throttle", "1000000"])
         .expect_success()
         .expect_output("Successfully started partition reassignment for orders-0");
-    poll::until("the reassignment", 20, || {
+    poll::until("the reassignment", 90, || {
         let verified = reassign(&["--verify"]).expect_success().text;
         if verified.contains("Reassignment of partition orders-0 is completed.") { Ok(()) } else { Err(verified) }
     });

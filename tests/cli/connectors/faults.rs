@@ -227,7 +227,7 @@ fn a_worker_that_hangs_leaves_a_connector_that_the_next_plan_owns() {
     let fixture = Fixture::new(&[Fault::Hang]);
     fixture.project.expect("plan --output saved.json", 0, &[]);
     let plan = Plan::from_json(&fs::read_to_string(fixture.project.path("saved.json")).unwrap()).unwrap();
-    let timeouts = Timeouts { request: Duration::from_secs(2), call: Duration::from_secs(3) };
+    let timeouts = Timeouts { request: Duration::from_secs(5), call: Duration::from_secs(6) };
     let connection = Connection::local(vec![fixture.cluster.bootstrap_servers()], None).with_timeouts(timeouts);
     let connection =
         connection.with_connect_at(fixture.url.as_str(), |name| (name == "SECRET").then(|| SECRET.to_owned()));

@@ -58,7 +58,7 @@ fn a_copy_killed_before_it_commits_its_progress_duplicates_no_records() {
     let mut command = binary::command();
     command.args(["apply", "--yes", "--quiet"]).current_dir(post.folder()).stdout(std::process::Stdio::null());
     let mut apply = command.spawn().expect("the binary starts");
-    poll::until("a batch is written", 30, || match cluster.faults().as_slice() {
+    poll::until("a batch is written", 90, || match cluster.faults().as_slice() {
         [fault] if fault.hits > 0 => Ok(()),
         faults => Err(format!("{faults:?}")),
     });

@@ -72,7 +72,7 @@ impl<'p> Shared<'p> {
     /// Waits until the records of a topic, as `key=value`, are exactly these.
     #[track_caller]
     fn expect(&self, environment: &str, topic: &str, expected: &[&str]) {
-        poll::until(&format!("`{topic}` of `{environment}` has {expected:?}"), 30, || {
+        poll::until(&format!("`{topic}` of `{environment}` has {expected:?}"), 90, || {
             let lines = self.run(&format!("topic tail {topic} --env {environment} --until-end --format json"));
             let records = lines.lines().map(|line| serde_json::from_str::<Value>(line).expect("valid JSON"));
             let found: Vec<String> = records

@@ -70,7 +70,7 @@ impl User {
 
     /// The brokers of each partition.
     fn brokers(&self) -> Vec<BTreeSet<i32>> {
-        let metadata = self.client().inner().fetch_metadata(Some("orders"), Duration::from_secs(10));
+        let metadata = self.client().inner().fetch_metadata(Some("orders"), Duration::from_mins(1));
         let metadata = metadata.expect("the cluster responds");
         let partitions = metadata.topics()[0].partitions().iter();
         partitions.map(|partition| partition.replicas().iter().copied().collect()).collect()
@@ -158,7 +158,7 @@ fn an_interrupted_reassignment_continues_until_it_is_cancelled() {
     let user = User::new();
     // A frozen broker replicates nothing, so the reassignments cannot complete. It must be neither the leader of the
     // ownership topic, where runs are recorded, nor broker 1, the controller.
-    let metadata = user.client().inner().fetch_metadata(Some("__topology_claims"), Duration::from_secs(10));
+    let metadata = user.client().inner().fetch_metadata(Some("__topology_claims"), Duration::from_mins(1));
     let leader = metadata.expect("the cluster responds").topics()[0].partitions()[0].leader();
     let frozen = if leader == 3 { "2" } else { "3" };
     user.run(&["cluster", "fault", "freeze", frozen]).expect_code(0);
@@ -198,7 +198,7 @@ fn an_interrupted_reassignment_continues_until_it_is_cancelled() {
 fn elect_restores_the_preferred_leaders() {
     let user = User::new();
     user.apply(3, &[]);
-    let metadata = user.client().inner().fetch_metadata(Some("orders"), Duration::from_secs(10));
+    let metadata = user.client().inner().fetch_metadata(Some("orders"), Duration::from_mins(1));
     let (leader, other) = {
         let metadata = metadata.expect("the cluster responds");
         let partition = &metadata.topics()[0].partitions()[0];

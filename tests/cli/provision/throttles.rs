@@ -34,7 +34,7 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
     command.args(["topic", "reassign", "orders", "--brokers", "2", "--throttle", "50MB", "--yes"]);
     command.current_dir(team.folder()).stdout(Stdio::null()).stderr(Stdio::null());
     let mut run = command.spawn().expect("the binary starts");
-    poll::until("the throttle is set", 30, || match cluster.faults().as_slice() {
+    poll::until("the throttle is set", 90, || match cluster.faults().as_slice() {
         [fault] if fault.hits > 0 => Ok(()),
         faults => Err(format!("{faults:?}")),
     });

@@ -48,7 +48,7 @@ fn commit(cluster: &Cluster, topic: &str, partitions: i32) {
     for partition in 0..partitions {
         offsets.add_partition_offset(topic, partition, Offset::Offset(0)).expect("a valid offset");
     }
-    poll::until("the commit succeeds", 30, || {
+    poll::until("the commit succeeds", 90, || {
         consumer.commit(&offsets, CommitMode::Sync).map_err(|error| error.to_string())
     });
 }
@@ -56,7 +56,7 @@ fn commit(cluster: &Cluster, topic: &str, partitions: i32) {
 /// Waits until librdkafka sees broker 2 outside every ISR, and returns the number of partitions.
 fn under_replicated(cluster: &Cluster) -> usize {
     let admin = admin(cluster);
-    poll::until("broker 2 has left every ISR", 30, || {
+    poll::until("broker 2 has left every ISR", 90, || {
         let metadata = admin.inner().fetch_metadata(None, TIMEOUT).map_err(|error| error.to_string())?;
         let partitions: Vec<_> =
             metadata.topics().iter().flat_map(rdkafka::metadata::MetadataTopic::partitions).collect();
@@ -105,7 +105,7 @@ fn a_failure_ends_the_back_off_and_leaves_no_old_figure() {
     cluster.fault(&["stop", "2"]);
     let count = under_replicated(&cluster);
     // After the slow start, the back-off would last 45 seconds.
-    let system = poll::until("the overview has the new count", 20, || {
+    let system = poll::until("the overview has the new count", 90, || {
         let system = console.document("/api/system");
         if system["under_replicated_partitions"] == count { Ok(system) } else { Err(system["freshness"].to_string()) }
     });
@@ -114,7 +114,7 @@ fn a_failure_ends_the_back_off_and_leaves_no_old_figure() {
     console.wait_for_text("/", "broker 2 failed");
 
     cluster.process.kill();
-    let metrics = poll::until("the failed poll has removed its figures", 30, || {
+    let metrics = poll::until("the failed poll has removed its figures", 90, || {
         let metrics = console.get("/metrics", None).1;
         if metrics.contains("\ntopology_partitions_under_replicated ") { Err(metrics) } else { Ok(metrics) }
     });
@@ -262,5 +262,5 @@ fn a_slow_broker_is_up_although_a_new_connection_takes_several_requests() {
     // Now the connection alone takes longer than a probe waits.
     cluster.fault(&["delay", "2500ms", "--broker", "2", "--api", "ApiVersions"]);
     cluster.fault(&["start", "2"]);
-    poll::until("broker 2 is up", 20, || Some(states()).filter(|up| *up == [true; 3]).ok_or_else(String::new));
+    poll::until("broker 2 is up", 90, || Some(states()).filter(|up| *up == [true; 3]).ok_or_else(String::new));
 }

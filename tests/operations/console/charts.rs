@@ -29,12 +29,12 @@ fn charts_show_what_was_produced_and_mark_an_apply() {
         let chart = chart(&console, "/topics/orders/overview");
         if latest(&chart["series"][0]).is_some_and(|rate| rate == "0") { Ok(chart) } else { Err(chart.to_string()) }
     };
-    poll::until("the topic has a first sample", 30, || {
+    poll::until("the topic has a first sample", 90, || {
         let page = console.get("/topics/orders/overview", None).1;
         if page.contains("<dd>0/s") { Ok(()) } else { Err(page) }
     });
     project.run(&["topic", "produce", "orders", "--sample", "1"]).expect_code(0);
-    poll::until("the chart starts", 30, is_idle);
+    poll::until("the chart starts", 90, is_idle);
     project.run(&["topic", "produce", "orders", "--sample", "600"]).expect_code(0);
     project.redeclare(&[("partitions: 2", "partitions: 2, retention: 3d")]);
     let chart = poll::until("the burst is over, and the apply is marked", 60, || {

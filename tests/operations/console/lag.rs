@@ -118,7 +118,7 @@ fn commit_and_abort(producer: &BaseProducer, topic: &str) {
 /// Waits until the value at `pointer` in a document has these fields, and returns it.
 #[track_caller]
 fn wait_for(console: &Console, path: &str, pointer: &str, fields: &Value) -> Value {
-    poll::until(&format!("{path} has {fields}"), 30, || {
+    poll::until(&format!("{path} has {fields}"), 90, || {
         let found = console.document(path).pointer(pointer).cloned().unwrap_or_default();
         let is_right = fields.as_object().into_iter().flatten().all(|(name, value)| found[name] == *value);
         if is_right { Ok(found) } else { Err(format!("{found:#}")) }
@@ -193,7 +193,7 @@ fn offsets_that_are_missing_or_outside_the_log_have_their_own_statuses() {
     config.set("group.id", "silent").set("client.id", "pod-a").set("enable.auto.commit", "false");
     let silent: BaseConsumer = config.set("auto.offset.reset", "earliest").create().expect("a valid client config");
     silent.subscribe(&["payments"]).expect("a client can subscribe");
-    poll::until("the consumer has a record", 30, || {
+    poll::until("the consumer has a record", 90, || {
         silent.poll(Duration::from_millis(100)).map(drop).ok_or_else(String::new)
     });
     let admin: AdminClient<DefaultClientContext> = fixture.client().create().expect("a valid client config");

@@ -267,7 +267,7 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
         }
     });
     assert_eq!(project.lines(&["topic", "tail", "shop-billing-retry", "--from", "earliest", "--until-end"]).len(), 2);
-    let group = poll::until("the group of the replay is listed", 30, || {
+    let group = poll::until("the group of the replay is listed", 90, || {
         let groups = console.document("/api/groups")["groups"].take();
         let found =
             groups.as_array().into_iter().flatten().find(|group| group["group"] == format!("{DEAD_LETTERS}-replay"));

@@ -66,7 +66,7 @@ fn a_muted_group_is_no_problem_until_it_has_a_member() {
     fs::remove_file(list).expect("the directory is writable");
     thread::scope(|scope| {
         let posted = scope.spawn(|| second.post("/actions/mute", &second.address, &form).1);
-        poll::until("the mute has arrived", 30, || {
+        poll::until("the mute has arrived", 90, || {
             let muted = second.document("/api/system")["muted_groups"].to_string();
             if muted.contains("other") { Ok(()) } else { Err(muted) }
         });
@@ -80,7 +80,7 @@ fn a_muted_group_is_no_problem_until_it_has_a_member() {
     let console = start();
     assert_contains(&console.wait_for_text("/", ">2 muted groups<"), &[">No problems<"]);
     consumer.subscribe(&["visits"]).expect("a client can subscribe");
-    poll::until("the group is unmuted", 30, || {
+    poll::until("the group is unmuted", 90, || {
         drop(consumer.poll(Duration::from_millis(100)));
         let muted = &console.document("/api/system")["muted_groups"];
         if *muted == json!(["other"]) { Ok(()) } else { Err(muted.to_string()) }

@@ -102,7 +102,7 @@ struct Tail {
 impl Tail {
     /// The output so far, once it contains `text`.
     fn wait_for(&self, text: &str) -> String {
-        poll::until(&format!("the tail prints {text:?}"), 30, || {
+        poll::until(&format!("the tail prints {text:?}"), 90, || {
             let output = fs::read_to_string(&self.path).expect("the file exists");
             if output.contains(text) { Ok(output) } else { Err(output) }
         })
@@ -110,7 +110,7 @@ impl Tail {
 
     fn exit_code(&mut self) -> Option<i32> {
         let output = || fs::read_to_string(&self.path).expect("the file exists");
-        poll::until("the tail exits", 30, || self.process.try_wait().ok_or_else(output)).code()
+        poll::until("the tail exits", 90, || self.process.try_wait().ok_or_else(output)).code()
     }
 }
 
@@ -298,7 +298,7 @@ fn a_live_tail_waits_for_its_start_and_stops_if_its_topic_is_recreated() {
     let orders = topic("orders", 1).set("message.timestamp.after.max.ms", "9000000000000");
     let recreate = || {
         block_on(fixture.admin.delete_topics(&["orders"], &options)).expect("the cluster responds");
-        poll::until("the topic is recreated", 30, || {
+        poll::until("the topic is recreated", 90, || {
             let created = block_on(fixture.admin.create_topics([&orders], &options)).expect("the cluster responds");
             if created.iter().all(Result::is_ok) { Ok(()) } else { Err(format!("{created:?}")) }
         });

@@ -153,7 +153,7 @@ fn assert_a_large_record_is_served_concurrently(project: &TestProject, console: 
 }
 
 fn assert_unconsumed_topics_have_a_rate(console: &Console) {
-    poll::until("every arrow from the producer has a rate", 30, || {
+    poll::until("every arrow from the producer has a rate", 90, || {
         let graph = console.document("/api/graph");
         let edges = graph["edges"].as_array().into_iter().flatten();
         let written = edges.filter(|edge| edge["from"] == "producer_1");

@@ -184,7 +184,7 @@ impl Copiers {
                 .collect()
         };
         for (language, service) in self.each().skip(1) {
-            poll::until(&format!("{language} has the metrics of Rust"), 20, || {
+            poll::until(&format!("{language} has the metrics of Rust"), 90, || {
                 let (expected, found) = (samples(LANGUAGES[0], &self.services[0]), samples(language, service));
                 let (missing, extra) = (&expected - &found, &found - &expected);
                 let is_equal = expected == found && found.contains("topology_records_dead_total{topic=\"jobs\"} 2");

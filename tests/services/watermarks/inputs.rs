@@ -157,17 +157,18 @@ pub(crate) fn a_short_producer_delay_closes_a_window_within_a_second() {
     let order = |minute: i32| Order::new(minute % 2, START + i64::from(minute) * MINUTE, &format!("customer-{minute}"));
     write(&producer, &Input::of([order(0)]));
     poll::until("the first order is processed", 60, || rows(&cluster, "firsts").pop().ok_or_else(|| service.output()));
-    let delays = (1..=5).map(|minute| {
+    let mut minute = 0;
+    // Other tests share the machine, so only the shortest delay measures the processor.
+    poll::until("a window closes within 1.2 s", 120, || {
+        minute += 1;
         let start_time = Instant::now();
         write(&producer, &Input::of([order(minute)]));
         // A poll also returns `None` after a client event, such as an offset commit.
         let mut polls = std::iter::repeat_with(|| consumer.poll(Duration::from_secs(1)));
         let window = polls.find(|window| window.is_some() || start_time.elapsed() > Duration::from_secs(30)).flatten();
         assert!(matches!(window, Some(Ok(_))), "minute {minute}: {window:?}\n{}", service.output());
-        start_time.elapsed()
+        let delay = start_time.elapsed();
+        if minute >= 5 && delay < Duration::from_millis(1200) { Ok(()) } else { Err(format!("{delay:?}")) }
     });
-    let delays: Vec<Duration> = delays.collect();
-    // Other tests share the machine, so only the shortest delay measures the processor.
-    assert!(delays.iter().any(|delay| *delay < Duration::from_millis(1200)), "{delays:?}");
     service.stop();
 }

@@ -72,7 +72,7 @@ impl<'a> Manifest<'a> {
 
     /// Repeats a command until its output contains `expected`, because brokers lag slightly behind the controller.
     pub(crate) fn wait_for(&self, principal: &str, command: &str, expected: &str) {
-        poll::until(expected, 20, || {
+        poll::until(expected, 90, || {
             let output = self.run(principal, command).transcript();
             if output.contains(expected) { Ok(()) } else { Err(output) }
         });

@@ -65,7 +65,7 @@ pub fn fill(servers: &str) -> BaseProducer {
         offsets.add_partition_offset("parcels", partition, Offset::Offset(offset)).expect("the offset is valid");
     }
     let sorters = consumer(servers);
-    poll::until("the offsets are committed", 30, || {
+    poll::until("the offsets are committed", 90, || {
         sorters.commit(&offsets, CommitMode::Sync).map_err(|error| error.to_string())
     });
     writer

@@ -36,7 +36,7 @@ pub fn a_user_is_created_changed_and_deleted(open: &str, sasl: &str) {
     assert!(refused.contains("`analyst`") && refused.contains("DESK_PASSWORD"), "{refused}");
     desk.run(&["apply", "--yes"], Some(PASSWORDS[0])).expect_code(0);
     desk.run(&["plan", "--detailed-exitcode"], None).expect_code(0);
-    poll::until("the first password", 20, || desk.log_in(PASSWORDS[0]));
+    poll::until("the first password", 90, || desk.log_in(PASSWORDS[0]));
     let who =
         |desk: &mut UserProject<'_>, topic| desk.run(&["access", "who-can", "read", topic], None).expect_code(0).stdout;
     assert!(who(&mut desk, "eu-orders").contains("User:analyst  allowed"), "{}", desk.output);
@@ -63,7 +63,7 @@ pub fn a_user_is_created_changed_and_deleted(open: &str, sasl: &str) {
     desk.declare("revision: 2", "");
     desk.run(&["plan", "--detailed-exitcode"], None).expect_code(2);
     desk.run(&["apply", "--yes"], Some(PASSWORDS[1])).expect_code(0);
-    poll::until("the new password", 20, || desk.log_in(PASSWORDS[1]));
+    poll::until("the new password", 90, || desk.log_in(PASSWORDS[1]));
     desk.log_in(PASSWORDS[0]).expect_err("the old password is refused");
     desk.run(&["plan", "--detailed-exitcode"], None).expect_code(0);
     desk.run(&["drift", "--detailed-exitcode"], None).expect_code(0);
@@ -76,7 +76,7 @@ pub fn a_user_is_created_changed_and_deleted(open: &str, sasl: &str) {
     let left = desk.run(&["plan"], None).expect_code(0).stdout;
     assert!(left.contains("user analyst") && left.contains("quota of user analyst"), "{left}");
     desk.run(&["apply", "--yes", "--delete"], None).expect_code(0);
-    poll::until("the user cannot log in", 20, || match desk.log_in(PASSWORDS[1]) {
+    poll::until("the user cannot log in", 90, || match desk.log_in(PASSWORDS[1]) {
         Err(_) => Ok(()),
         Ok(()) => Err("the login still succeeds".to_owned()),
     });

@@ -59,6 +59,6 @@ async fn tail_reads_across_several_blocks() {
 async fn final_output_without_a_newline_is_logged() {
     let mut fixture = Fixture::new().await;
     fixture.supervisor.reconcile(vec![shell("service", "printf 'one\\ntwo'")], Others::Keep).await.unwrap();
-    timeout(Duration::from_secs(10), fixture.wait_phase("service", Phase::Exited)).await.unwrap();
+    timeout(Duration::from_secs(30), fixture.wait_phase("service", Phase::Exited)).await.unwrap();
     assert_eq!(tail(fixture.supervisor.folder(), "service", 5).unwrap(), ["one", "two"]);
 }
