@@ -4,16 +4,18 @@
 //! * [`backlog`]: a day of records on Apache Kafka, with kills.
 //! * [`disk`]: kills with all state on disk, and corrupted files.
 //! * [`inputs`]: bad and missing input.
+//! * [`json_output`]: the released JSON fields and metrics of stateful services and their commands.
 //! * [`manifest`]: `topology test`.
 //! * [`producers`]: batching, pauses, transactions and wrong clocks.
 //! * [`rolling`]: Java and librdkafka producers that batch, through a rolling upgrade and a leader election.
 //! * [`standalone`]: admin commands of the binaries, without the CLI.
-//! * [`upgrade`]: state and repartition topics that a release without watermarks has written.
+//! * [`upgrade`]: state and repartition topics that each release has written.
 
 pub(crate) mod backlog;
 mod batch;
 pub(crate) mod disk;
 pub(crate) mod inputs;
+pub(crate) mod json_output;
 pub(crate) mod manifest;
 pub(crate) mod producers;
 pub(crate) mod rolling;
@@ -28,7 +30,7 @@ use std::time::Duration;
 use rdkafka::message::Message as _;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::binary::Outcome;
-use topology_tests::{poll, project};
+use topology_tests::{poll, project, released};
 
 use self::batch::{CLOSING_CUSTOMER, Input, MINUTE, Order, Row};
 use crate::admin::{self, Servers};
@@ -38,6 +40,7 @@ use crate::process::Service;
 const GROUP: &str = "sales-tally";
 /// Two repartition topics: one for the window, the deduplication and the timers, and one for the join.
 const REPARTITION_TOPICS: [&str; 2] = ["sales-tally-buyers-repartition", "sales-tally-debtors-repartition"];
+const SERVICES: [&str; 3] = ["tally", "points", "large-sales"];
 const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The fixture, generated and built.
@@ -48,13 +51,15 @@ struct Project {
 }
 
 impl Project {
-    /// The project that all tests share, which is built on first use.
+    /// The project that all tests share, which is built on first use. While a release is recorded, it has that runtime.
     fn shared() -> &'static Self {
         static SHARED: OnceLock<Project> = OnceLock::new();
         SHARED.get_or_init(|| {
+            if released::is_recording() {
+                return Self::at(upgrade::build_release(), "tally");
+            }
             let name = "services-watermarks";
-            let services = ["tally", "points", "large-sales"];
-            Self::at(project::once(name, || build(project::fixture("watermarks", name), &services)), "tally")
+            Self::at(project::once(name, || build(project::fixture("watermarks", name), &SERVICES)), "tally")
         })
     }
 

@@ -25,7 +25,7 @@
 //! * [`admin`]: creates topics, and runs asynchronous clients.
 //! * [`ports`]: free ports.
 //! * [`poll`]: waits for a condition, instead of sleeping for a fixed time.
-//! * [`json_fields`]: compares the fields of JSON output with those of a release.
+//! * [`released`], [`json_fields`]: the fixtures of the releases, and the output to compare with them.
 //!
 //! [`scenarios`] has the tests that several suites run, on different clusters.
 #![expect(clippy::missing_panics_doc, reason = "any failure panics, as in a test")]
@@ -52,6 +52,7 @@ pub mod process;
 pub mod project;
 pub mod protocol;
 pub mod registry;
+pub mod released;
 pub mod scenarios;
 pub mod team;
 pub mod up;

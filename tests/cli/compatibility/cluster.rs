@@ -10,11 +10,10 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::{Offset, TopicPartitionList};
 use serde_json::{Value, json};
 use topology_tests::cluster::Cluster;
-use topology_tests::poll;
 use topology_tests::registry::Registry;
+use topology_tests::{poll, released};
 
 use super::servers::{send_json, start_cluster, start_registry};
-use super::{is_recording, pack, released, unpack};
 
 /// The timestamp of every record.
 const TIMESTAMP: i64 = 1_796_083_200_000;
@@ -31,21 +30,14 @@ const JSON: &str = r#"{"type":"object","properties":{"page":{"type":"string"}}}"
 
 #[test]
 fn a_released_cluster_opens_with_its_records_transactions_offsets_and_schemas() {
-    if is_recording() {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        recording::populate(folder.path());
-        return pack(folder.path(), "cluster.tar.gz");
-    }
-    for archive in released("cluster.tar.gz") {
-        let folder = tempfile::tempdir().expect("a temporary directory");
-        unpack(&archive, folder.path());
-        let cluster = start_cluster(folder.path());
+    released::sample("cluster.tar.gz", recording::populate, |folder| {
+        let cluster = start_cluster(folder);
         assert_records_are_unchanged(&cluster);
         assert_offsets_are_unchanged(&cluster);
         assert_the_open_transactional_id_is_reusable(&cluster);
         assert_schemas_are_unchanged(&start_registry(&cluster, "_schemas"));
         cluster.stop();
-    }
+    });
 }
 
 fn assert_records_are_unchanged(cluster: &Cluster) {

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use topology_tests::binary;
-
-use super::assert_still_present;
+use topology_tests::released::assert_still_present;
 
 #[test]
 fn every_released_command_and_flag_still_exists() {

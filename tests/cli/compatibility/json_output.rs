@@ -1,15 +1,13 @@
 //! Checks the output that scripts depend on: the fields of every `--format json`, and exit codes.
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
 
-use serde_json::Value;
+use topology_tests::binary;
+use topology_tests::json_fields::JsonSurface;
 use topology_tests::project::copy;
-use topology_tests::{binary, json_fields};
+use topology_tests::released::{self, assert_still_present, fixture};
 
 use super::servers::{start_cluster, start_registry};
-use super::{assert_still_present, fixture};
 
 /// Two schemas that differ in a way that breaks readers.
 const SCHEMAS: [(&str, &str); 2] = [
@@ -21,7 +19,7 @@ const SCHEMAS: [(&str, &str); 2] = [
 fn every_released_field_and_exit_code_still_exists() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let (project, broken) = (folder.path().join("depot"), folder.path().join("broken"));
-    copy(&fixture("project"), &project);
+    copy(&fixture("0.1.0-alpha/project"), &project);
     fs::create_dir(&broken).expect("the directory is writable");
     fs::write(broken.join("topology.yaml"), "topology: shop\nversion: 1\ntopics: { orders: {} }\n")
         .expect("the file is writable");
@@ -59,23 +57,15 @@ fn every_released_field_and_exit_code_still_exists() {
     assert_still_present("documents.txt", &fields.0);
 }
 
-/// The observed JSON fields and exit codes, one line for each.
-#[derive(Default)]
-pub(super) struct JsonSurface(pub(super) BTreeSet<String>);
-
-impl JsonSurface {
-    /// Runs a command with `--format json`, which prints one document or one per line.
-    pub(super) fn run(&mut self, folder: &Path, name: &str, args: &[&str]) {
-        let outcome = binary::run(folder, &[args, &["--format", "json"]].concat());
-        assert!(!outcome.stdout.is_empty(), "{name}: {}", outcome.transcript());
-        for document in serde_json::Deserializer::from_str(&outcome.stdout).into_iter() {
-            self.read(name, &document.unwrap_or_else(|error| panic!("{name}: {error}: {}", outcome.transcript())));
-        }
-        self.0.insert(format!("{name} can end with {}", outcome.code));
-    }
-
-    /// Adds every nested field of a value, with its type. A null may stand for any type.
-    pub(super) fn read(&mut self, place: &str, value: &Value) {
-        json_fields::collect(place, value, &mut self.0);
-    }
+#[test]
+fn every_released_command_with_json_output_has_recorded_fields() {
+    let lists = ["documents.txt", "operations.txt", "provisioning.txt", "processors.txt", "tests.txt"];
+    let fields: Vec<String> = lists.into_iter().flat_map(released::lines).collect();
+    let surface = released::lines("surface.txt");
+    let mut commands: Vec<&str> = surface.iter().filter_map(|line| line.strip_suffix("--format=json")).collect();
+    commands.retain(|command| !fields.iter().any(|field| field.starts_with(command)));
+    assert!(
+        commands.is_empty(),
+        "run {commands:?} in a test that writes one of {lists:?}, and record the release again"
+    );
 }

@@ -27,7 +27,7 @@ macro_rules! methods {
     };
 }
 
-include!("../../fixtures/released/81ac2068/libraries.rs");
+include!("../../fixtures/released/0.2.0-beta/libraries.rs");
 
 /// Matches an enum without a wildcard, which a new variant would break.
 macro_rules! exhaustive {

@@ -1,15 +1,15 @@
 //! Checks that the released manifest keys and lint codes still exist.
 //!
-//! `keys.txt` is derived from the `Shape` constants of the released grammar. Each line has a manifest fragment with
-//! the placeholder `KEYS`, then ` | `, then the keys that the release added at that place.
+//! `grammar.txt` has the keys, types and enumerated values of `manifest-schema`. Releases before 0.2.0 have `keys.txt`
+//! instead. Each of its lines has a manifest fragment with the placeholder `KEYS`, then ` | `, then the keys that the
+//! release added at that place.
 
 use std::collections::BTreeSet;
 use std::fs;
 
 use serde_json::Value;
+use topology_tests::released::{self, assert_still_present, is_recording};
 use topology_tests::{binary, project};
-
-use super::{assert_still_present, is_recording, released_lines};
 
 /// The top-level entries of a manifest, for fragments that do not define them.
 const BASE: [(&str, &str); 4] = [
@@ -23,8 +23,42 @@ const BASE: [(&str, &str); 4] = [
 const CONTROL: &str = "never_released";
 
 #[test]
+fn the_manifest_schema_has_every_released_key_type_and_value() {
+    let schema = binary::run(&binary::repository(), &["manifest-schema"]).expect_code(0).json();
+    let mut grammar = BTreeSet::new();
+    describe("", &schema, &mut grammar);
+    assert!(grammar.contains(".topics.*.cleanup = \"compact\""), "the schema was read: {grammar:?}");
+    assert_still_present("grammar.txt", &grammar);
+}
+
+/// Adds a line for each key, type and enumerated value that `schema` allows at `path` and below it.
+fn describe(path: &str, schema: &Value, grammar: &mut BTreeSet<String>) {
+    let list = |keyword: &str| schema[keyword].as_array().into_iter().flatten();
+    // These types stand beside another only because YAML has empty and unquoted values.
+    let types = list("type").filter_map(Value::as_str).filter(|name| !["null", "number", "boolean"].contains(name));
+    grammar.extend(types.chain(schema["type"].as_str()).map(|name| format!("{path}: {name}")));
+    grammar.extend(list("enum").map(|value| format!("{path} = {value}")));
+    for (key, value) in schema["properties"].as_object().into_iter().flatten() {
+        grammar.insert(format!("{path}.{key}"));
+        describe(&format!("{path}.{key}"), value, grammar);
+    }
+    for alternative in list("anyOf") {
+        describe(path, alternative, grammar);
+    }
+    for rule in list("allOf") {
+        let provider = &rule["if"]["properties"]["provider"]["const"];
+        describe(&format!("{path} key of {provider}"), &rule["then"]["propertyNames"], grammar);
+    }
+    for (keyword, step) in [("items", "[]"), ("additionalProperties", ".*")] {
+        if let Some(inner) = schema.get(keyword) {
+            describe(&format!("{path}{step}"), inner, grammar);
+        }
+    }
+}
+
+#[test]
 fn every_released_manifest_key_is_still_known() {
-    for line in released_lines("keys.txt") {
+    for line in released::lines("keys.txt") {
         let (fragment, keys) = line.split_once(" | ").expect("a line has a fragment and keys");
         // Values do not matter, except at the top level.
         let value = |key| BASE.iter().find(|(name, _)| fragment == "KEYS" && *name == key).map_or("x", |base| base.1);
@@ -44,7 +78,7 @@ fn every_released_lint_code_can_still_be_explained_and_allowed() {
     if is_recording() {
         return assert_still_present("codes.txt", &listed);
     }
-    let codes = released_lines("codes.txt");
+    let codes = released::lines("codes.txt");
     for alias in codes.difference(&listed) {
         explain(&[alias]);
     }

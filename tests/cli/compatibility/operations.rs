@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
@@ -11,11 +11,10 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use topology_tests::admin::block_on;
 use topology_tests::cluster::Cluster;
 use topology_tests::console::Console;
-use topology_tests::{binary, poll, project};
+use topology_tests::json_fields::JsonSurface;
+use topology_tests::{binary, project, released};
 
-use super::json_output::JsonSurface;
 use super::servers::{start_cluster, start_registry};
-use super::{assert_still_present, check_still_present, is_recording};
 
 const MANIFEST: &str = r"
 topology: shop
@@ -47,7 +46,7 @@ const STRIMZI: &str = "\
 ";
 
 /// Commands that connect to the cluster, in the order in which they run.
-const ONLINE: [&str; 12] = [
+const ONLINE: [&str; 13] = [
     r#"topic produce orders --key o-1 --header source=till {"id":"o-1"} {"id":"o-2"}"#,
     "topic tail orders --from earliest --until-end",
     "topic reassignments",
@@ -55,6 +54,7 @@ const ONLINE: [&str; 12] = [
     "offsets show",
     "replay billing --from earliest --dry-run",
     "offsets reset billing --to earliest",
+    "offsets skip billing orders:0:0",
     "dlq list",
     "dlq show billing",
     "processors describe report",
@@ -63,10 +63,11 @@ const ONLINE: [&str; 12] = [
 ];
 
 /// Commands that read only files.
-const OFFLINE: [&str; 5] = [
+const OFFLINE: [&str; 6] = [
     "access who-can read orders",
     "access why billing",
     "cost",
+    "export asyncapi",
     "graph",
     "import --from strimzi strimzi.yaml --to ../imported",
 ];
@@ -74,7 +75,10 @@ const OFFLINE: [&str; 5] = [
 /// The console's routes for `GET`.
 const ROUTES: &str = "/ /graph /topics /topics/orders /groups /groups/shop-billing /services /dead-letters /schemas \
     /schemas/orders-value /brokers /api/brokers /api/dead-letters /api/schemas /api/schemas/orders-value /api/system \
-    /api/groups /api/groups/shop-billing /api/graph /api/topics/orders/records /metrics";
+    /api/groups /api/groups/shop-billing /api/graph /api/topics/orders/records /metrics /api/brokers/1/config \
+    /api/cost /api/dead-letters/errors?service=billing /api/drift /api/follow?key=o-1&topic=orders /api/plan /api/runs \
+    /api/schemas/orders-value/fields /api/services /api/services/report /api/topics/orders/config \
+    /api/topics/orders/count /api/topics/orders/scan";
 
 #[test]
 fn operations_keep_their_released_fields_routes_and_metrics() {
@@ -98,18 +102,11 @@ fn operations_keep_their_released_fields_routes_and_metrics() {
             fields.run(&shop, command.split(" --").next().unwrap_or(command), &args);
         }
     }
-    let (_, metrics) = get(&format!("{}/metrics", registry.url));
-    fields.0.extend(families("registry", &metrics));
-    assert_still_present("operations.txt", &fields.0);
+    fields.get("registry", &registry.url, "/metrics");
+    released::assert_still_present("operations.txt", &fields.0);
 
-    // The console reads the cluster in the background, so its first responses are incomplete.
-    let (console, started) = (Console::start(&shop, &live, &[]), Instant::now());
-    poll::until("the console serves everything that was released", 60, || {
-        if is_recording() && started.elapsed() < Duration::from_secs(10) {
-            return Err("the console is starting".to_owned());
-        }
-        check_still_present("console.txt", &surface(&console))
-    });
+    let console = Console::start(&shop, &live, &[]);
+    released::assert_eventually_present("console.txt", || surface(&console));
 }
 
 /// Writes a record with the headers that a service gives a dead letter.
@@ -140,36 +137,10 @@ fn delete_topic(cluster: &Cluster, topic: &str) {
     deleted.remove(0).expect("the topic exists");
 }
 
-fn get(url: &str) -> (u16, String) {
-    let agent: ureq::Agent = ureq::Agent::config_builder().http_status_as_error(false).build().into();
-    let mut response = agent.get(url).call().expect("the server responds");
-    (response.status().as_u16(), response.body_mut().read_to_string().expect("the body is UTF-8"))
-}
-
-/// One line for the name of each sample in a Prometheus exposition, and one for each of its labels.
-fn families(server: &str, metrics: &str) -> BTreeSet<String> {
-    let mut lines = BTreeSet::new();
-    for sample in metrics.lines().filter(|line| !line.starts_with('#')) {
-        let (name, rest) = sample.split_once(['{', ' ']).unwrap_or((sample, ""));
-        lines.insert(format!("{server} metric {name}"));
-        let labels = rest.split("\",").filter_map(|label| label.split_once("=\""));
-        lines.extend(labels.map(|(label, _)| format!("{server} metric {name} {{{label}}}")));
-    }
-    lines
-}
-
 /// One line for the status of each route, for each JSON field and for each metric.
 fn surface(console: &Console) -> BTreeSet<String> {
     let mut fields = JsonSurface::default();
-    for route in ROUTES.split_whitespace() {
-        let (status, body) = get(&format!("{}{route}", console.address));
-        fields.0.insert(format!("GET {route}: {status}"));
-        if route == "/metrics" {
-            fields.0.extend(families("console", &body));
-        } else if let Ok(document) = serde_json::from_str(&body) {
-            fields.read(route, &document);
-        }
-    }
+    fields.get("console", &console.address, ROUTES);
     // Some maps have an entry per topic or per Kafka setting. One topic is enough to show their structure.
     let is_other_topic = |line: &str| line.contains(" .topics .") && !line.contains(" .topics .orders");
     fields.0.retain(|line| !is_other_topic(line) && !line.contains(" .defaults ."));

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use topology_tests::registry::Registry;
+use topology_tests::released::assert_still_present;
 
-use super::assert_still_present;
 use super::servers::{request, start_cluster, start_registry};
 
 #[test]

@@ -9,7 +9,7 @@ use topology_tests::ports;
 use topology_tests::registry::Registry;
 
 /// The data of a release is read years after it was recorded, so nothing in it may expire.
-const NOTHING_EXPIRES: [&str; 4] = [
+pub(super) const NOTHING_EXPIRES: [&str; 4] = [
     "--config=log.retention.ms=-1",
     "--config=offsets.retention.minutes=2147483647",
     "--config=transactional.id.expiration.ms=2147483647",

@@ -1,16 +1,16 @@
-//! Runs a project of a release, with its hand-written services and its stored data, on this build.
+//! Runs a project of the first release, with its hand-written services and its stored data, on this build.
 //!
-//! The user's files are in `project`. The generated crates and the local state are in `left.tar.gz`.
+//! The user's files are in `project`. The generated crates and the local state are in `left.tar.gz`. Each run
+//! compiles the services, so later releases have the cheaper samples of [`super::local`] and [`super::examples`].
 
 use std::fs;
 
 use serde_json::Value;
+use topology_tests::json_fields::JsonSurface;
 use topology_tests::project::{self, RuntimeFeatures, copy};
+use topology_tests::released::{assert_still_present, fixture, unpack};
 use topology_tests::up::Up;
 use topology_tests::{binary, poll};
-
-use super::json_output::JsonSurface;
-use super::{assert_still_present, fixture, is_recording, pack, released, unpack};
 
 /// Log output that the services print for the records of the only order, independent of its offset.
 const EXPECTED_LOGS: [&str; 11] = [
@@ -32,15 +32,12 @@ const EXPECTED_LOGS: [&str; 11] = [
 fn a_released_project_compiles_and_runs_with_its_hand_written_services() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let depot = folder.path().join("depot");
-    copy(&fixture("project"), &depot);
+    copy(&fixture("0.1.0-alpha/project"), &depot);
     // Uses the same dependency versions and profiles as the other projects, so that dependencies are built only once.
     fs::copy(binary::repository().join("examples/parcels/Cargo.toml"), depot.join("Cargo.toml"))
         .expect("the file exists");
     project::share_dependencies(&depot, RuntimeFeatures::Own);
-    if !is_recording() {
-        // Each run compiles the services, so only the oldest release is checked.
-        unpack(&released("left.tar.gz")[0], &depot);
-    }
+    unpack(&fixture("0.1.0-alpha/left.tar.gz"), &depot);
     let mut up = Up::start(&depot, &[]);
     up.wait_for("exited normally", 0, 900);
     for expected in EXPECTED_LOGS {
@@ -57,13 +54,4 @@ fn a_released_project_compiles_and_runs_with_its_hand_written_services() {
     fields.read("status", &status);
     assert_still_present("status.txt", &fields.0);
     up.stop();
-    if is_recording() {
-        fs::remove_dir_all(depot.join(".topology/local/logs")).expect("the directory is writable");
-        for owned in ["services", "schemas", "topology.yaml", "Cargo.toml", "Cargo.lock", ".gitignore"] {
-            let path = depot.join(owned);
-            let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-            removed.expect("the directory is writable");
-        }
-        pack(&depot, "left.tar.gz");
-    }
 }

@@ -71,10 +71,10 @@ consumers:
 ";
 const FORMATS: [&str; 3] = ["kubernetes", "compose", "systemd"];
 
-/// A project with the exports that release 81ac2068 wrote for it.
+/// A project with the exports that release 0.2.0-beta wrote for it.
 pub(super) fn released() -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary directory");
-    project::copy(&repository().join("tests/fixtures/released/81ac2068/export"), folder.path());
+    project::copy(&repository().join("tests/fixtures/released/0.2.0-beta/export"), folder.path());
     folder
 }
 

@@ -20,7 +20,7 @@ const COPY: &str = "services-watermarks-disk";
 const PROCESSOR: &str = "tally-on-disk";
 
 /// A copy of the fixture that has only this processor, renamed.
-fn on_disk() -> &'static Project {
+pub(super) fn on_disk() -> &'static Project {
     static SHARED: OnceLock<Project> = OnceLock::new();
     SHARED.get_or_init(|| Project::at(project::once(COPY, build_on_disk), PROCESSOR))
 }

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 use topology_tests::binary::assert_contains;
-use topology_tests::project;
+use topology_tests::json_fields::JsonSurface;
+use topology_tests::{project, released};
 
 use super::Project;
 
@@ -12,6 +13,9 @@ pub(crate) fn manifest_tests_run_on_the_declared_partitions() {
     let _lock = project::build_lock();
     let document = fixture.run(&["test", "--format", "json"]).expect_code(1).json();
     topology_tests::json_fields::assert_released("test", &document);
+    let mut fields = JsonSurface::default();
+    fields.read("test", &document);
+    released::assert_still_present("tests.txt", &fields.0);
     let tests = document["tests"].as_array().expect("the output lists tests");
     let names = |is_selected: fn(&Value) -> bool| -> Vec<&Value> {
         tests.iter().filter(|test| is_selected(test)).map(|test| &test["name"]).collect()

@@ -1,30 +1,29 @@
-//! Continues from what `d97618be`, a release without watermarks, has left on a cluster and on disk.
+//! Continues from what each release has left on a cluster and on disk.
 //!
-//! `tests/fixtures/released/streams.tar.gz` has the data folder of an embedded cluster and a state directory. The state files are
-//! older than the changelogs, which have open windows, unmatched join records, deduplication entries and pending timers. Both
-//! repartition topics have unread records. The archive is recorded with the released binary:
-//!
-//! ```text
-//! TOPOLOGY_BIN=/path/to/released/topology TOPOLOGY_RECORD=1 cargo test -p topology-tests --test services released
-//! ```
+//! `streams.tar.gz` has the data folder of an embedded cluster, snapshots in `state`, and since 0.2.0 stores on disk in
+//! `disk`. The local files are older than the changelogs, which have open windows, unmatched join records, deduplication
+//! entries and pending timers. Both repartition topics have unread records. [`totals`] has the other two services.
 
-use std::fs::{self, File};
-use std::hash::{DefaultHasher, Hasher as _};
+mod local_files;
+mod totals;
+
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use broker::{Cluster, Fault, FaultEffect, RequestFault};
-use flate2::Compression;
-use flate2::read::GzDecoder;
-use flate2::write::GzEncoder;
-use topology_tests::{binary, poll, project};
+use rdkafka::message::{Headers as _, Message as _, OwnedMessage};
+use topology_tests::project::RuntimeFeatures;
+use topology_tests::{poll, project, released};
 
-use super::batch::{HOUR, Input, MINUTE, Order, SECOND, START};
-use super::{GROUP, Project, REPARTITION_TOPICS, expect_results, late_records, metric, producer, write};
+pub(crate) use self::totals::released_totals_continue;
+use super::batch::{HOUR, Input, MINUTE, SECOND, START};
+use super::{GROUP, Project, REPARTITION_TOPICS, SERVICES, disk, expect_results, late_records, producer, write};
 use crate::admin;
 use crate::executables::build;
 use crate::fleet::SHORT_SESSION;
 use crate::process::Service;
+
+const ARCHIVE: &str = "streams.tar.gz";
 
 /// The event times up to which the input is in the state files, in the changelogs, and in the repartition topics. None
 /// is a window boundary.
@@ -32,18 +31,33 @@ const IN_FILES: i64 = START + 20 * MINUTE + 30 * SECOND;
 const IN_CHANGELOGS: i64 = START + 24 * MINUTE + 30 * SECOND;
 const REPARTITIONED: i64 = START + 30 * MINUTE + 30 * SECOND;
 
-/// The position of the write timestamp in a state file of format 1.
-const WRITTEN_AT: std::ops::Range<usize> = 36..44;
-
 pub(crate) fn released_state_is_read_in_full() {
-    if std::env::var_os("TOPOLOGY_RECORD").is_some() {
-        return record();
+    released::sample(ARCHIVE, record, |folder| {
+        let without_files = tempfile::tempdir().expect("a temporary directory can be created");
+        project::copy(&folder.join("cluster"), &without_files.path().join("cluster"));
+        local_files::refresh_snapshots(&folder.join("state"));
+        assert_restored(&finish(Project::shared(), folder, "state"), "snapshots");
+        let from_changelogs = finish(Project::shared(), without_files.path(), "state");
+        assert!(!from_changelogs.contains(" from snapshots"), "{from_changelogs}");
+    });
+}
+
+pub(crate) fn released_stores_on_disk_are_read_in_full() {
+    // The oldest archive is from a release without such stores.
+    for file in &released::files(ARCHIVE)[1..] {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
+        released::unpack(file, folder.path());
+        local_files::refresh_stores(&folder.path().join("disk"));
+        assert_restored(&finish(disk::on_disk(), folder.path(), "disk"), "a checkpoint on disk");
     }
-    let from_files = finish(refresh_state_files);
-    assert!(from_files.contains(" from snapshots"), "{from_files}");
-    assert!(!from_files.contains("ignoring snapshot") && !from_files.contains("is unusable"), "{from_files}");
-    let from_changelogs = finish(|state| fs::remove_dir_all(state).expect("the temporary directory is writable"));
-    assert!(!from_changelogs.contains(" from snapshots"), "{from_changelogs}");
+}
+
+/// A service that cannot read its local files has the same results, so only its log shows that it has used them.
+#[track_caller]
+fn assert_restored(log: &str, origin: &str) {
+    let repairs = ["ignoring snapshot", "is unusable", "discarding ", "rebuilding a state store"];
+    assert!(log.contains(&format!("restored state from {origin}")), "{log}");
+    assert!(!repairs.iter().any(|repair| log.contains(repair)), "{log}");
 }
 
 /// The whole input. The orders that stay in the repartition topics come from one partition, so the release wrote them in order.
@@ -55,110 +69,105 @@ fn input() -> Input {
     input
 }
 
-/// Calls `prepare` on the archived state directory, processes the rest of the input, and returns the log.
-fn finish(prepare: impl FnOnce(&Path)) -> String {
-    let project = Project::shared();
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let file = File::open(archive()).expect("the archive is in the repository");
-    tar::Archive::new(GzDecoder::new(file)).unpack(folder.path()).expect("the temporary directory is writable");
-    prepare(&folder.path().join("state"));
-    let cluster = cluster(folder.path());
-    assert_unread_records(&cluster);
-
-    project.apply(&cluster);
+/// Processes the rest of the input with the subdirectory `state` of an extracted archive, and returns the log.
+fn finish(project: &Project, folder: &Path, state: &str) -> String {
+    let cluster = cluster(folder);
+    Project::shared().apply(&cluster);
     let input = input();
     let orders = input.during(&(REPARTITIONED..)).orders;
     write(&producer(&cluster), &Input { orders, ..input.during(&(IN_CHANGELOGS..)) });
-    let service = start(project, &cluster, folder.path());
+    let service = start(&project.program, &cluster, &folder.join(state));
     expect_results(&cluster, &input, || service.output());
     assert_eq!(late_records(&service), [0, 0], "{}", service.output());
     service.stop()
 }
 
-/// Snapshots are ignored after 20 hours, so this updates their timestamps and checksums, but not their state.
-fn refresh_state_files(state: &Path) {
-    let now = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis();
-    for entry in fs::read_dir(state).expect("the archive has state files") {
-        let path = entry.expect("the directory can be listed").path();
-        let mut bytes = fs::read(&path).expect("a state file can be read");
-        let (body, checksum) = bytes.split_last_chunk_mut::<8>().expect("a state file ends with a checksum");
-        body[WRITTEN_AT].copy_from_slice(&i64::try_from(now).expect("the timestamp fits").to_le_bytes());
-        let mut hasher = DefaultHasher::new();
-        hasher.write(body);
-        *checksum = hasher.finish().to_le_bytes();
-        fs::write(path, bytes).expect("the temporary directory is writable");
-    }
+/// Builds the fixture with the release that is being recorded. The further executable `on-disk` is `tally` with `store: disk`.
+pub(super) fn build_release() -> PathBuf {
+    let name = "services-watermarks-released";
+    project::once(name, || {
+        let copy = project::fixture("watermarks", name);
+        project::share_dependencies(&copy, RuntimeFeatures::Own);
+        let manifest = copy.join("topology.yaml");
+        // Without this key, the project uses the runtime that is embedded in the binary.
+        project::edit(&manifest, "runtime: { path: ../.. }", "");
+        project::edit(&manifest, "  tally:\n", "  tally:\n    store: disk\n");
+        let copy = build(copy, &["tally"]);
+        fs::rename(copy.join("tally"), copy.join("on-disk")).expect("the copy is writable");
+        project::edit(&manifest, "    store: disk\n", "");
+        build(copy, &SERVICES)
+    })
 }
 
-/// Runs the released binary's processor over the first half of the input, and writes the archive.
-fn record() {
-    let copy = project::fixture("watermarks", "services-watermarks-released");
-    // Without this key, the project uses the runtime that is embedded in the binary.
-    let path = copy.join("topology.yaml");
-    project::edit(&path, "runtime: { path: ../.. }", "");
-    // Remove the tests, which come last, because the release does not know all of their keys.
-    let manifest = fs::read_to_string(&path).expect("the manifest can be read");
-    fs::write(&path, manifest.split_once("    tests:").expect("the manifest has tests").0)
-        .expect("the copy is writable");
-    let project = Project::at(build(copy, &["tally"]), "tally");
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let cluster = cluster(folder.path());
+/// Runs the released processor over the first half of the input.
+fn record(folder: &Path) {
+    let project = Project::shared();
+    let cluster = cluster(folder);
     project.apply(&cluster);
     let input = input();
+    let process = |program: &str, state: &str, records: Input| {
+        write(&producer(&cluster), &records);
+        let service = start(&project.folder.join(program), &cluster, &folder.join(state));
+        wait_processed(&cluster, GROUP, &["orders", "payments"]);
+        service.wait_ready();
+        service
+    };
+    process("tally", "state", input.during(&(..IN_FILES - 3 * MINUTE))).stop();
+    process("on-disk", "disk", input.during(&(IN_FILES - 3 * MINUTE..IN_FILES))).stop();
+    let service = process("tally", "state", input.during(&(IN_FILES..IN_CHANGELOGS)));
 
-    let service = start(&project, &cluster, folder.path());
-    write_one_by_one(&cluster, &input.during(&(..IN_FILES)), &service);
-    service.stop();
-    let service = start(&project, &cluster, folder.path());
-    write_one_by_one(&cluster, &input.during(&(IN_FILES..IN_CHANGELOGS)), &service);
-
-    // Delay fetches, so that the process repartitions and commits the orders, but is killed before it reads them back.
-    cluster
-        .inject(Fault::Requests(RequestFault::api("Fetch", FaultEffect::Delay { millis: 5000 })))
-        .expect("a fault can be injected");
-    let orders: Vec<Order> = input.during(&(IN_CHANGELOGS..REPARTITIONED)).orders;
-    write(&producer(&cluster), &Input::of(orders));
+    delay_fetches(&cluster);
+    write(&producer(&cluster), &Input::of(input.during(&(IN_CHANGELOGS..REPARTITIONED)).orders));
     admin::wait_caught_up(&cluster, GROUP, "orders");
     service.kill();
     cluster.lift_all().expect("the cluster runs");
-    assert_unread_records(&cluster);
-    drop(cluster);
-
-    let file = File::create(archive()).expect("the repository is writable");
-    let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::best()));
-    archive.append_dir_all(".", folder.path()).expect("the directory can be read");
-    archive.into_inner().and_then(GzEncoder::finish).expect("the repository is writable");
+    for topic in REPARTITION_TOPICS {
+        let records = unread(&cluster, GROUP, topic);
+        let mut headers = records
+            .iter()
+            .filter_map(OwnedMessage::headers)
+            .flat_map(|headers| headers.iter().map(|header| header.key));
+        assert!(headers.any(|name| name == codec::pack::HEADER), "`{topic}` has no unread pack");
+    }
 }
 
-/// Writes one second of records at a time and waits for it. Without watermarks, only this gives correct results.
-fn write_one_by_one(cluster: &Cluster, input: &Input, service: &Service) {
-    let (producer, mut expected) = (producer(cluster), 0);
-    for second in 0..HOUR / SECOND {
-        let time = START + second * SECOND;
-        let records = input.during(&(time..time + SECOND));
-        if records.orders.is_empty() && records.payments.is_empty() {
-            continue;
-        }
-        write(&producer, &records);
-        expected += records.orders.len() * (1 + REPARTITION_TOPICS.len()) + records.payments.len();
-        poll::until("the records are processed", 60, || {
-            let consumed = metric(service, "topology_records_consumed_total");
-            if consumed == Some(expected) { Ok(()) } else { Err(format!("{consumed:?} of {expected}")) }
+/// Leaves time to kill a service after it has repartitioned and committed records, but before it reads them back.
+fn delay_fetches(cluster: &Cluster) {
+    let delay = RequestFault::api("Fetch", FaultEffect::Delay { millis: 10_000 });
+    cluster.inject(Fault::Requests(delay)).expect("a fault can be injected");
+    // A fetch that is already waiting would return only the first of the next records. It ends before they are written.
+    let delay = RequestFault::api("InitProducerId", FaultEffect::Delay { millis: 2000 });
+    cluster.inject(Fault::Requests(delay)).expect("a fault can be injected");
+}
+
+/// Waits until a group has committed all records of its sources, and then those of its repartition topics.
+fn wait_processed(cluster: &Cluster, group: &str, sources: &[&str]) {
+    for topic in sources {
+        admin::wait_caught_up(cluster, group, topic);
+    }
+    for topic in repartition_topics(cluster, group) {
+        poll::until(&format!("`{topic}` is processed"), 120, || match unread(cluster, group, &topic).len() {
+            0 => Ok(()),
+            count => Err(format!("{count} records are unread")),
         });
     }
 }
 
-/// Asserts that the lag of each repartition topic is at least the number of orders that must remain unread in it.
-fn assert_unread_records(cluster: &Cluster) {
-    let unread = input().during(&(IN_CHANGELOGS..REPARTITIONED)).orders.len();
-    for topic in REPARTITION_TOPICS {
-        let progress = poll::until("the group is known", 60, || admin::group_progress(cluster, GROUP, topic));
-        assert!(usize::try_from(progress.lag).is_ok_and(|lag| lag >= unread), "{topic}: {progress:?}");
-    }
+fn repartition_topics(cluster: &Cluster, group: &str) -> Vec<String> {
+    admin::topics(cluster)
+        .into_iter()
+        .filter(|topic| topic.starts_with(group) && topic.ends_with("-repartition"))
+        .collect()
 }
 
-fn archive() -> PathBuf {
-    binary::repository().join("tests/fixtures/released/streams.tar.gz")
+/// The records after the committed offsets, without watermark markers.
+fn unread(cluster: &Cluster, group: &str, topic: &str) -> Vec<OwnedMessage> {
+    let mut records = admin::committed_messages(cluster, topic);
+    records.retain(|record| {
+        record.payload().is_some_and(|value| !value.is_empty())
+            && admin::committed_offset(cluster, group, topic, record.partition()) <= Some(record.offset())
+    });
+    records
 }
 
 fn cluster(folder: &Path) -> Cluster {
@@ -169,8 +178,7 @@ fn cluster(folder: &Path) -> Cluster {
     builder.config("offsets.retention.minutes", "52560000").start().expect("a cluster starts")
 }
 
-fn start(project: &Project, cluster: &Cluster, folder: &Path) -> Service {
-    let state = folder.join("state");
+fn start(program: &Path, cluster: &Cluster, state: &Path) -> Service {
     let state = ("TOPOLOGY_STATE_FOLDER", state.to_str().expect("the path is UTF-8"));
-    project.start(cluster, &[SHORT_SESSION[0], SHORT_SESSION[1], state])
+    Service::start_program(program, cluster, &[SHORT_SESSION[0], SHORT_SESSION[1], state])
 }

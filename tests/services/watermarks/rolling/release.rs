@@ -1,7 +1,7 @@
 //! Builds the processor `tally` with the runtime and the generated code of an earlier release.
 //!
 //! The runtime comes from the Git history. Building the CLI of that release would take too long, so its generated code is in
-//! `tests/fixtures/released/81ac2068/tally.tar.gz`. After a change to the flow of `tally`, run that CLI in a copy of the fixture in `target`:
+//! `tests/fixtures/released/0.2.0-beta/tally.tar.gz`. After a change to the flow of `tally`, run that CLI in a copy of the fixture in `target`:
 //!
 //! ```text
 //! topology generate
@@ -29,7 +29,7 @@ pub(super) fn build() -> PathBuf {
 
     // At this depth, the relative path in the generated code leads to the extracted runtime.
     let folder = checkout.join("target/watermarks");
-    let file = File::open(repository().join(format!("tests/fixtures/released/{COMMIT}/tally.tar.gz")));
+    let file = File::open(repository().join("tests/fixtures/released/0.2.0-beta/tally.tar.gz"));
     let mut generated = tar::Archive::new(GzDecoder::new(file.expect("the archive is in the repository")));
     // With the archived timestamps, Cargo would not notice a new archive.
     generated.set_preserve_mtime(false);
