@@ -89,13 +89,18 @@ class Sources:
         return ".".join(parts).removeprefix("builtins.")
 
     def text(self, module: str, expression: ast.expr | None) -> str:
-        resolve = self.resolve
+        sources = self
 
         class Normalizer(ast.NodeTransformer):
             def visit(self, node: ast.AST) -> ast.AST:
                 if not isinstance(node, ast.Name | ast.Attribute):
                     return self.generic_visit(node)
-                found = resolve(module, ast.unparse(node))
+                found = sources.resolve(module, ast.unparse(node))
+                match found:
+                    # An alias of a container may be internal, so a change of it must show where it is used.
+                    case Definition(node=ast.Assign(value=value) | ast.AnnAssign(value=value)):
+                        if isinstance(value, ast.Subscript):
+                            return ast.Name(sources.text(found.module, value))
                 return ast.Name(found.name if isinstance(found, Definition) else found)
 
         return ast.unparse(Normalizer().visit(copy.deepcopy(expression))) if expression else "untyped"
@@ -166,7 +171,7 @@ class Api:
             value = f" = {self.sources.text(module, default)}" if default else ""
             yield f"{path}({name}: {self.sources.text(module, argument.annotation)}{value})"
             # An implementation of an abstract method must accept the optional parameters too.
-            if not default or "abstractmethod" in decorators:
+            if not default or "field(" in value and "default" not in value or "abstractmethod" in decorators:
                 required.append(name)
         for stars, variadic in [("*", arguments.vararg), ("**", arguments.kwarg)]:
             if variadic:
@@ -198,6 +203,9 @@ class Api:
         if any(base.startswith("enum.") for base in bases):
             names = [name for name, member in last.items() if isinstance(member, ast.Assign) and is_public(name)]
             yield f"{path}: enum of [{', '.join(names)}]"
+        if "typing.NamedTuple" in bases:
+            names = [name for name, member in last.items() if isinstance(member, ast.AnnAssign)]
+            yield f"{path}: tuple of [{', '.join(names)}]"
         if "__init__" not in members:
             yield from self.implicit_constructor(path, module, node, list(last.values()))
 

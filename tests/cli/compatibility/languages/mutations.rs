@@ -9,7 +9,7 @@ use crate::folder::write;
 /// A text, and its replacement.
 type Mutation = (&'static str, &'static str);
 
-const PYTHON: &str = "import abc, dataclasses, enum
+const PYTHON: &str = "import abc, dataclasses, enum, typing
 Payment = int | str
 LIMIT: int = 1
 def send(key: str, value: int = 0, *, wait: bool = True) -> None: ...
@@ -18,6 +18,9 @@ class Color(enum.Enum):
 @dataclasses.dataclass
 class Order:
     id: str
+_Offsets = list[int]
+class Delivery(typing.NamedTuple):
+    offsets: _Offsets
 class _Base:
     def flush(self) -> None: ...
 class Handler(_Base, abc.ABC):
@@ -62,6 +65,9 @@ fn only_incompatible_changes_of_python_are_reported() {
         ("id: str", "id: int"),
         ("id: str", "id: str\n    note: str"),
         (".dataclass", ".dataclass(frozen=True)"),
+        ("id: str", "id: str\n    note: str = dataclasses.field(repr=False)"),
+        ("list[int]", "set[int]"),
+        (": _Offsets", ": _Offsets\n    size: int = 0"),
         ("def flush", "def drain"),
         ("abc.ABC):", "abc.ABC):\n    @abc.abstractmethod\n    def close(self) -> None: ..."),
         ("abc.ABC):", "abc.ABC):\n    def __init__(self, name: str) -> None: ..."),
