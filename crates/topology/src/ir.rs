@@ -8,6 +8,7 @@ mod access;
 mod environment;
 mod authentication;
 mod layers;
+mod extension;
 mod namespace;
 mod policy;
 mod value_rule;
@@ -83,6 +84,7 @@ pub use environment::{
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
+pub(crate) use extension::{EnvironmentExtension, Extensions, PolicyExtension, ServiceExtension};
 pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
@@ -159,6 +161,8 @@ pub struct Topology {
     pub connectors: Vec<Connector>,
     /// The overridable values as written; see [`Topology::select`].
     pub(crate) layers: Arc<Layers>,
+    /// The data that the released structs of the declarations have no field for.
+    pub(crate) extensions: Arc<Extensions>,
     /// The declarations that errors in the manifest have affected.
     pub(crate) damage: Arc<Damage>,
     /// Set if topics were omitted because of errors: a copy of this topology that keeps those topics, with `bytes` for

@@ -71,7 +71,7 @@ use service::Services;
 use crate::findings::Findings;
 use crate::grammar::word::Grammar;
 use crate::grammar::{MANIFEST, RUNTIME};
-use crate::ir::{Layers, Payload, RuntimeSource, Topology};
+use crate::ir::{Extensions, Layers, Payload, RuntimeSource, Topology};
 use crate::name::TopologyName;
 use crate::source::Spanned;
 use crate::syntax::{Kind, Tree};
@@ -131,7 +131,7 @@ fn resolve_with(
     let connectors = Connectors::resolve(&roots, (&declared, &services.declared), project.sources, findings);
     let targets =
         overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
-    let (mut environments, environment_names) =
+    let (mut environments, environment_extensions, environment_names) =
         environment::resolve(&roots, &targets, name.location, project.sources, findings);
     presence::resolve(
         (&only_in, &services.only_in, &connectors.only_in),
@@ -147,7 +147,8 @@ fn resolve_with(
         connectors: &connectors.declared,
         principals: RefCell::default(),
     };
-    let policies = policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
+    let (policies, policy_extensions) =
+        policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
     let exempt_principals = names.principals.into_inner();
     let boundaries = delegation::resolve(&root, included, (project.sources, &environment_names), findings);
     let access = access::resolve(&roots.fields("access"), &declared, project.sources, findings);
@@ -178,6 +179,11 @@ fn resolve_with(
             topics: settings,
             services: services.settings,
             connectors: connectors.settings,
+        }),
+        extensions: Arc::new(Extensions {
+            services: services.extensions,
+            environments: environment_extensions,
+            policies: policy_extensions,
         }),
         selected: None,
         as_declared: None,

@@ -1,4 +1,6 @@
 //! The public items of the libraries still resolve under their released paths, without a deprecation warning.
+//!
+//! From 0.2.0 on, `api-guard` checks the whole API.
 
 #![deny(deprecated)]
 #![allow(unused_imports, elided_lifetimes_in_paths, reason = "the imports are the test")]
@@ -29,18 +31,6 @@ macro_rules! methods {
 
 include!("../../fixtures/released/0.2.0-beta/libraries.rs");
 
-/// Matches an enum without a wildcard, which a new variant would break.
-macro_rules! exhaustive {
-    ($owner:ty: $($name:ident)+) => {
-        const _: fn(&$owner) = |value| {
-            type Owner = $owner;
-            match value {
-                $(Owner::$name { .. })|+ => {}
-            }
-        };
-    };
-}
-
 /// Destructures a struct without `..`, which a new field would break.
 macro_rules! complete {
     ($($owner:ident)::+: $($name:ident)+) => {
@@ -50,12 +40,10 @@ macro_rules! complete {
     };
 }
 
-exhaustive!(console::Action: Move Restart Replay Elect Reassign Cancel);
-exhaustive!(launch::Kind: Coordination Broker Registry Service Console);
-exhaustive!(records::Payload: Nothing Bytes String Int Long Schema Unknown);
-exhaustive!(topology::graph::Entry: Topic Schema Service);
-complete!(topology::access::Need: principal right service reason place);
-complete!(topology::convert::Converted: acls files left_out quotas topics unresolved users);
-complete!(topology::effective::Effective: cluster environment format_version internal_topics services topics);
-complete!(provision::Plan: format_version cluster_id registry desired_sha256 steps problems notices unchanged unchanged_rights
-    unchanged_clients claims mended external_uses destroys undoes after_run stakes target);
+// These five structs had private fields in 0.2.0, so its recorded API does not show that programs can build them.
+complete!(topology::ir::Service: name declared doc owner was principal instances instances_location settings implementation
+    image workload kind);
+complete!(topology::ir::ServiceSettings: instances principal image workload);
+complete!(topology::ir::PolicyRules: matching cleanup constraints);
+complete!(topology::ir::Policy: name reason severity environments topics services connectors schemas exemptions);
+complete!(topology::ir::Overrides: defaults topics services connectors namespace);

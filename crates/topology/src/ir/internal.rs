@@ -84,12 +84,9 @@ impl Topology {
     }
 
     /// The `retention.ms` that the manifest sets for a kind of internal topic of a service, in the selected environment.
-    pub(crate) fn internal_retention<'t>(
-        &'t self,
-        service: &'t Service,
-        kind: InternalKind,
-    ) -> Option<&'t Spanned<String>> {
-        let of_environment = || self.environments[self.selected?].overrides.internal_retention.get(&kind);
-        service.internal_retention.get(&kind).or_else(of_environment).or(self.layers.internal_retention.get(&kind))
+    pub(crate) fn internal_retention(&self, service: &Service, kind: InternalKind) -> Option<&Spanned<String>> {
+        let own = self.service_extensions(service).rev().find_map(|layer| layer.internal_retention.get(&kind));
+        let of_environment = || self.selected_extension()?.internal_retention.get(&kind);
+        own.or_else(of_environment).or(self.layers.internal_retention.get(&kind))
     }
 }

@@ -55,8 +55,6 @@ pub struct TopicSettings {
 pub struct ServiceSettings {
     /// The number of instances.
     pub instances: Option<Spanned<NonZeroU32>>,
-    /// The retention of its internal topics.
-    pub(crate) internal_retention: InternalRetention,
     /// The principal.
     pub principal: Option<Spanned<PrincipalName>>,
     /// The container image.
@@ -70,16 +68,12 @@ pub struct ServiceSettings {
 pub struct Overrides {
     /// The defaults for topics.
     pub defaults: TopicSettings,
-    /// The defaults for internal topics.
-    pub(crate) internal_retention: InternalRetention,
     /// The overrides of topics.
     pub topics: BTreeMap<TopicId, Spanned<TopicSettings>>,
     /// The overrides of services.
     pub services: BTreeMap<ServiceId, Spanned<ServiceSettings>>,
     /// The overrides of connectors.
     pub connectors: BTreeMap<ConnectorId, Spanned<ConnectorSettings>>,
-    /// Whether the manifest has connectors and the environment has `connect`, on which their ACLs depend.
-    pub(crate) has_connect: bool,
     /// Its prefix, and the topics and services that it lacks.
     pub namespace: Namespace,
 }
@@ -101,16 +95,12 @@ impl Overrides {
     /// Whether nothing is overridden.
     pub fn is_empty(&self) -> bool {
         let has_entries = !self.topics.is_empty() || !self.services.is_empty() || !self.connectors.is_empty();
-        !self.has_defaults() && !has_entries && !self.has_connect && self.namespace.is_empty()
+        !self.has_topic_defaults() && !has_entries && !self.namespace.has_extension && self.namespace.is_empty()
     }
 
-    /// Whether the environment has `defaults`.
-    pub(crate) fn has_defaults(&self) -> bool {
+    fn has_topic_defaults(&self) -> bool {
         let TopicSettings { partitions, replication_factor, config, .. } = &self.defaults;
-        partitions.is_some()
-            || replication_factor.is_some()
-            || !config.is_empty()
-            || !self.internal_retention.is_empty()
+        partitions.is_some() || replication_factor.is_some() || !config.is_empty()
     }
 }
 
@@ -206,6 +196,12 @@ impl Topology {
         plain.into_iter().chain(self.environments.iter().filter(|environment| !environment.overrides.is_empty()))
     }
 
+    /// Whether an environment has `defaults`.
+    pub(crate) fn has_defaults(&self, environment: &Environment) -> bool {
+        environment.overrides.has_topic_defaults()
+            || !self.environment_extension(environment).internal_retention.is_empty()
+    }
+
     /// The index of an environment, if it overrides anything.
     fn overriding(&self, name: Option<&str>) -> Option<usize> {
         let is_it = |known: &Environment| Some(known.name.as_str()) == name && !known.overrides.is_empty();
@@ -262,7 +258,6 @@ impl Service {
     /// Sets the effective values from layers, of which later ones take precedence.
     pub(crate) fn configure(&mut self, layers: &[&ServiceSettings]) {
         self.workload = layers.iter().fold(Workload::default(), |all, own| all.overridden_by(&own.workload));
-        self.internal_retention = layers.iter().flat_map(|own| own.internal_retention.clone()).collect();
         let layers = || layers.iter().rev();
         let instances = layers().find_map(|own| own.instances.as_ref());
         self.instances = instances.map_or(NonZeroU32::MIN, |count| count.value);

@@ -27,6 +27,9 @@ pub struct Namespace {
     pub(crate) absent_services: BTreeMap<ServiceId, Location>,
     /// The connectors that do not exist in the environment, each with the location of its `environments` key.
     pub(crate) absent_connectors: BTreeMap<ConnectorId, Location>,
+    /// Whether the environment's extension overrides anything. `Overrides::is_empty` must know, and this struct is the
+    /// only part of `Overrides` that can have a private field.
+    pub(crate) has_extension: bool,
 }
 
 impl Namespace {

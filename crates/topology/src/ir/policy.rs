@@ -6,10 +6,9 @@ use std::fmt;
 use regex_lite::Regex;
 use schema::compatibility::Level;
 
-use super::{ConnectorId, InternalKind, Property, SchemaId, ServiceId, TopicId, ValueRule};
+use super::{ConnectorId, Property, SchemaId, ServiceId, TopicId, ValueRule};
 use crate::diagnostic::Severity;
-use crate::kafka::acl::Operation;
-use crate::source::{Location, Spanned};
+use crate::source::Spanned;
 
 /// A policy.
 #[derive(Clone, Debug)]
@@ -30,10 +29,6 @@ pub struct Policy {
     pub connectors: Option<PolicyRules>,
     /// The rules for schemas.
     pub schemas: Option<PolicyRules>,
-    /// The rules for ACLs.
-    pub(crate) acls: Option<PolicyRules>,
-    /// The location of `boundaries: true`, which makes it a violation for an included file to cross its boundary.
-    pub(crate) boundaries: Option<Location>,
     /// The declarations that need not follow it.
     pub exemptions: Vec<Exemption>,
 }
@@ -45,10 +40,6 @@ pub struct PolicyRules {
     pub matching: Option<Spanned<Regex>>,
     /// The rules apply only to topics whose `cleanup.policy` includes this value; `None` for all topics.
     pub cleanup: Option<&'static str>,
-    /// The kinds of internal topic to which the rules also apply; `None` if the policy does not specify them.
-    pub(crate) internal: Option<Vec<InternalKind>>,
-    /// The rules apply only to ACLs that allow one of these operations; empty for all ACLs.
-    pub(crate) operations: Vec<Operation>,
     /// The constraints.
     pub constraints: Vec<Spanned<Constraint>>,
 }

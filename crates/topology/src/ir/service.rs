@@ -7,9 +7,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use super::{
-    InternalRetention, Language, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload,
-};
+use super::{Language, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::secret::is_secret_argument;
 use crate::source::{Location, Spanned};
@@ -33,8 +31,6 @@ pub struct Service {
     pub instances: NonZeroU32,
     /// The location of `instances`, or of the service's name if `instances` is not declared.
     pub instances_location: Location,
-    /// The retention that it sets for its internal topics, without `defaults`.
-    pub(crate) internal_retention: InternalRetention,
     /// Its application settings.
     pub settings: Vec<Setting>,
     /// How it is implemented.

@@ -191,7 +191,7 @@ impl Checker<'_> {
             return;
         } else if teams.contains(file) {
             format!("defines environment `{name}` for")
-        } else if environment.overrides.has_defaults() || environment.kubernetes.entries().next().is_some() {
+        } else if topology.has_defaults(environment) || environment.kubernetes.entries().next().is_some() {
             format!("sets the defaults of environment `{name}` for")
         } else if environment.overrides.namespace.prefix.is_some() {
             format!("sets the prefix of environment `{name}` for")
@@ -246,7 +246,8 @@ impl Checker<'_> {
             let verb = format!("applies policy `{}` to", policy.name);
             let selected = super::policy::selected(topology, policy).into_iter().map(|(declaration, _)| declaration);
             // ACL rules can affect any topic or service.
-            for declaration in selected.chain(topics_and_services(topology).filter(|_| policy.acls.is_some())) {
+            let has_acl_rules = topology.policy_extension(policy).acls.is_some();
+            for declaration in selected.chain(topics_and_services(topology).filter(|_| has_acl_rules)) {
                 let effect = Effect::new(Action::SetPolicies, &verb, policy.name.location);
                 self.check(effect, &Target::of(topology, declaration));
             }

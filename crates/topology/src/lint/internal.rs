@@ -1,5 +1,7 @@
 //! Checks the retention that `internal_topics` sets.
 
+use std::collections::BTreeMap;
+
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{InternalKind, InternalTopic, Service, Topic, Topology, format_duration};
 use crate::rule::Rule;
@@ -87,14 +89,14 @@ const WEEK_MS: u128 = 7 * 86_400_000;
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for service in &topology.services {
         findings.extend(retry(topology, service));
-        if service.internal_retention.is_empty()
-            && topology.internal_retention(service, InternalKind::Repartition).is_none()
-        {
+        let own: BTreeMap<_, _> =
+            topology.service_extensions(service).flat_map(|layer| &layer.internal_retention).collect();
+        if own.is_empty() && topology.internal_retention(service, InternalKind::Repartition).is_none() {
             continue;
         }
         let topics = topology.internal_topics(service);
         findings.extend(repartition(topology, service, &topics));
-        for (kind, retention) in &service.internal_retention {
+        for (kind, retention) in own {
             if topics.iter().all(|topic| topic.kind != *kind) {
                 let message = format!("{} `{}` has no {}", service.noun(), service.name, kind.noun());
                 let finding = NO_SUCH_TOPIC.finding(message).label(retention.location, "this has no effect");

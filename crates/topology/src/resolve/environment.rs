@@ -9,6 +9,7 @@ mod registry;
 mod connect;
 mod credentials;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use indexmap::IndexMap;
@@ -21,22 +22,25 @@ use super::section::{Roots, declared_twice};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::ENVIRONMENT;
-use crate::ir::{Authentication, Cluster, Connect, EmbeddedCluster, Environment, KubernetesSettings, Registry};
+use crate::ir::{
+    Authentication, Cluster, Connect, EmbeddedCluster, Environment, EnvironmentExtension, KubernetesSettings, Registry,
+};
+use crate::name::EnvironmentName;
 use crate::source::{Location, Sources, Spanned};
 use crate::template::Template;
 
 /// The keys that belong in the entry that has `cluster`.
 const DEFINING: [&str; 6] = ["profile", "registry", "connect", "defaults", "prefix", "kubernetes"];
 
-/// Reads the environments of all files. Returns them with their indexes by name. If none is declared, adds the default
-/// environment `local`, with `place` as its location.
+/// Reads the environments of all files. Returns them with their extensions and indexes by name. If none is declared,
+/// adds the default environment `local`, with `place` as its location.
 pub(super) fn resolve<'t>(
     roots: &Roots<'t>,
     targets: &Targets<'_, 't>,
     place: Location,
     sources: &Sources,
     findings: &mut Findings,
-) -> (Vec<Environment>, Declared<'t, usize>) {
+) -> (Vec<Environment>, BTreeMap<EnvironmentName, EnvironmentExtension>, Declared<'t, usize>) {
     let mut entries: IndexMap<&str, Vec<(Field<'t>, Fields<'t>)>> = IndexMap::new();
     let mut defined: Vec<&str> = Vec::new();
     let mut declared = Declared::new("environment", "environments");
@@ -52,23 +56,26 @@ pub(super) fn resolve<'t>(
     // adds overrides must not change the default.
     entries.sort_by_cached_key(|name, _| defined.iter().position(|known| known == name));
     let mut environments = Vec::new();
+    let mut extensions = BTreeMap::new();
     for (name, parts) in &entries {
         let all: Vec<Fields<'t>> = parts.iter().map(|(_, fields)| *fields).collect();
         let only_adds = |fields: &Fields<'t>| {
             fields.place.file != place.file && DEFINING.iter().all(|key| fields.get(key).is_none())
         };
         if defined.is_empty() && *name == "local" && all.iter().all(only_adds) {
-            let (overrides, settings) = overrides::resolve(&all, None, targets, findings);
+            let (overrides, extension, settings) = overrides::resolve(&all, None, targets, findings);
             declared.declare_at("local", place, Some(0));
-            environments.push(Environment { settings, overrides: Arc::new(overrides), ..default(place) });
+            let local = default(place);
+            extensions.insert(local.name.clone(), extension);
+            environments.push(Environment { settings, overrides: Arc::new(overrides), ..local });
             continue;
         }
         let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };
-        let (mut overrides, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
+        let (mut overrides, extension, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
         overrides.namespace.prefix = fields.get("prefix").and_then(|field| field.name("prefix", findings));
-        overrides.has_connect = !targets.connectors.list.is_empty() && fields.get("connect").is_some();
         if let Some(environment) = environment(entry, fields, sources, findings) {
             declared.declare(entry.key, Some(environments.len()));
+            extensions.insert(environment.name.clone(), extension);
             environments.push(Environment { settings, overrides: Arc::new(overrides), ..environment });
         }
     }
@@ -76,7 +83,7 @@ pub(super) fn resolve<'t>(
         declared.declare_at("local", place, Some(0));
         environments.push(default(place));
     }
-    (environments, declared)
+    (environments, extensions, declared)
 }
 
 /// Finds the entry that defines an environment, which is the one with `cluster`, and checks that the others only add

@@ -13,7 +13,7 @@ use super::{internal, topic, workload};
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR_OVERRIDE;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
-use crate::ir::{EnvironmentSetting, Overrides, Topic, TopicId};
+use crate::ir::{EnvironmentExtension, EnvironmentSetting, Overrides, Topic, TopicId};
 use crate::source::{Location, Spanned};
 
 /// The declarations that overrides can refer to.
@@ -30,10 +30,14 @@ pub(super) fn resolve<'t>(
     defaults: Option<Field<'t>>,
     targets: &Targets<'_, 't>,
     findings: &mut Findings,
-) -> (Overrides, Vec<EnvironmentSetting>) {
+) -> (Overrides, EnvironmentExtension, Vec<EnvironmentSetting>) {
     let all = |key: &str| parts.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
     let mut overrides = Overrides { defaults: topic::defaults(defaults, findings), ..Overrides::default() };
-    overrides.internal_retention = internal::defaults(defaults, findings);
+    let mut extension = EnvironmentExtension {
+        internal_retention: internal::defaults(defaults, findings),
+        services: BTreeMap::new(),
+        has_connect: !targets.connectors.list.is_empty() && !all("connect").is_empty(),
+    };
     for entry in Section::merge(&all("topics"), ("topics", TOPIC_OVERRIDE.noun), findings).entries {
         let id = targets.topic_names.find_key(&entry, findings);
         let fields = Fields::of_named(&TOPIC_OVERRIDE, entry.key, entry.value, findings);
@@ -63,6 +67,7 @@ pub(super) fn resolve<'t>(
             findings.push(not_exported(&field, service.declared));
         }
         let own = service::own_settings(&fields, findings);
+        extension.services.insert(service.name.clone(), service::extension(&fields, findings));
         workload::check(&service.workload.clone().overridden_by(&own.workload), findings);
         overrides.services.insert(id.value, Spanned::new(own, whole(&entry)));
     }
@@ -74,7 +79,8 @@ pub(super) fn resolve<'t>(
         overrides.connectors.extend(id.map(|id| id.value).zip(own));
     }
     super::setting::conceal_secret_values(&values, &targets.services.list, findings);
-    (overrides, settings(&values, findings))
+    overrides.namespace.has_extension = !extension.is_empty();
+    (overrides, extension, settings(&values, findings))
 }
 
 /// The location of an entry, from its key to the end of its value. If the value is a YAML alias, the location ends at

@@ -1,5 +1,6 @@
 //! Resolves producers and consumers, and the keys that all services have.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::service::{AGGREGATE, CONSUMER, ON_ERROR, PROCESSOR, PRODUCER};
 use crate::ir::{
-    Consumer, Guarantee, InternalRetention, OnError, Producer, Reading, Service, ServiceId, ServiceKind,
+    Consumer, Guarantee, OnError, Producer, Reading, Service, ServiceExtension, ServiceId, ServiceKind,
     ServiceSettings, Start, Then, TopicId, Workload,
 };
 use crate::name::{ServiceName, TopologyName};
@@ -91,6 +92,7 @@ pub(super) struct Services<'t> {
     pub(super) list: Vec<Service>,
     /// The overridable values that each service declares itself.
     pub(super) settings: Vec<ServiceSettings>,
+    pub(super) extensions: BTreeMap<ServiceName, ServiceExtension>,
     pub(super) declared: Declared<'t, ServiceId>,
     pub(super) only_in: OnlyIn<'t, ServiceId>,
 }
@@ -125,10 +127,12 @@ impl<'t> Services<'t> {
             read.collect::<Vec<_>>()
         });
         let declared = Declared::new("service", "producers`, `consumers` or `processors");
-        let mut found = Self { list: Vec::new(), settings: Vec::new(), declared, only_in: Vec::new() };
+        let mut found =
+            Self { list: Vec::new(), settings: Vec::new(), extensions: BTreeMap::new(), declared, only_in: Vec::new() };
         for (key, service) in [producers, aggregates, processors, consumers].into_iter().flatten() {
             found.declared.declare(key, service.is_some().then_some(ServiceId(found.list.len())));
-            if let Some((service, own, only_in)) = service {
+            if let Some((service, own, extension, only_in)) = service {
+                found.extensions.insert(service.name.clone(), extension);
                 found.only_in.extend(only_in.map(|field| (ServiceId(found.list.len()), field)));
                 found.list.push(service);
                 found.settings.push(own);
@@ -144,7 +148,7 @@ fn service<'t>(
     (shape, read): (&Shape, ReadKind<'t>),
     (scope, project): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Option<(Service, ServiceSettings, Option<Field<'t>>)> {
+) -> Option<(Service, ServiceSettings, ServiceExtension, Option<Field<'t>>)> {
     let fields = Fields::of_named(shape, entry.key, entry.value, findings)?;
     let was = fields.get("was").and_then(|field| field.name("service", findings));
     let kind = read(&fields, was.as_ref().map(|was| &was.value).or(name.as_ref()), (scope, project), findings);
@@ -153,6 +157,7 @@ fn service<'t>(
         None => Some(language::of_flow(&fields, findings)),
     };
     let own = own_settings(&fields, findings);
+    let extension = extension(&fields, findings);
     workload::check(&own.workload, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
@@ -166,7 +171,6 @@ fn service<'t>(
         principal: None,
         instances: NonZeroU32::MIN,
         instances_location: entry.key.location(),
-        internal_retention: InternalRetention::new(),
         settings,
         implementation: implementation?,
         image: None,
@@ -174,18 +178,22 @@ fn service<'t>(
         kind: kind?,
     };
     service.configure(&[&own]);
-    Some((service, own, fields.get("environments")))
+    Some((service, own, extension, fields.get("environments")))
 }
 
 /// Reads the values that can differ by environment, from a service or from its override.
 pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> ServiceSettings {
     ServiceSettings {
         instances: fields.get("instances").and_then(|field| field.count(MAX_INSTANCES, findings)),
-        internal_retention: internal::retention(fields, findings),
         principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
         image: fields.get("image").and_then(|field| implementation::image(&field, findings)),
         workload: workload::resolve(fields, findings),
     }
+}
+
+/// Like [`own_settings`], for the values that [`ServiceSettings`] has no field for.
+pub(super) fn extension(fields: &Fields<'_>, findings: &mut Findings) -> ServiceExtension {
+    ServiceExtension { internal_retention: internal::retention(fields, findings) }
 }
 
 fn producer<'t>(

@@ -14,7 +14,8 @@ use crate::name::{ServiceName, TopicName};
 use crate::source::Location;
 
 pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
-    let (Some(rules), Some(access)) = (&policy.acls, &topology.access) else { return Vec::new() };
+    let extension = topology.policy_extension(policy);
+    let (Some(rules), Some(access)) = (&extension.acls, &topology.access) else { return Vec::new() };
     let needs = needs(&topology.without_prefix());
     let mut known: BTreeSet<(Resource, &str)> =
         needs.iter().map(|need| (need.right.resource, need.right.name.as_str())).collect();
@@ -30,7 +31,8 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
             (need.and_then(|need| need.service.as_ref()), need.is_some_and(|need| !need.is_grant()));
         // The ACLs of a service are not matched against `copies`, because they cover only the service's own internal
         // topics, which it needs.
-        if !is_selected(rules, &acl, &known, if service.is_none() { copies.as_slice() } else { &[] }) {
+        let copies = if service.is_none() { copies.as_slice() } else { &[] };
+        if !has_operation(&acl.right, &extension.acl_operations) || !is_selected(rules, &acl, &known, copies) {
             continue;
         }
         for constraint in &rules.constraints {
@@ -64,11 +66,16 @@ fn copies(topology: &Topology, rules: &PolicyRules) -> Vec<TopicName> {
     topics.filter(|topic| topic.sources.iter().any(is_match)).map(|topic| topic.name).collect()
 }
 
+/// Whether an ACL allows one of the operations of `with_operation`. An empty list selects every ACL.
+fn has_operation(right: &Right, operations: &[Operation]) -> bool {
+    let is_allowed = |operation: &Operation| right.allows(&Right { operation: *operation, ..right.clone() });
+    operations.is_empty() || operations.iter().any(is_allowed)
+}
+
 /// Whether the rules apply to an ACL. `matching` selects an ACL that is a wildcard, has a matching name, is a prefix of
 /// a matching `known` name, or covers one of the `copies`.
 fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)>, copies: &[TopicName]) -> bool {
     let right = &acl.right;
-    let has_operation = |operation: &Operation| right.allows(&Right { operation: *operation, ..right.clone() });
     let has_name = |names: &regex_lite::Regex| {
         let covered = known.range((right.resource, right.name.as_str())..);
         let mut covered = covered.take_while(|(kind, name)| *kind == right.resource && name.starts_with(&right.name));
@@ -77,9 +84,7 @@ fn is_selected(rules: &PolicyRules, acl: &Acl, known: &BTreeSet<(Resource, &str)
             || (right.pattern == Pattern::Prefixed && covered.any(|(_, name)| names.is_match(name)))
             || copies.iter().any(|copy| right.allows(&Right::topic(right.operation, copy)))
     };
-    !acl.is_denial
-        && (rules.operations.is_empty() || rules.operations.iter().any(has_operation))
-        && rules.matching.as_ref().is_none_or(|names| has_name(&names.value))
+    !acl.is_denial && rules.matching.as_ref().is_none_or(|names| has_name(&names.value))
 }
 
 /// Whether an ACL complies with a rule. A wildcard includes every value, so it violates a rule that excludes any value.

@@ -19,19 +19,22 @@ const NOT_ENFORCED: &str = "This is a warning because the policy has no `interna
 
 pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
     let Some(rules) = &policy.topics else { return Vec::new() };
+    let kinds = topology.policy_extension(policy).internal_topics.as_deref();
     let mut found = Vec::new();
     for constraint in &rules.constraints {
-        let checked = match (&rules.internal, retention_bounds(&constraint.value)) {
+        let checked = match (kinds, retention_bounds(&constraint.value)) {
             (Some(_), Some(bounds)) => Constraint::Retention(bounds),
             (Some(_), None) => constraint.value.clone(),
             (None, Some(bounds)) => Constraint::Retention(Bounds { min: None, ..bounds }),
             (None, None) => continue,
         };
         for (id, service) in topology.services().filter(|(id, _)| topology.has_service(*id)) {
-            for topic in topology.internal_topics(service).iter().filter(|topic| is_selected(topology, rules, topic)) {
+            for topic in
+                topology.internal_topics(service).iter().filter(|topic| is_selected(topology, rules, kinds, topic))
+            {
                 let Some(breach) = breach(topology, (service, topic), &checked) else { continue };
                 let mut finding = breach.finding(policy, scope);
-                if rules.internal.is_none() {
+                if kinds.is_none() {
                     let note = format!("{} {NOT_ENFORCED}", policy.reason);
                     finding = Diagnostic { severity: Severity::Warning, ..finding.note(note) };
                 }
@@ -50,10 +53,14 @@ fn retention_bounds(constraint: &Constraint) -> Option<Bounds> {
     }
 }
 
-fn is_selected(topology: &Topology, rules: &PolicyRules, topic: &InternalTopic) -> bool {
+fn is_selected(
+    topology: &Topology,
+    rules: &PolicyRules,
+    kinds: Option<&[InternalKind]>,
+    topic: &InternalTopic,
+) -> bool {
     // Repartition topics are not selected by default, because their records are deleted once they are processed.
-    let has_kind =
-        rules.internal.as_ref().map_or(topic.kind != InternalKind::Repartition, |it| it.contains(&topic.kind));
+    let has_kind = kinds.map_or(topic.kind != InternalKind::Repartition, |it| it.contains(&topic.kind));
     let cleanup = if topic.kind == InternalKind::Changelog { "compact" } else { "delete" };
     let mut names = topic.sources.iter().map(|source| &topology[*source].name).chain([&topic.name]);
     has_kind

@@ -1,0 +1,83 @@
+//! The data of services, environments and policies that their released structs have no field for.
+//!
+//! Programs build those structs with literals, so any new field, even a private one, stops them from compiling.
+//! [`Topology`] can grow, and stores an extension beside each declaration. The key is the declared name, because ids
+//! shift when an environment lacks a service. A declaration that a program has added has the default extension.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use super::{Environment, InternalKind, InternalRetention, Policy, PolicyRules, Service, Topology};
+use crate::kafka::acl::Operation;
+use crate::name::{EnvironmentName, ServiceName};
+use crate::source::Location;
+
+/// The extensions of all declarations of a topology.
+#[derive(Debug)]
+pub(crate) struct Extensions {
+    pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
+    pub(crate) environments: BTreeMap<EnvironmentName, EnvironmentExtension>,
+    pub(crate) policies: BTreeMap<String, PolicyExtension>,
+}
+
+/// Extends a [`Service`], or its override in an environment.
+#[derive(Debug)]
+pub(crate) struct ServiceExtension {
+    /// The retention of its internal topics, without `defaults`.
+    pub(crate) internal_retention: InternalRetention,
+}
+
+/// Extends an [`Environment`] and its overrides.
+#[derive(Debug, Default)]
+pub(crate) struct EnvironmentExtension {
+    /// The defaults for internal topics.
+    pub(crate) internal_retention: InternalRetention,
+    /// The overrides of services.
+    pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
+    /// Whether the manifest has connectors and the environment has `connect`, on which their ACLs depend.
+    pub(crate) has_connect: bool,
+}
+
+/// Extends a [`Policy`] and its rules.
+#[derive(Debug, Default)]
+pub(crate) struct PolicyExtension {
+    /// The kinds of internal topic to which the rules for topics also apply; `None` if the policy does not name them.
+    pub(crate) internal_topics: Option<Vec<InternalKind>>,
+    /// The rules for ACLs.
+    pub(crate) acls: Option<PolicyRules>,
+    /// Those rules apply only to ACLs that allow one of these operations; empty for all ACLs.
+    pub(crate) acl_operations: Vec<Operation>,
+    /// The location of `boundaries: true`, which makes it a violation for an included file to cross its boundary.
+    pub(crate) boundaries: Option<Location>,
+}
+
+impl EnvironmentExtension {
+    /// Whether it overrides nothing.
+    pub(crate) fn is_empty(&self) -> bool {
+        let Self { internal_retention, services, has_connect } = self;
+        internal_retention.is_empty() && services.is_empty() && !has_connect
+    }
+}
+
+impl Topology {
+    /// The extension that a service declares, followed by its override in the selected environment.
+    pub(crate) fn service_extensions(&self, service: &Service) -> impl DoubleEndedIterator<Item = &ServiceExtension> {
+        let overridden = self.selected_extension().and_then(|environment| environment.services.get(&service.name));
+        self.extensions.services.get(&service.name).into_iter().chain(overridden)
+    }
+
+    pub(crate) fn environment_extension(&self, environment: &Environment) -> &EnvironmentExtension {
+        static DEFAULT: LazyLock<EnvironmentExtension> = LazyLock::new(EnvironmentExtension::default);
+        self.extensions.environments.get(&environment.name).unwrap_or(&DEFAULT)
+    }
+
+    /// The extension of the selected environment.
+    pub(super) fn selected_extension(&self) -> Option<&EnvironmentExtension> {
+        Some(self.environment_extension(&self.environments[self.selected?]))
+    }
+
+    pub(crate) fn policy_extension(&self, policy: &Policy) -> &PolicyExtension {
+        static DEFAULT: LazyLock<PolicyExtension> = LazyLock::new(PolicyExtension::default);
+        self.extensions.policies.get(&policy.name.value).unwrap_or(&DEFAULT)
+    }
+}
