@@ -49,7 +49,7 @@ pub(crate) fn violation() -> Result<Option<String>, String> {
 
 fn manifest() -> Result<String, String> {
     // The target is fixed, so that every machine generates the same file.
-    let selection = ["--workspace", "--exclude", PACKAGE, "--features", "topology-tests/tls"];
+    let selection = ["--workspace", "--exclude", PACKAGE, "--all-features"];
     let format = ["--target", "x86_64-unknown-linux-gnu", "--charset", "ascii", "--format", "{p}|{f}|"];
     let tree = shell::output(shell::cargo().arg("tree").args(selection).args(format))?;
     let (packages, [target, host]) = (workspace::packages()?, parse(&tree));

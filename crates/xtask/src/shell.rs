@@ -4,7 +4,11 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::Mutex;
 use std::time::Instant;
+
+/// The variables that [`set_default`] has set. `std::env::set_var` is unsafe.
+static DEFAULTS: Mutex<Vec<(&str, &str)>> = Mutex::new(Vec::new());
 
 pub(crate) fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("xtask is in `crates/`").to_owned()
@@ -34,8 +38,15 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
             command.env_remove(name);
         }
     }
-    command.current_dir(root());
+    command.current_dir(root()).envs(DEFAULTS.lock().expect("no holder panics").iter().copied());
     command
+}
+
+/// Sets a variable for every later [`command`], unless the user has set it.
+pub(crate) fn set_default(name: &'static str, value: &'static str) {
+    if std::env::var_os(name).is_none() {
+        DEFAULTS.lock().expect("no holder panics").push((name, value));
+    }
 }
 
 /// Runs a step to completion, and prints its name and duration to stderr.
@@ -71,6 +82,13 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), String> {
     }
     let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, text));
     written.map_err(|error| format!("`{}` cannot be written: {error}", path.display()))
+}
+
+/// Creates an empty directory, in place of an existing one.
+pub(crate) fn recreate(path: &Path) -> Result<(), String> {
+    let removed = if path.exists() { fs::remove_dir_all(path) } else { Ok(()) };
+    let created = removed.and_then(|()| fs::create_dir_all(path));
+    created.map_err(|error| format!("`{}` cannot be created: {error}", path.display()))
 }
 
 /// Runs a command and returns its stdout. Fails with its stderr if it exits with an error.

@@ -3,23 +3,28 @@
 //! Each test runs in its own process. That gives its wall and CPU time, lets tests of different binaries run
 //! concurrently, and allows leaked processes to be killed.
 //!
-//! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests to tiers.
+//! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests to tiers. [`incremental`]
+//!   decides how they are compiled.
 //! * [`programs`] checks a tier's prerequisites, [`install`] fetches packages, and [`kafka`] runs shared clusters.
-//! * [`plan`] and [`lints`] create the jobs, [`pool`] schedules them, [`job`] runs one, and [`report`] prints the
-//!   results.
-//! * [`quick`] runs a subset, for the edit-test loop.
+//! * [`plan`] creates the jobs of tests. [`lints`] and [`rust_api`] create those of checks, from [`units`].
+//! * [`pool`] schedules the jobs, [`job`] runs one, and [`report`] prints the results.
+//! * [`quick`] runs a subset, for the edit-test loop. [`record`] runs the tests that record a release.
 
+mod incremental;
 mod suite;
 pub(crate) mod tiers;
 pub(crate) mod programs;
 pub(crate) mod install;
 mod kafka;
 mod plan;
-pub(crate) mod lints;
+pub(crate) mod units;
+mod lints;
+mod rust_api;
 mod pool;
 mod job;
 mod report;
 pub(crate) mod quick;
+pub(crate) mod record;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -51,7 +56,8 @@ pub(crate) fn run(names: &[&str]) -> Result<(), String> {
         match tier {
             Tier::Default => jobs.extend(example_checks().chain([doc_tests()?])),
             Tier::Lint => jobs.extend(lints::jobs()?),
-            Tier::Interop | Tier::Soak => {}
+            Tier::Soak => jobs.push(macos_check()),
+            Tier::Extended | Tier::Interop => {}
         }
         jobs.extend(plan::jobs(&tests, tier)?);
     }
@@ -69,7 +75,7 @@ pub(crate) fn check_tiers() -> Result<(), String> {
 /// Parses a tier name from the command line.
 pub(crate) fn tier(name: &str) -> Result<Tier, String> {
     Tier::parse(name)
-        .ok_or_else(|| format!("there is no test tier `{name}`; there are default, lint, interop and soak"))
+        .ok_or_else(|| format!("there is no test tier `{name}`; there are default, extended, lint, interop and soak"))
 }
 
 fn run_jobs(mut jobs: Vec<Job>, mut report: Report) -> Result<(), String> {
@@ -100,6 +106,15 @@ fn example_checks() -> impl Iterator<Item = Job> {
         command.args(args).args(["--manifest", &format!("examples/{example}/topology.yaml")]);
         Job::new(format!("{} {example}", args[0]), Tier::Default, command, Expected::Success)
     })
+}
+
+/// The job that type-checks the workspace for macOS.
+fn macos_check() -> Job {
+    let mut command = supervisor::command(Priority::Idle, shell::this_program());
+    command.arg("macos");
+    let mut job = Job::new("macos", Tier::Soak, command, Expected::Success);
+    job.locks.insert(pool::IDLE.to_owned());
+    job
 }
 
 /// The job for the doc tests. It selects only libraries with a code block, because rustdoc parses each crate again.

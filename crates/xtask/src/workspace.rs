@@ -11,13 +11,25 @@ pub(crate) struct Package {
     pub(crate) name: String,
     /// Relative to the workspace.
     pub(crate) directory: String,
+    pub(crate) features: Vec<String>,
     targets: Vec<Value>,
 }
 
 pub(crate) fn packages() -> Result<Vec<Package>, String> {
-    let metadata = shell::output(shell::cargo().args(["metadata", "--no-deps", "--format-version", "1"]))?;
+    packages_of(&shell::root())
+}
+
+/// The packages of any checkout of this repository.
+pub(crate) fn packages_of(checkout: &Path) -> Result<Vec<Package>, String> {
+    let arguments = ["metadata", "--no-deps", "--format-version", "1"];
+    let metadata = shell::output(shell::cargo().args(arguments).current_dir(checkout))?;
     let metadata: Value = serde_json::from_str(&metadata).map_err(|error| format!("cargo metadata: {error}"))?;
-    Ok(metadata["packages"].as_array().into_iter().flatten().filter_map(Package::parse).collect())
+    Ok(metadata["packages"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|package| Package::parse(package, checkout))
+        .collect())
 }
 
 /// The name of a package directory in suite names and on the command line: `crates/launch` is `launch`.
@@ -26,10 +38,11 @@ pub(crate) fn short_name(directory: &str) -> &str {
 }
 
 impl Package {
-    fn parse(package: &Value) -> Option<Self> {
-        let directory = Path::new(package["manifest_path"].as_str()?).parent()?.strip_prefix(shell::root()).ok()?;
+    fn parse(package: &Value, checkout: &Path) -> Option<Self> {
+        let directory = Path::new(package["manifest_path"].as_str()?).parent()?.strip_prefix(checkout).ok()?;
         let (name, targets) = (package["name"].as_str()?.to_owned(), package["targets"].as_array()?.clone());
-        Some(Self { name, directory: directory.to_str()?.to_owned(), targets })
+        let features = package["features"].as_object()?.keys().cloned().collect();
+        Some(Self { name, directory: directory.to_str()?.to_owned(), features, targets })
     }
 
     pub(crate) fn short_name(&self) -> &str {
@@ -38,6 +51,12 @@ impl Package {
 
     pub(crate) fn has_library(&self) -> bool {
         self.of_kind("lib").next().is_some()
+    }
+
+    /// The root file of its library, unless that serves only the tests and benchmarks.
+    pub(crate) fn public_library(&self) -> Option<PathBuf> {
+        let is_public = !["tests", "crates/benches"].iter().any(|own| Path::new(&self.directory).starts_with(own));
+        self.of_kind("lib").next().filter(|_| is_public)?["src_path"].as_str().map(PathBuf::from)
     }
 
     /// The Cargo arguments that select the target containing the package's unit tests.

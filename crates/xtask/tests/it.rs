@@ -42,6 +42,12 @@ fn an_unknown_tier_crate_or_suite_is_refused_with_the_known_ones() {
 }
 
 #[test]
+fn a_recorded_release_is_never_overwritten() {
+    assert!(error_output(&mut xtask(&["record", "0.1.0"])).contains("release 0.1.0 is already recorded"));
+    assert!(error_output(&mut xtask(&["record", "../0.1.0"])).contains("is not the name of a release"));
+}
+
+#[test]
 fn a_missing_program_is_named_before_anything_is_built() {
     let directory = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink("/bin/sh", directory.path().join("sh")).unwrap();

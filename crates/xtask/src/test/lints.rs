@@ -1,181 +1,30 @@
-//! Runs clippy and rustdoc against the dependencies that the build has already compiled.
-//!
-//! `cargo clippy` and `cargo doc` cannot reuse a build's libraries: each checks the dependencies again, and holds the
-//! lock on the target directory, which tests of generated code need. So Cargo is used only to obtain the command lines.
-//! It runs a build with xtask as its rustc wrapper, which prints the command line of each of the repository's crates
-//! instead of compiling it. Those command lines are then run with `clippy-driver` and `rustdoc`, without Cargo.
-//!
-//! Cargo hashes the workspace wrapper into file names, so the artifacts of the real build are not touched. Clippy
-//! writes its metadata to a separate directory, because concurrent tests run `topology build`, which can run `cargo
-//! clean` for an example's crates.
+//! Creates the checks of the tier `lint`: clippy, rustdoc, and the comparison of the Rust API with each release.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use super::job::Job;
+use super::rust_api;
+use super::units::Units;
+use crate::shell;
+use crate::workspace::{self, Package};
 
-use serde_json::json;
-
-use super::job::{Expected, Job};
-use super::pool;
-use super::suite::WORKSPACE;
-use super::tiers::Tier;
-use crate::supervisor::{self, Priority};
-use crate::{shell, workspace};
-
-/// The variable that is set when cargo runs this program as its rustc wrapper.
-pub(crate) const WRAPPER: &str = "XTASK_RUSTC_WRAPPER";
-
-/// Prefixes of the variables with which cargo describes a crate to the compiler.
-const CRATE_VARIABLES: [&str; 7] =
-    ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_CRATE_", "CARGO_BIN_", "CARGO_PRIMARY_", "CARGO_TARGET_TMPDIR", "OUT_DIR"];
-
-/// The crate that rustdoc checks with no features enabled, as it is built in a project that uses none.
-const WITHOUT_FEATURES: &str = "topology_runtime";
-
-/// One invocation of the compiler.
-struct Unit {
-    /// Whether the crate is a workspace member. The others are generated crates of an example, used by the benchmarks.
-    is_member: bool,
-    arguments: Vec<String>,
-    variables: BTreeMap<String, String>,
-}
+/// The crate that rustdoc also checks with no features enabled, as it is built in a project that uses none.
+const WITHOUT_FEATURES: &str = "runtime/src/lib.rs";
 
 /// A job for each run of clippy and of rustdoc. Any warning is a failure.
 pub(super) fn jobs() -> Result<Vec<Job>, String> {
-    let units = plan()?;
-    let documented: BTreeSet<PathBuf> =
-        workspace::packages()?.iter().flat_map(workspace::Package::documented).collect();
-    if let Some(root) = documented.iter().find(|root| !units.iter().any(|unit| unit.builds(root))) {
-        return Err(format!("cargo did not plan to compile `{}`, so it would not be linted", root.display()));
+    let units = Units::plan(&shell::root(), &["--all-targets"])?;
+    let packages = workspace::packages()?;
+    let clippy =
+        units.list.iter().map(|unit| units.check(unit, if unit.is_member { "clippy-driver" } else { "rustc" }));
+    let mut jobs: Vec<Job> = clippy.collect();
+    // These jobs include rustdoc for the libraries.
+    jobs.extend(rust_api::check(&units, &packages)?);
+    let directory = shell::target().join("lint-docs");
+    let libraries: Vec<_> = packages.iter().filter_map(Package::public_library).collect();
+    for root in packages.iter().flat_map(Package::documented).filter(|root| !libraries.contains(root)) {
+        jobs.push(units.rustdoc(units.of_root(&root)?, &directory, &[]));
     }
-    let metadata = metadata_directory();
-    std::fs::create_dir_all(&metadata).map_err(|error| format!("creating {}: {error}", metadata.display()))?;
-    let linted: BTreeSet<String> = units.iter().filter_map(Unit::metadata_file).collect();
-    let job = |tool: &str, unit: &Unit, command: Command| {
-        let mut job = Job::new(unit.job_name(tool), Tier::Lint, command, Expected::Silence);
-        job.after.extend(units.iter().filter(|other| unit.depends_on(other)).map(|other| other.job_name("clippy")));
-        job.locks.insert(pool::IDLE.to_owned());
-        job
-    };
-    let clippy = units.iter().map(|unit| job("clippy", unit, unit.clippy(&linted)));
-    let documented = units.iter().filter(|unit| documented.iter().any(|root| unit.builds(root)));
-    Ok(clippy.chain(documented.map(|unit| job("rustdoc", unit, unit.rustdoc(&linted)))).collect())
-}
-
-/// Gets the compiler command lines from Cargo, which also builds any missing dependencies.
-fn plan() -> Result<Vec<Unit>, String> {
-    let mut cargo = shell::cargo();
-    cargo.args(["build", "--all-targets", "--quiet"]).args(WORKSPACE).env(WRAPPER, "1");
-    cargo.env("RUSTC_WRAPPER", shell::this_program()).env("RUSTC_WORKSPACE_WRAPPER", shell::this_program());
-    shell::step_with_output("plan lints", &mut cargo)?.lines().map(Unit::parse).collect()
-}
-
-/// Acts as Cargo's rustc wrapper. For a workspace member, `args` starts with the workspace wrapper, which is xtask too.
-pub(crate) fn wrap(args: &[&str]) -> Result<(), String> {
-    let is_member = args.first().is_some_and(|first| Path::new(first) == shell::this_program());
-    let [rustc, arguments @ ..] = &args[usize::from(is_member)..] else {
-        return Err(format!("{WRAPPER} is set, but no compiler is named"));
-    };
-    let name = std::env::var("CARGO_CRATE_NAME").unwrap_or_default();
-    let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default());
-    // Without a crate name, cargo or a build script is querying the compiler.
-    let is_ours = !name.is_empty() && (is_member || package.starts_with(shell::root().join("examples")));
-    if is_ours && !name.starts_with("build_script_") {
-        let variables =
-            std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-        let variables = variables.filter(|(name, _)| CRATE_VARIABLES.iter().any(|prefix| name.starts_with(prefix)));
-        println!("{}", json!([is_member, arguments, variables.collect::<BTreeMap<_, _>>()]));
-        return Ok(());
-    }
-    // Compile everything else. Our build scripts must be built for Cargo to continue, so clippy compiles them.
-    let mut compiler = Command::new(if is_ours { "clippy-driver" } else { rustc });
-    let status = compiler.args(arguments).args(is_ours.then_some("--deny=warnings")).status();
-    let status = status.map_err(|error| format!("{compiler:?} did not start: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("the compiler failed ({status})")) }
-}
-
-impl Unit {
-    fn parse(line: &str) -> Result<Self, String> {
-        let (is_member, arguments, variables) =
-            serde_json::from_str(line).map_err(|error| format!("cargo printed `{line}`: {error}"))?;
-        Ok(Self { is_member, arguments, variables })
-    }
-
-    /// Whether this unit compiles the crate with the root file `root`, rather than that crate's tests.
-    fn builds(&self, root: &Path) -> bool {
-        !self.has("--test") && self.arguments.iter().any(|argument| shell::root().join(argument) == root)
-    }
-
-    fn job_name(&self, tool: &str) -> String {
-        let root = self.arguments.iter().map(Path::new).find(|path| path.extension().is_some_and(|end| end == "rs"));
-        let root = root.map(|root| root.strip_prefix(shell::root()).unwrap_or(root).display().to_string());
-        format!("{tool} {}{}", root.unwrap_or_default(), if self.has("--test") { " (tests)" } else { "" })
-    }
-
-    fn depends_on(&self, other: &Self) -> bool {
-        let Some(file) = other.metadata_file() else { return false };
-        self.arguments.iter().any(|argument| Path::new(argument).with_extension("rmeta").ends_with(&file))
-    }
-
-    fn has(&self, argument: &str) -> bool {
-        self.arguments.iter().any(|own| own == argument)
-    }
-
-    /// The name of the file in which the compiler writes its metadata.
-    fn metadata_file(&self) -> Option<String> {
-        let suffix = self.arguments.iter().find_map(|argument| argument.strip_prefix("extra-filename="))?;
-        Some(format!("lib{}{suffix}.rmeta", self.variables["CARGO_CRATE_NAME"]))
-    }
-
-    /// The clippy command for this unit. Warnings are not denied, so that dependent crates are still linted.
-    fn clippy(&self, linted: &BTreeSet<String>) -> Command {
-        let mut command = self.command(if self.is_member { "clippy-driver" } else { "rustc" }, &[], linted);
-        command.arg("--emit=metadata").arg("--out-dir").arg(metadata_directory());
-        command
-    }
-
-    fn rustdoc(&self, linted: &BTreeSet<String>) -> Command {
-        let name = &self.variables["CARGO_CRATE_NAME"];
-        let mut omitted = vec!["-C", "-l"];
-        omitted.extend((name == WITHOUT_FEATURES).then_some("--cfg"));
-        let mut command = self.command("rustdoc", &omitted, linted);
-        // Each crate gets its own directory. In a shared one, every run would rewrite the search index of all crates.
-        command.arg("--document-private-items").arg("--out-dir").arg(shell::target().join("lint-docs").join(name));
-        // Like `cargo doc`, allow links to private items in a binary, where every item is private.
-        command.args(self.has("bin").then_some("--allow=rustdoc::private-intra-doc-links"));
-        command
-    }
-
-    /// The unit's command line for `program`, minus the output options and the `omitted` options with their values.
-    fn command(&self, program: &str, omitted: &[&str], linted: &BTreeSet<String>) -> Command {
-        let mut command = supervisor::command(Priority::Idle, program);
-        command.envs(&self.variables).arg("-L").arg(format!("dependency={}", metadata_directory().display()));
-        let mut arguments = self.arguments.iter();
-        while let Some(argument) = arguments.next() {
-            if argument == "--out-dir" || omitted.contains(&argument.as_str()) {
-                arguments.next();
-            } else if let Some(dependency) = as_metadata(argument, linted) {
-                command.arg(dependency);
-            } else if !["--emit=", "--error-format=", "--json="].iter().any(|option| argument.starts_with(option)) {
-                command.arg(argument);
-            }
-        }
-        command
-    }
-}
-
-/// Rewrites an `--extern` value, `NAME=LIBRARY`, to point at the library's metadata. For the files in `linted`, that is
-/// the metadata that clippy wrote.
-fn as_metadata(argument: &str, linted: &BTreeSet<String>) -> Option<String> {
-    let (name, library) = argument.split_once('=')?;
-    let library = Path::new(library);
-    library.extension().filter(|extension| *extension == "rlib" || *extension == "rmeta")?;
-    let built = library.with_extension("rmeta");
-    let file = built.file_name()?.to_str()?;
-    let path = if linted.contains(file) { metadata_directory().join(file) } else { built };
-    Some(format!("{name}={}", path.display()))
-}
-
-fn metadata_directory() -> PathBuf {
-    shell::target().join("lint-metadata")
+    let mut job = units.rustdoc(units.of_root(&shell::root().join(WITHOUT_FEATURES))?, &directory, &["--cfg"]);
+    job.name += " (no features)";
+    jobs.push(job);
+    Ok(jobs)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::report::Report;
 use super::suite::Suite;
 use super::tiers::{Rules, Test, Tier};
-use super::{plan, programs};
+use super::{incremental, plan, programs};
 use crate::workspace::{self, Package};
 
 /// The time budget for rebuilding and testing one crate after an edit.
@@ -58,6 +58,7 @@ fn run_suites(
     let (rules, packages) = (Rules::read()?, workspace::packages()?);
     let commands: Vec<Vec<&str>> = names.iter().map(|name| build_command(&packages, name)).collect::<Result<_, _>>()?;
     programs::require(Tier::Default)?;
+    incremental::enable()?;
     let report = Report::start(budget)?;
     let mut suites = Vec::new();
     for command in &commands {
@@ -71,7 +72,7 @@ fn run_suites(
     let highest = tests.iter().map(|test| test.tier).max().ok_or("no test matches")?;
     programs::require(highest)?;
     let mut jobs = Vec::new();
-    for tier in [Tier::Default, Tier::Lint, Tier::Interop, Tier::Soak] {
+    for tier in [Tier::Default, Tier::Extended, Tier::Lint, Tier::Interop, Tier::Soak] {
         let own: Vec<Test<'_>> = tests.iter().filter(|test| test.tier == tier).cloned().collect();
         jobs.extend(plan::jobs(&own, tier)?);
     }

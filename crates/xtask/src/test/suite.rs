@@ -9,9 +9,6 @@ use serde_json::Value;
 
 use crate::{features, shell, workspace};
 
-/// The cargo arguments that select every package with tests.
-pub(super) const WORKSPACE: [&str; 1] = ["--workspace"];
-
 /// A test binary.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Suite {
@@ -28,7 +25,8 @@ pub(super) struct Suite {
 impl Suite {
     /// Builds every suite, and the programs that tests run. Benchmarks are left to clippy, because no test runs them.
     pub(super) fn build_all() -> Result<Vec<Self>, String> {
-        Self::build(&[&["build", "--tests", "--bin", "topology", "--bin", "shared-kafka"], &WORKSPACE[..]].concat())
+        super::incremental::disable_unless_editing();
+        Self::build(&["build", "--workspace", "--tests", "--bin=topology", "--bin=shared-kafka", "--bin=api-guard"])
     }
 
     /// Runs a Cargo build command, and returns the test binaries that it produced.

@@ -14,6 +14,7 @@ const FILE: &str = "tests/tiers.txt";
 pub(crate) enum Tier {
     #[default]
     Default,
+    Extended,
     Lint,
     Interop,
     Soak,
@@ -24,6 +25,7 @@ impl Tier {
     pub(crate) fn parse(word: &str) -> Option<Self> {
         match word {
             "default" => Some(Self::Default),
+            "extended" => Some(Self::Extended),
             "lint" => Some(Self::Lint),
             "interop" => Some(Self::Interop),
             "soak" | "long" => Some(Self::Soak),
@@ -34,8 +36,8 @@ impl Tier {
     /// The time budget on 2 cores. Only the default tier's budget includes the build of a fresh clone.
     pub(super) fn budget(self) -> Option<Duration> {
         match self {
-            Self::Default => Some(Duration::from_mins(20)),
-            Self::Lint => Some(Duration::from_mins(5)),
+            Self::Default => Some(Duration::from_mins(15)),
+            Self::Extended | Self::Lint => Some(Duration::from_mins(5)),
             Self::Interop => Some(Duration::from_mins(10)),
             Self::Soak => None,
         }
@@ -155,7 +157,7 @@ fn is_option(word: &str, locks: &[&str]) -> bool {
         Some(("lock", name)) => locks.contains(&name),
         Some(("kafka", size)) => ["single", "cluster"].contains(&size),
         Some(_) => false,
-        None => ["scales", "all-seeds", "portable-host"].contains(&word) || Tier::parse(word).is_some(),
+        None => ["scales", "all-seeds", "portable-host", "records"].contains(&word) || Tier::parse(word).is_some(),
     }
 }
 
