@@ -139,6 +139,7 @@ pub fn sample(name: &str, write: impl FnOnce(&Path), check: impl Fn(&Path)) {
     if is_recording() {
         let folder = temporary();
         write(folder.path());
+        remove_process_records(folder.path());
         return pack(folder.path(), name);
     }
     for file in files(name) {
@@ -146,5 +147,16 @@ pub fn sample(name: &str, write: impl FnOnce(&Path), check: impl Fn(&Path)) {
         let folder = temporary();
         unpack(&file, folder.path());
         check(folder.path());
+    }
+}
+
+/// The record of a cluster's last process has a path and the boot id of the recording machine.
+fn remove_process_records(folder: &Path) {
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        if entry.file_name() == "served.json" {
+            fs::remove_file(entry.path()).expect("the directory is writable");
+        } else {
+            remove_process_records(&entry.path());
+        }
     }
 }

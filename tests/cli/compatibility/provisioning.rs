@@ -81,7 +81,8 @@ fn check_ownership(site: &mut Site) {
     // Only the ownership records say that these resources belong to the manifest, and that `ledger` is protected.
     let manifest = fs::read_to_string(site.folder.join("topology.yaml")).expect("the archive has a manifest");
     write(&site.folder, "topology.yaml", manifest.split_once("schemas:").expect("the manifest has schemas").0);
-    site.expect("plan", 0, &["notes", "ledger", "protected"]);
+    site.expect("plan", 0, &["would be deleted", "topic notes", "subject orders-value", "no longer depends on rates"]);
+    site.expect("plan --delete", 1, &["`ledger`", "protected"]);
     write(&site.folder, "topology.yaml", &manifest);
 }
 
@@ -89,11 +90,9 @@ fn check_saved_plan(site: &Site) {
     for (old, new) in PLANNED {
         site.edit(old, new);
     }
-    // The servers have other ports now.
-    site.expect("plan --output here.json", 0, &[]);
-    let here = read_json(&site.folder.join("here.json"));
     let mut plan = read_json(&site.folder.join("plan.json"));
-    plan["registry"] = here["registry"].clone();
+    // The registry has another port now.
+    plan["registry"] = site.registry.url.as_str().into();
     write(&site.folder, "plan.json", &plan.to_string());
     site.expect("apply plan.json", 0, &[]);
     site.expect("plan --detailed-exitcode", 0, &[]);

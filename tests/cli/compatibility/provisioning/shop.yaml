@@ -4,7 +4,7 @@ environments:
   one:
     cluster: { provider: external, bootstrap_servers: "${SERVERS}" }
     registry: { url: "${REGISTRY}" }
-    connect: { url: "${CONNECT}" }
+    connect: { url: "http://connect.invalid" }
 defaults: { topics: { partitions: 1, replication_factor: 1, retention: forever } }
 schemas: { order: order.avsc }
 topics:

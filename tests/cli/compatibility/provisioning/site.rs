@@ -1,6 +1,7 @@
 //! A cluster, a registry and a mock Connect worker that store everything in the directory of a project.
 
 use std::fs;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use rdkafka::admin::{NewTopic, TopicReplication};
@@ -26,7 +27,7 @@ pub(super) struct Site {
     pub(super) folder: PathBuf,
     pub(super) cluster: Cluster,
     pub(super) registry: Registry,
-    pub(super) worker: MockServer,
+    worker: MockServer,
     /// The password of the connector.
     pub(super) secret: &'static str,
 }
@@ -48,7 +49,12 @@ impl Site {
         let cluster = Cluster::up(&folder.join("cluster"), &[&NOTHING_EXPIRES[..], &AUTHORIZER].concat());
         let registry = start_registry(&cluster, "_schemas");
         let file = folder.join("connector.json");
-        let worker = MockServer::start(move |request| Some(respond(&file, request)));
+        // Ownership records have the worker's URL, which must not change with its port. So it poses as the proxy too.
+        let worker = MockServer::start_raw(move |mut stream| {
+            Request::read(stream)?;
+            stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n")?;
+            respond(&file, &Request::read(stream)?).write(stream)
+        });
         Self { folder: folder.to_owned(), cluster, registry, worker, secret: "the first password" }
     }
 
@@ -82,11 +88,12 @@ impl Site {
         runs["runs"][0]["id"].as_str().expect("runs have ids").to_owned()
     }
 
-    fn variables(&self) -> [(&str, &str); 6] {
+    fn variables(&self) -> [(&str, &str); 7] {
         [
             ("SERVERS", &self.cluster.servers),
             ("REGISTRY", &self.registry.url),
-            ("CONNECT", &self.worker.url),
+            ("http_proxy", &self.worker.url),
+            ("no_proxy", "localhost"),
             ("SECRET", self.secret),
             ("USER", "ada"),
             ("XDG_STATE_HOME", self.folder.to_str().expect("the path is UTF-8")),
@@ -110,7 +117,10 @@ fn respond(file: &Path, request: &Request) -> Response {
     let body = match (route.as_str(), config.is_some()) {
         ("GET /connector-plugins", _) => json!([{ "class": "a.CopyConnector", "type": "sink" }]),
         ("GET /connector-plugins/Copy/config", _) => json!([]),
-        ("PUT /connector-plugins/Copy/config/validate", _) => json!({ "configs": [] }),
+        ("PUT /connector-plugins/Copy/config/validate", _) => {
+            let keys = ["connector.class", "tasks.max", "topics", "password", "value.converter"];
+            json!({ "configs": keys.map(|name| json!({ "definition": { "name": name, "type": "STRING" } })) })
+        }
         ("GET /connectors", exists) if !request.head.contains("expand") => json!(exists.then_some("copy").as_slice()),
         ("GET /", _) | ("GET /connectors", false) => json!({}),
         ("GET /connectors", true) => json!({ "copy": { "info": info, "status": status } }),
