@@ -3,14 +3,14 @@
 //! Each test runs in its own process. That gives its wall and CPU time, lets tests of different binaries run
 //! concurrently, and allows leaked processes to be killed.
 //!
-//! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests to tiers. [`incremental`]
+//! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests to tiers. [`compiler`]
 //!   decides how they are compiled.
 //! * [`programs`] checks a tier's prerequisites, [`install`] fetches packages, and [`kafka`] runs shared clusters.
 //! * [`plan`] creates the jobs of tests. [`lints`] and [`rust_api`] create those of checks, from [`units`].
 //! * [`pool`] schedules the jobs, [`job`] runs one, and [`report`] prints the results.
 //! * [`quick`] runs a subset, for the edit-test loop. [`record`] runs the tests that record a release.
 
-mod incremental;
+mod compiler;
 mod suite;
 pub(crate) mod tiers;
 pub(crate) mod programs;

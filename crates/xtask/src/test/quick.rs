@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::report::Report;
 use super::suite::Suite;
 use super::tiers::{Rules, Test, Tier};
-use super::{incremental, plan, programs};
+use super::{compiler, plan, programs};
 use crate::workspace::{self, Package};
 
 /// The time budget for rebuilding and testing one crate after an edit.
@@ -58,7 +58,7 @@ fn run_suites(
     let (rules, packages) = (Rules::read()?, workspace::packages()?);
     let commands: Vec<Vec<&str>> = names.iter().map(|name| build_command(&packages, name)).collect::<Result<_, _>>()?;
     programs::require(Tier::Default)?;
-    incremental::enable()?;
+    compiler::enable_incremental()?;
     let report = Report::start(budget)?;
     let mut suites = Vec::new();
     for command in &commands {

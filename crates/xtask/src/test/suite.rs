@@ -25,12 +25,12 @@ pub(super) struct Suite {
 impl Suite {
     /// Builds every suite, and the programs that tests run. Benchmarks are left to clippy, because no test runs them.
     pub(super) fn build_all() -> Result<Vec<Self>, String> {
-        super::incremental::disable_unless_editing();
         Self::build(&["build", "--workspace", "--tests", "--bin=topology", "--bin=shared-kafka", "--bin=api-guard"])
     }
 
     /// Runs a Cargo build command, and returns the test binaries that it produced.
     pub(super) fn build(command: &[&str]) -> Result<Vec<Self>, String> {
+        super::compiler::configure();
         let mut cargo = shell::cargo();
         cargo.args(command).arg("--message-format=json-render-diagnostics");
         if !command.contains(&"--workspace") {

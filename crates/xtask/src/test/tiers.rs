@@ -128,7 +128,11 @@ impl Rules {
             for name in &suite.tests {
                 let rules = self.0.iter().filter(|rule| rule.applies_to(suite, name));
                 let options: BTreeSet<&str> = rules.flat_map(|rule| &rule.options).map(String::as_str).collect();
-                let tiers: BTreeSet<Tier> = options.iter().copied().filter_map(Tier::parse).collect();
+                let mut tiers: BTreeSet<Tier> = options.iter().copied().filter_map(Tier::parse).collect();
+                // A whole suite can be in `extended`, with exceptions.
+                if tiers.len() > 1 {
+                    tiers.remove(&Tier::Extended);
+                }
                 if tiers.len() > 1 {
                     let tiers: Vec<String> = tiers.iter().map(Tier::to_string).collect();
                     violations.push(format!("{FILE} puts `{} {name}` in {}", suite.name, tiers.join(" and ")));
@@ -183,6 +187,13 @@ mod tests {
         let tests = rules.assign(&suites).unwrap();
         let found: Vec<_> = tests.iter().map(|test| (test.tier, test.values("lock").next())).collect();
         assert_eq!(found, [(Tier::Default, Some("jvm")), (Tier::Interop, None), (Tier::Interop, Some("jvm"))]);
+    }
+
+    #[test]
+    fn every_other_tier_takes_precedence_over_extended() {
+        let rules = Rules::parse("tests/cli * extended\ntests/cli lint::a default\ntests/cli plan::* soak").unwrap();
+        let tiers: Vec<Tier> = rules.assign(&suites()).unwrap().iter().map(|test| test.tier).collect();
+        assert_eq!(tiers, [Tier::Default, Tier::Extended, Tier::Soak]);
     }
 
     #[test]
