@@ -37,6 +37,8 @@ impl LimitedCluster {
         let log = File::create(folder.path().join("log")).unwrap();
         let mut process = ChildGuard::spawn(cluster_up(folder.path(), limit, 1).stdout(Stdio::piped()).stderr(log));
         let address = process.first_line().trim().to_owned();
+        let topic = NewTopic::new("lanes", 80, TopicReplication::Fixed(1));
+        admin::create_topics(ClientConfig::new().set("bootstrap.servers", &address), &[topic]);
         Self { _process: process, address, folder }
     }
 
@@ -44,12 +46,9 @@ impl LimitedCluster {
         (0..count).map(|_| TcpStream::connect(&self.address).unwrap()).collect()
     }
 
-    /// Creates the topic `lanes`, and sends a record to each of its partitions.
+    /// Sends a record to each of the first partitions of `lanes`.
     fn produce(&self, partitions: i32) -> BaseProducer {
-        let mut config = ClientConfig::new();
-        config.set("bootstrap.servers", &self.address);
-        admin::create_topics(&config, &[NewTopic::new("lanes", partitions, TopicReplication::Fixed(1))]);
-        let producer: BaseProducer = config.create().unwrap();
+        let producer: BaseProducer = ClientConfig::new().set("bootstrap.servers", &self.address).create().unwrap();
         for partition in 0..partitions {
             producer.send(BaseRecord::to("lanes").partition(partition).key("k").payload("v")).unwrap();
         }
