@@ -46,7 +46,15 @@ fn extract(commit: &str) -> Result<PathBuf, String> {
     let directory = shell::target().join("recorded-release");
     shell::recreate(&directory)?;
     let file = directory.join("source.tar");
-    shell::output(shell::command("git").args(["archive", "--output"]).arg(&file).args(["--end-of-options", commit]))?;
+    let mut git = shell::command("git");
+    // The configuration and the toolchain of this checkout apply instead, so that its compiled dependencies are reused.
+    git.args(["archive", "--output"]).arg(&file).args([
+        "--end-of-options",
+        commit,
+        ":!.cargo",
+        ":!rust-toolchain.toml",
+    ]);
+    shell::output(&mut git)?;
     let source = directory.join("source");
     let unpacked = fs::File::open(&file).map(tar::Archive::new).and_then(|mut archive| {
         archive.set_preserve_mtime(false);
