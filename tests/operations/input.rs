@@ -46,7 +46,7 @@ const READERS_OF_LOGS: &str = r#"processors:
   sorter:
     flow:
       lines: { source: logs }
-      keyed: { from: lines, key_by: "value" }
+      keyed: { from: lines, key_by: "event" }
       out: { from: keyed, sink: notes }
 consumers:
   audit: { topics: [logs], external: true }
@@ -73,7 +73,7 @@ fn a_missing_key_is_a_warning_unless_the_topic_is_compacted_or_a_service_decodes
     edit(&manifest, ", external: true", "");
     produce("logs", 1, "consumer `audit`");
     edit(&manifest, "  audit: { topics: [logs] }\n", "");
-    edit(&manifest, r#""value""#, r#""key.to_uppercase()""#);
+    edit(&manifest, r#""event""#, r#""key.to_uppercase()""#);
     produce("logs", 1, "processor `sorter`");
     assert_eq!(tailed(&project, "logs", "/value").len(), 2);
 }
