@@ -14,7 +14,7 @@ version: 1
 environments: { local: { cluster: { provider: embedded, brokers: 1 } } }
 schemas: { order: order.avsc }
 topics: { orders: { key: string, value: order, partitions: 1, replication_factor: 1, retention: forever } }
-consumers: { billing: { topics: [orders], command: [sh, -c, 'echo billing runs; exec sleep 3600'] } }
+consumers: { billing: { topics: [orders], command: [sleep, '3600'] } }
 ";
 const ORDER: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}"#;
 
@@ -37,7 +37,7 @@ fn record(folder: &Path) {
 fn while_up(folder: &Path, command: &str) -> binary::Outcome {
     let run = |command: &str| binary::run(folder, &command.split(' ').collect::<Vec<_>>()).expect_code(0);
     let mut up = Up::start(folder, &[]);
-    up.wait_for("billing runs", 0, 120);
+    up.wait_for("Ctrl-C stops", 0, 120);
     let outcome = run(command);
     run("offsets reset billing --to earliest --restart");
     released::assert_eventually_present("local.txt", || {

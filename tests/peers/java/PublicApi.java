@@ -47,7 +47,9 @@ public final class PublicApi {
                 }
             }
         }
-        System.out.println(String.join("\n", api.lines).replace("java.lang.", ""));
+        // Later versions of javac print a type annotation after the package of its type.
+        var text = String.join("\n", api.lines).replaceAll("\\b([\\w.]+\\.)(@[\\w.]+ )", "$2$1");
+        System.out.println(text.replace("java.lang.", ""));
     }
 
     private void addType(TypeElement type) {
