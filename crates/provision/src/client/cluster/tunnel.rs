@@ -184,15 +184,12 @@ impl Dialer {
     fn session(&self, host: &str) -> Result<Ssl, Box<dyn std::error::Error>> {
         let mut context = SslContext::builder(SslMethod::tls_client())?;
         context.set_verify(SslVerifyMode::PEER);
-        match &self.trust {
-            Some(file) => {
-                let mut trusted = X509::stack_from_pem(&file.current()?)?.into_iter();
-                trusted.try_for_each(|certificate| context.cert_store_mut().add_cert(certificate))?;
-            }
-            None => {
-                context.set_default_verify_paths()?;
-                SYSTEM_ROOTS.iter().try_for_each(|root| context.cert_store_mut().add_cert(root.clone()))?;
-            }
+        if let Some(file) = &self.trust {
+            let mut trusted = X509::stack_from_pem(&file.current()?)?.into_iter();
+            trusted.try_for_each(|certificate| context.cert_store_mut().add_cert(certificate))?;
+        } else {
+            context.set_default_verify_paths()?;
+            SYSTEM_ROOTS.iter().try_for_each(|root| context.cert_store_mut().add_cert(root.clone()))?;
         }
         if let Some(own) = self.credentials.certificate()? {
             let mut chain = X509::stack_from_pem(&own.chain)?.into_iter();
