@@ -61,7 +61,7 @@ use operate::interrupt;
 static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
-    host::open_files::raise_limit();
+    host::internal::open_files::raise_limit();
     let cli = args::Cli::from_process();
     let terminal = terminal::Terminal::new(&cli.global);
     provision::connection::Route::warn_through(move |warning| terminal.report(&format!("warning: {warning}")));
@@ -69,7 +69,7 @@ fn main() -> ExitCode {
         Ok(_) if terminal::has_write_failed() => exit::ExitStatus::Environment.into(),
         Ok(status) => status.into(),
         Err(mut failure) => {
-            if let Some(advice) = host::open_files::advice(&failure.problem()) {
+            if let Some(advice) = host::internal::open_files::advice(&failure.problem()) {
                 failure = failure.help(advice);
             }
             terminal.report(&failure.render(terminal.color));

@@ -40,7 +40,7 @@ impl From<std::io::Error> for ApiError {
 
 /// Logs a failure of the disk, whose cause no response has a field for, and returns its error code.
 pub(crate) fn storage_error(error: &std::io::Error) -> ResponseError {
-    let help = host::open_files::advice(&error.to_string());
+    let help = host::internal::open_files::advice(&error.to_string());
     tracing::error!(%error, help, "cannot read or write the data directory");
     ResponseError::KafkaStorageError
 }

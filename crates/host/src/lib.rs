@@ -6,14 +6,13 @@
 //!   this implementation.
 //! * `portable`: uses the `sysinfo` crate, `lsof` and `sysctl`. With the feature `portable` it also runs on Linux, for
 //!   tests.
-//!
-//! [`open_files`] manages the limit of open files.
 
 #[cfg(target_os = "linux")]
 mod linux;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 mod portable;
-pub mod open_files;
+#[doc(hidden)]
+pub mod internal;
 
 use std::any::Any;
 use std::io;

@@ -114,7 +114,7 @@ fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
 
 /// Logs a failure to accept a connection, and waits for others to close: the process is probably out of file descriptors.
 pub(crate) async fn back_off(error: std::io::Error) {
-    let help = host::open_files::advice(&error.to_string());
+    let help = host::internal::open_files::advice(&error.to_string());
     tracing::warn!(%error, help, "cannot accept a connection");
     tokio::time::sleep(Duration::from_millis(50)).await;
 }

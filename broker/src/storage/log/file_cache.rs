@@ -10,7 +10,7 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 const MAX_OPEN_FILES: u64 = 256;
 
 /// How many files stay open. Three quarters of the process's limit are left for connections.
-static CAPACITY: LazyLock<u64> = LazyLock::new(|| (host::open_files::limit() / 4).min(MAX_OPEN_FILES));
+static CAPACITY: LazyLock<u64> = LazyLock::new(|| (host::internal::open_files::limit() / 4).min(MAX_OPEN_FILES));
 
 /// Open segment files, by the id of their [`SegmentData`](super::segment_data::SegmentData).
 #[derive(Debug, Default)]

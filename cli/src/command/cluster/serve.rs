@@ -133,8 +133,10 @@ impl ClusterServer {
         let control = found.control.clone().unwrap_or_default();
         let mut record = Record::of_this_process(addresses, control, self.options.ephemeral).map_err(cannot)?;
         record.notes = recovery_notes(&found.recovery);
-        if host::open_files::limit() < MIN_OPEN_FILES {
-            record.notes.push(format!("only a few clients can connect, because {}", host::open_files::remedy()));
+        if host::internal::open_files::limit() < MIN_OPEN_FILES {
+            record
+                .notes
+                .push(format!("only a few clients can connect, because {}", host::internal::open_files::remedy()));
         }
         record.write(&self.folder).map_err(cannot)?;
         Ok(record)
