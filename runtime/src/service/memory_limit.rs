@@ -43,7 +43,7 @@ pub(crate) async fn watch(service: &Service) -> Infallible {
         if percent >= HIGH && !has_warned {
             tracing::warn!(
                 "{percent} % of the memory limit of {} MiB is in use; at the limit the service is killed, and again whenever it \
-                 restores its state: raise the limit, add instances, or set `store: disk`",
+                 restores its state: raise the limit, add instances, or set `store: disk` and TOPOLOGY_STATE_DIR",
                 limit >> 20
             );
         }
