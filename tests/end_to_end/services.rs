@@ -47,7 +47,7 @@ pub(crate) fn partitions_that_up_adds_are_read_within_seconds(scenario: &mut Sce
     edit(&manifest, "    value: payment\n    partitions: 12", "    value: payment\n    partitions: 14");
     scenario.run(&["up"]).expect_code(0);
     let url = format!("{}/metrics", scenario.http("billing"));
-    poll::until("billing reads the new partitions", 90, || {
+    poll::until("billing reads the new partitions", 30, || {
         let metrics = ureq::get(&url).call().map_err(|error| error.to_string())?.into_body().read_to_string();
         let metrics = metrics.map_err(|error| error.to_string())?;
         let reads = |partition: u32| {

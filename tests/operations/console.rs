@@ -50,8 +50,23 @@ impl Console {
         Self { process, address }
     }
 
-    /// The status and the body of the response to a `GET`. Asserts that the response has a content security policy.
+    /// The status and the body of a page. Like a browser, it follows a scan that the page starts until that has ended.
     pub(crate) fn get(&self, path: &str, host: Option<&str>) -> (u16, String) {
+        let running_scan = |page: &str| {
+            let (_, link) = page.split_once("id=\"scan\" data-poll=\"")?;
+            Some(link.split('"').next()?.split_once('?')?.1.replace("&amp;", "&"))
+        };
+        let first = self.get_once(path, host);
+        let Some(query) = running_scan(&first.1).filter(|_| !path.contains("scan=")) else { return first };
+        let progress = format!("{}?{query}", path.split('?').next().unwrap_or_default());
+        poll::until(&format!("the scan of {path} ends"), 90, || {
+            let (status, page) = self.get_once(&progress, host);
+            if running_scan(&page).is_none() { Ok((status, page)) } else { Err(page) }
+        })
+    }
+
+    /// The status and the body of the response to a `GET`. Asserts that the response has a content security policy.
+    fn get_once(&self, path: &str, host: Option<&str>) -> (u16, String) {
         let config = ureq::Agent::config_builder().http_status_as_error(false);
         let agent: ureq::Agent = config.timeout_global(Some(std::time::Duration::from_secs(30))).build().into();
         let request = agent.get(format!("{}{path}", self.address));

@@ -105,7 +105,7 @@ fn a_failure_ends_the_back_off_and_leaves_no_old_figure() {
     cluster.fault(&["stop", "2"]);
     let count = under_replicated(&cluster);
     // After the slow start, the back-off would last 45 seconds.
-    let system = poll::until("the overview has the new count", 90, || {
+    let system = poll::until("the overview has the new count", 20, || {
         let system = console.document("/api/system");
         if system["under_replicated_partitions"] == count { Ok(system) } else { Err(system["freshness"].to_string()) }
     });
