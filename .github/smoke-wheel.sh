@@ -23,4 +23,9 @@ topology up --detach --wait --any-port
 topology plan
 topology apply --yes
 topology topic produce notes --key first hello
-topology status
+for _ in $(seq 60); do
+    if topology logs reader | grep hello; then exit 0; fi
+    sleep 1
+done
+echo 'the consumer has not logged the record' >&2
+exit 1

@@ -8,6 +8,7 @@ mod cluster;
 mod command_line;
 mod examples;
 mod exports;
+mod futures;
 mod json_output;
 mod languages;
 mod library_paths;

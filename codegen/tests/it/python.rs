@@ -17,7 +17,7 @@ const COMPLETE: &str = "codegen_tests_projects_python";
 #[test]
 fn the_run_time_code_passes_ruff_and_its_tests() {
     let folder = repository().join("languages/python");
-    python(&folder, &[], &["ruff", "check", "--no-cache"]);
+    python(&folder, &[], &["ruff", "check", "--no-cache", ".", "../../tests/peers/python/public_api.py"]);
     python(&folder, &[], &["ruff", "format", "--no-cache", "--check"]);
     python(&folder, &[], &["pytest", "--quiet", "-p", "no:cacheprovider"]);
 }

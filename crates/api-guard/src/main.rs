@@ -10,8 +10,7 @@
 //! * [`describe`] lists the properties of each item, which make up an [`api`].
 //! * [`compare`] finds the breaks.
 //!
-//! It does not see the bodies of macros, the values of constants, whether a future is `Send`, which feature an item
-//! needs, or the version of a third-party type.
+//! `CONTRIBUTING.md` lists the changes that it cannot see.
 #![expect(clippy::print_stderr, reason = "the program reports to the terminal")]
 
 mod libraries;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::shell;
 
@@ -11,6 +11,7 @@ pub(crate) struct Package {
     pub(crate) name: String,
     /// Relative to the workspace.
     pub(crate) directory: String,
+    /// Its features, and `A enables B` for each that enables another of them.
     pub(crate) features: Vec<String>,
     targets: Vec<Value>,
 }
@@ -37,11 +38,19 @@ pub(crate) fn short_name(directory: &str) -> &str {
     directory.strip_prefix("crates/").unwrap_or(directory)
 }
 
+fn features(table: &Map<String, Value>) -> Vec<String> {
+    let implications = table.iter().flat_map(|(name, enabled)| {
+        let enabled = enabled.as_array().into_iter().flatten().filter_map(Value::as_str);
+        enabled.filter(|other| table.contains_key(*other)).map(move |other| format!("{name} enables {other}"))
+    });
+    table.keys().cloned().chain(implications).collect()
+}
+
 impl Package {
     fn parse(package: &Value, checkout: &Path) -> Option<Self> {
         let directory = Path::new(package["manifest_path"].as_str()?).parent()?.strip_prefix(checkout).ok()?;
         let (name, targets) = (package["name"].as_str()?.to_owned(), package["targets"].as_array()?.clone());
-        let features = package["features"].as_object()?.keys().cloned().collect();
+        let features = features(package["features"].as_object()?);
         Some(Self { name, directory: directory.to_str()?.to_owned(), features, targets })
     }
 

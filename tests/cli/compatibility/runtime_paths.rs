@@ -1,4 +1,4 @@
-//! Every public path of the runtime at `d97618be` still resolves, without a deprecation warning.
+//! Every public path of the runtime at 0.1.0 still resolves, without a deprecation warning.
 
 #![deny(deprecated)]
 #![allow(unused_imports, reason = "the imports are the test")]

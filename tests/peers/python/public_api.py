@@ -1,8 +1,8 @@
 """Prints the public API of the packages in a directory, one line for each fact that a program may rely on.
 
 A compatible change only adds lines. A set that must not grow is therefore one line: the required parameters of a
-function, the abstract methods of a class, the members of an enum. The sources are parsed and not imported, so that stubs
-count and no dependency is needed.
+function, the abstract methods of a class, the members of an enum. The sources are parsed and not imported, so that
+stubs count and no dependency is needed.
 
 The modules below `runtime` are internal. Their classes count only where a public name exports, extends or returns them.
 """
@@ -25,7 +25,7 @@ class Definition:
 
 
 def is_public(name: str) -> bool:
-    return not name.startswith("_") or name.endswith("__") and name not in ("__slots__", "__post_init__", "__all__")
+    return not name.startswith("_") or (name.endswith("__") and name not in ("__slots__", "__post_init__", "__all__"))
 
 
 def statements(body: list[ast.stmt]) -> Iterator[ast.stmt]:
@@ -163,7 +163,7 @@ class Api:
         positional = arguments.posonlyargs + arguments.args
         defaults = [None] * (len(positional) - len(arguments.defaults)) + arguments.defaults + arguments.kw_defaults
         required = []
-        for index, (argument, default) in enumerate(zip(positional + arguments.kwonlyargs, defaults)):
+        for index, (argument, default) in enumerate(zip(positional + arguments.kwonlyargs, defaults, strict=True)):
             if argument.arg in ("self", "cls"):
                 continue
             position = [str(index)] if argument in positional else []
@@ -171,7 +171,7 @@ class Api:
             value = f" = {self.sources.text(module, default)}" if default else ""
             yield f"{path}({name}: {self.sources.text(module, argument.annotation)}{value})"
             # An implementation of an abstract method must accept the optional parameters too.
-            if not default or "field(" in value and "default" not in value or "abstractmethod" in decorators:
+            if not default or ("field(" in value and "default" not in value) or "abstractmethod" in decorators:
                 required.append(name)
         for stars, variadic in [("*", arguments.vararg), ("**", arguments.kwarg)]:
             if variadic:
@@ -219,7 +219,9 @@ class Api:
                     case ast.AnnAssign(target=ast.Attribute(attr=name)) if is_public(name):
                         yield from self.item(f"{path}.{name}", module, inner)
 
-    def implicit_constructor(self, path: str, module: str, node: ast.ClassDef, members: list[ast.stmt]) -> Iterator[str]:
+    def implicit_constructor(
+        self, path: str, module: str, node: ast.ClassDef, members: list[ast.stmt]
+    ) -> Iterator[str]:
         options = " ".join(map(ast.unparse, node.decorator_list + node.bases))
         parameters = []
         if "dataclass" in options or "NamedTuple" in options:

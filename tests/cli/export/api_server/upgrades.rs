@@ -1,4 +1,4 @@
-//! Applies a series of exports, the first from release 81ac2068, by running the upgrade steps that each prints.
+//! Applies a series of exports, the first from release 0.2.0-beta, by running the upgrade steps that each prints.
 //!
 //! The controllers for workloads, volumes and garbage collection run, so pods and claims behave as in a real cluster.
 
@@ -40,7 +40,7 @@ fn every_export_replaces_the_previous_one_through_its_steps() {
             let (_, errors) = output_of(&mut server.shell("! kubectl apply -k kubernetes --dry-run=server"));
             assert!(errors.contains("is invalid"), "{change} needs its steps: {errors}");
         }
-        // Without steps, the command of release 81ac2068 still applies.
+        // Without steps, the command of release 0.2.0-beta still applies.
         server.run(&format!("{NO_KAFKA}\n{}", if steps.is_empty() { "kubectl apply -f kubernetes" } else { &steps }));
         server.assert_matches(&project.join("kubernetes"), change);
         let claim = |name| server.bound_claim(name)["spec"].clone();
