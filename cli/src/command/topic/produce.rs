@@ -26,7 +26,8 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
             "pass `--key KEY`, or `--records` for a key in each record"
         };
         producer.require_key(record).map_err(|error| {
-            rejected(args, *position)(error).help(format!("{remedy}; `--allow-null-key` skips this check"))
+            rejected(args, *position)(error)
+                .help(format!("{remedy}; `--allow-null-key` omits it, unless the topic is compacted"))
         })?;
     }
     if records.is_empty() {
