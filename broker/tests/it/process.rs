@@ -5,17 +5,17 @@ use std::thread;
 
 use topology_broker::remote::{Client as Remote, ClientError};
 use topology_broker::{BrokerState, Cluster, Error, Fault, FaultError, serve};
+use topology_tests::ports;
 
 use super::client::Client;
 
 #[test]
 fn dropping_a_cluster_releases_its_ports() {
-    let cluster = Cluster::builder().start().expect("free ports");
+    let ports = ports::free::<3>();
+    let cluster = Cluster::builder().ports(ports).start().expect("free ports");
     let mut client = Client::connect(&cluster, 1).expect("the connection succeeds");
     client.create_topic("t", &[1]);
-    let ports = || cluster.addresses().values().map(|address| address.rsplit(':').next()?.parse().ok());
-    let ports: Vec<u16> = ports().map(|port| port.expect("an address ends with a port")).collect();
-    let taken = Cluster::builder().ports(ports.clone()).start().expect_err("the ports are in use");
+    let taken = Cluster::builder().ports(ports).start().expect_err("the ports are in use");
     assert!(matches!(taken, Error::Port { broker: 1, .. }), "{taken:?}");
     drop(cluster);
     Cluster::builder().ports(ports).start().expect("the ports are free again");
@@ -24,11 +24,22 @@ fn dropping_a_cluster_releases_its_ports() {
 #[test]
 fn data_directory_remembers_its_ports() {
     let folder = tempfile::tempdir().expect("a directory");
-    let first = Cluster::builder().folder(folder.path()).start().expect("free ports");
+    // Any other process could take an ephemeral port between the two clusters.
+    let first = Cluster::builder().ports(ports::free::<3>()).folder(folder.path()).start().expect("free ports");
     let addresses = first.addresses().clone();
     drop(first);
     let second = Cluster::builder().folder(folder.path()).start().expect("the same ports");
     assert_eq!(*second.addresses(), addresses);
+}
+
+#[test]
+fn automatically_chosen_ports_are_saved() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let cluster = Cluster::builder().folder(folder.path()).start().expect("free ports");
+    let saved = std::fs::read_to_string(folder.path().join("ports.json")).expect("the file exists");
+    for address in cluster.addresses().values() {
+        assert!(saved.contains(address.trim_start_matches("127.0.0.1")), "{address}: {saved}");
+    }
 }
 
 #[tokio::test]
