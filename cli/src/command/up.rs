@@ -175,7 +175,7 @@ impl Job<'_> {
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
         if !is_external {
             Box::pin(self.create_stand_ins(&connection)).await?;
-            desired.connector_rules = self.connector_rules();
+            self.set_connector_rules(&mut desired.connector_rules);
         }
         if let Some(worker) = self.worker() {
             worker.mark_in_use()?;

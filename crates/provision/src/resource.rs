@@ -9,6 +9,7 @@
 //! `notice` their notices. The remaining files are what every kind uses.
 
 pub(crate) mod state;
+pub(crate) mod extension;
 pub(crate) mod change;
 pub(crate) mod notice;
 pub(crate) mod step;

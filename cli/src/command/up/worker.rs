@@ -24,13 +24,11 @@ impl<'a> Job<'a> {
     }
 
     /// Nobody reviews the plan of `up`. It deletes a removed connector of its own worker, as it stops a removed service.
-    pub(super) fn connector_rules(&self) -> ConnectorRules {
+    pub(super) fn set_connector_rules(&self, rules: &mut ConnectorRules) {
         let on_worker =
             |name: &String| self.topology.connector(name).map_or_else(|| name.clone(), |it| it.name.to_string());
-        let mut rules = ConnectorRules::default();
         rules.deletes_removed = self.worker().is_some();
         rules.may_reread = Some(self.may_reread.iter().map(on_worker).collect());
-        rules
     }
 
     pub(super) fn show_connector_risks(&self, plan: &Plan) {

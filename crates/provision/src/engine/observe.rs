@@ -172,7 +172,8 @@ async fn observe_authorization(
     observed.hidden_external_topics = cluster.hidden_topics(&missing).await?;
     if desired.access.is_some() || !principals.is_empty() {
         observed.access = Some(cluster.access_naming(|principal| principals.contains(principal)).await?);
-        observed.authorizer = cluster.authorizer(observed.access.as_ref()).await;
+        let authorizer = cluster.authorizer(observed.access.as_ref()).await;
+        observed.set_authorizer(authorizer);
     }
     Ok(())
 }

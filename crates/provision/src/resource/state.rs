@@ -16,6 +16,7 @@ use topology::source::{Location, Sources};
 
 use super::acl::model::{DesiredAcl, ObservedAccess, ObservedAuthorizer};
 use super::connector::model::{ConnectorRules, DesiredConnector, ObservedConnect};
+use super::extension::of_desired;
 use super::external::External;
 use super::ownership::origin::{DesiredEnvironment, Origin};
 use super::ownership::{Claimant, Deletion};
@@ -44,7 +45,9 @@ pub struct Desired {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub connectors: BTreeMap<String, DesiredConnector>,
     /// How connectors are treated. These are options of the command, so they are not part of the digest.
-    #[serde(skip)]
+    ///
+    /// Set its fields instead of replacing it: it also stores the declarations that this struct has no field for.
+    #[serde(rename = "extension", default, skip_serializing_if = "of_desired::is_empty", with = "of_desired")]
     pub connector_rules: ConnectorRules,
     /// The services whose consumer group is derived from their name. Nothing is applied for them, so they are not part
     /// of the digest.

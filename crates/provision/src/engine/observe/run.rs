@@ -45,7 +45,8 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
             touched.iter().any(|claimed| matches!(claimed, Claimed::Right(acl) if acl.principal == principal))
         };
         observed.access = Some(cluster.access_naming(is_named).await?);
-        observed.authorizer = cluster.authorizer(observed.access.as_ref()).await;
+        let authorizer = cluster.authorizer(observed.access.as_ref()).await;
+        observed.set_authorizer(authorizer);
     }
     order::observe_kinds_of(&cluster, &Vec::from_iter(&touched), &mut observed).await?;
     let mut claims = cluster.claims(&run.errand.manifest).await?;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use topology::access::{Acl, Right};
 use topology::name::PrincipalName;
 
+use crate::resource::extension::ObservedExtension;
 use crate::resource::state::DesiredAccess;
 
 /// The reason in [`ObservedAccess::Withheld`] when the cluster has no authorizer.
@@ -70,6 +71,8 @@ pub struct ObservedAuthorizer {
     /// Whether `allow.everyone.if.no.acl.found=true` could not be ruled out. Apache Kafka reports that the setting is present,
     /// but not its value.
     pub may_allow_everyone: bool,
+    #[serde(default)]
+    pub(in crate::resource) extension: Box<ObservedExtension>,
 }
 
 impl DesiredAccess {

@@ -71,7 +71,8 @@ impl Cluster {
             None => !self.denies_without_acl(&AclIndex::of(acls)).await,
         };
         let reported = if self.may_be_mapped { self.reported_principal().await } else { None };
-        ObservedAuthorizer { principal: reported.or_else(|| Some(self.principal.clone())), may_allow_everyone }
+        let principal = reported.or_else(|| Some(self.principal.clone()));
+        ObservedAuthorizer { principal, may_allow_everyone, ..ObservedAuthorizer::default() }
     }
 
     /// The value of `allow.everyone.if.no.acl.found`; `None` if the broker hides it or its configs cannot be described.

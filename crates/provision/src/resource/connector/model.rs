@@ -10,6 +10,7 @@ use super::sharing::Subscriptions;
 use crate::model::config::Override;
 use crate::model::reply::Reply;
 use crate::resource::Applied;
+use crate::resource::extension::DesiredExtension;
 use crate::resource::ownership::Claim;
 
 /// A connector as the manifest declares it.
@@ -33,6 +34,7 @@ pub struct ConnectorRules {
     pub deletes_removed: bool,
     /// If set, a step that may lose the offsets of any other connector is a problem instead of a risk.
     pub may_reread: Option<BTreeSet<String>>,
+    pub(in crate::resource) extension: Box<DesiredExtension>,
 }
 
 /// A connector on one Connect cluster.

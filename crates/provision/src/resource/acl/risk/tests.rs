@@ -18,7 +18,7 @@ fn acl(user: &str, operation: Operation, topic: &str) -> Acl {
 }
 
 fn authorizer(may_allow_everyone: bool) -> ObservedAuthorizer {
-    ObservedAuthorizer { principal: Some("User:ci".to_owned()), may_allow_everyone }
+    ObservedAuthorizer { principal: Some("User:ci".to_owned()), may_allow_everyone, ..ObservedAuthorizer::default() }
 }
 
 /// The risks of creating the first of `new` on a cluster that allows everyone by default.

@@ -1,0 +1,66 @@
+//! The desired and observed state that the released structs [`Desired`] and [`Observed`] have no field for.
+//!
+//! Programs build those structs with literals, so they cannot gain a field. Each stores its extension in a member that
+//! is `#[non_exhaustive]`. A wrapper would not do: a program that calls the released `Desired::of`, `observe` and `plan`
+//! would lose the extension, and get a wrong plan for a manifest that uses newer keys.
+
+use serde::{Deserialize, Serialize};
+
+use super::acl::model::ObservedAuthorizer;
+use super::state::{Desired, Observed};
+
+/// Extends [`Desired`]. Its serialized form is part of the digest, so each field is skipped while it has its default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct DesiredExtension {}
+
+/// Extends [`Observed`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ObservedExtension {}
+
+impl Desired {
+    pub(crate) fn extension(&self) -> &DesiredExtension {
+        &self.connector_rules.extension
+    }
+
+    pub(crate) fn extension_mut(&mut self) -> &mut DesiredExtension {
+        &mut self.connector_rules.extension
+    }
+}
+
+impl Observed {
+    pub(crate) fn extension(&self) -> &ObservedExtension {
+        &self.authorizer.extension
+    }
+
+    pub(crate) fn extension_mut(&mut self) -> &mut ObservedExtension {
+        &mut self.authorizer.extension
+    }
+
+    /// Replaces the settings of the authorizer, and keeps the extension.
+    pub(crate) fn set_authorizer(&mut self, authorizer: ObservedAuthorizer) {
+        let extension = std::mem::take(&mut self.authorizer.extension);
+        self.authorizer = ObservedAuthorizer { extension, ..authorizer };
+    }
+}
+
+/// Serializes the member of [`Desired`] that stores its extension as that extension alone.
+pub(super) mod of_desired {
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+
+    use crate::resource::connector::model::ConnectorRules;
+
+    /// Whether the extension declares nothing. It can still have fields that are never serialized.
+    pub(crate) fn is_empty(rules: &ConnectorRules) -> bool {
+        serde_json::to_string(&rules.extension).is_ok_and(|json| json == "{}")
+    }
+
+    pub(crate) fn serialize<S: Serializer>(rules: &ConnectorRules, serializer: S) -> Result<S::Ok, S::Error> {
+        rules.extension.serialize(serializer)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ConnectorRules, D::Error> {
+        Ok(ConnectorRules { extension: Box::deserialize(deserializer)?, ..ConnectorRules::default() })
+    }
+}
