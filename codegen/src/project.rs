@@ -11,7 +11,14 @@ mod scaffold;
 pub mod workspace;
 mod example;
 mod new;
+mod workflow;
 pub mod rename;
 
 pub use new::new_project;
 pub use scaffold::files;
+
+/// For the crates of this workspace. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use super::workflow::provisioning_workflow;
+}

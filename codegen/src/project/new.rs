@@ -6,6 +6,7 @@ use topology::json_schema;
 use topology::name::TopologyName;
 
 use super::scaffold::GITIGNORE;
+use super::workflow;
 use crate::file::File;
 
 /// The files that `topology new` writes, all of which the user owns. `generate` then derives the crates from the
@@ -20,6 +21,6 @@ pub fn new_project(name: &TopologyName) -> Vec<File> {
         File::scaffold("schemas/payment.avsc", named(include_str!("new/payment.avsc"))),
         File::scaffold("README.md", named(include_str!("new/README.md"))),
         File::scaffold(".gitignore", GITIGNORE),
-        File::scaffold(".github/workflows/ci.yml", named(include_str!("new/ci.yml"))),
+        workflow::of_new_project(name),
     ]
 }

@@ -2,6 +2,12 @@ name: ci
 on:
   push: { branches: [main] }
   pull_request:
+  workflow_dispatch: # continues after the job `apply` has refused a change
+    inputs:
+      reviewed_run:
+        description: The id of the run whose saved plan you have reviewed
+      supersede:
+        description: The last applied commit, to replace it with one that does not contain it
 
 jobs:
   # Puts `topology` into the cache for the other jobs. Choose its source with repository variables:
@@ -69,7 +75,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0 } # `lint --against` needs the target branch
-      - uses: Swatinem/rust-cache@v2
       - uses: actions/cache/restore@v4
         with:
           path: ${{ runner.temp }}/topology
@@ -79,21 +84,10 @@ jobs:
         run: echo "$RUNNER_TEMP/topology/bin" >> "$GITHUB_PATH"
       - name: lint the manifest and check schema compatibility
         run: topology lint --format github ${{ github.base_ref && format('--against origin/{0}', github.base_ref) }}
-      - name: check that the generated crates are up to date
-        run: topology generate --check
-      - name: run the tests of the manifest
-        run: topology test --allow-empty
-      - name: test the services
-        run: cargo test --locked
-      - name: start the system
-        run: topology up --detach --wait
-      # Add your integration tests here: `topology topic produce` and `topology topic tail` reach the running system.
-      - name: stop the system
-        if: always()
-        run: topology down
+{{services}}
 
   # Comments on a pull request with what `topology apply` would change. To enable it, set the repository variable
-  # TOPOLOGY_PLAN_ENV to an environment of the manifest, such as `prod`, and add the secrets that it needs.
+  # TOPOLOGY_PLAN_ENV to an environment of the manifest, such as `{{environment}}`, and add the secrets that it needs.
   plan:
     needs: install
     if: vars.TOPOLOGY_PLAN_ENV && github.event.pull_request.head.repo.full_name == github.repository
@@ -102,7 +96,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0 } # `plan --against` needs the target branch
-      - uses: Swatinem/rust-cache@v2
       - uses: actions/cache/restore@v4
         with:
           path: ${{ runner.temp }}/topology
@@ -114,11 +107,7 @@ jobs:
         run: topology plan --format markdown --against "origin/$GITHUB_BASE_REF" > plan.md
         env:
           TOPOLOGY_ENV: ${{ vars.TOPOLOGY_PLAN_ENV }}
-          KAFKA_BROKERS: ${{ vars.KAFKA_BROKERS }}
-          KAFKA_USER: ${{ secrets.KAFKA_USER }}
-          KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
-          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
-          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+{{variables}}
       - name: comment on the pull request
         if: ${{ !cancelled() }} # a blocked plan fails the job, and is worth a comment too
         env:
@@ -139,3 +128,51 @@ jobs:
           else
             gh api --silent "$ISSUES/$NUMBER/comments" --field body=@plan.md
           fi
+
+  # Applies each commit of `main`. To enable it, set the repository variable TOPOLOGY_APPLY_ENV to an environment of the
+  # manifest, such as `{{environment}}`. `--strict` refuses an older commit, and a loss of records that no saved plan has
+  # shown. A run never applies a plan that it has saved itself, because that plan would be unreviewed.
+  apply:
+    needs: [install, check]
+    if: vars.TOPOLOGY_APPLY_ENV && github.ref == 'refs/heads/main'
+    runs-on: ubuntu-latest
+    environment: ${{ vars.TOPOLOGY_APPLY_ENV }} # can have its own secrets, for a principal that may write
+    permissions: { contents: read, actions: read }
+    steps:
+      - uses: actions/checkout@v4
+        with: { fetch-depth: 0 } # `--strict` needs the history
+      - uses: actions/cache/restore@v4
+        with:
+          path: ${{ runner.temp }}/topology
+          key: ${{ needs.install.outputs.key }}
+          fail-on-cache-miss: true
+      - name: add topology to the PATH
+        run: echo "$RUNNER_TEMP/topology/bin" >> "$GITHUB_PATH"
+      - uses: actions/download-artifact@v4
+        if: inputs.reviewed_run
+        with:
+          name: plan
+          path: ${{ runner.temp }}/reviewed
+          run-id: ${{ inputs.reviewed_run }}
+          github-token: ${{ github.token }}
+      - name: apply
+        run: |
+          options=(--strict --yes)
+          [ -z "$SUPERSEDE" ] || options+=(--supersede "$SUPERSEDE")
+          [ -z "$REVIEWED_RUN" ] || options+=("$RUNNER_TEMP/reviewed/plan.json")
+          topology apply "${options[@]}" && exit
+          topology plan --format markdown --output "$RUNNER_TEMP/plan.json" >> "$GITHUB_STEP_SUMMARY"
+          echo "::error::see the log. To accept a loss of records, review the plan in the summary, and run this workflow with reviewed_run=$GITHUB_RUN_ID"
+          exit 1
+        env:
+          REVIEWED_RUN: ${{ inputs.reviewed_run }}
+          SUPERSEDE: ${{ inputs.supersede }}
+          TOPOLOGY_ENV: ${{ vars.TOPOLOGY_APPLY_ENV }}
+{{variables}}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: plan
+          path: ${{ runner.temp }}/plan.json
+          if-no-files-found: ignore
+          overwrite: true
