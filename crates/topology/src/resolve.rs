@@ -117,7 +117,7 @@ fn resolve_with(
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
-    let topic::Topics { list: topics, settings, declared, only_in } =
+    let topic::Topics { list: topics, settings, key_versions, declared, only_in } =
         topic::resolve(&section, (&defaults, fallback), &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
@@ -181,6 +181,7 @@ fn resolve_with(
             connectors: connectors.settings,
         }),
         extensions: Arc::new(Extensions {
+            key_versions,
             services: services.extensions,
             environments: environment_extensions,
             policies: policy_extensions,

@@ -65,6 +65,14 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
+        code: "topic::key-version",
+        severity: Severity::Error,
+        summary: "`key_version` on a topic that does not have exactly one key schema.",
+        why: "It names a version of one subject. A primitive format has no subject, and a list of schemas has several.",
+        example: "",
+        fix: "",
+    },
+    Rule {
         code: "topic::external-setting",
         severity: Severity::Error,
         summary: "A setting on an external topic that only its owner can choose.",

@@ -64,7 +64,17 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
 
 pub(crate) const TOPIC_OVERRIDE: Shape = Shape {
     noun: "the override of topic",
-    keys: &[PARTITIONS, REPLICATION_FACTOR, RETENTION, CLEANUP, CONFIG, PROTECTED, TRAFFIC_KEY, PREFIXED],
+    keys: &[
+        PARTITIONS,
+        REPLICATION_FACTOR,
+        RETENTION,
+        CLEANUP,
+        CONFIG,
+        PROTECTED,
+        TRAFFIC_KEY,
+        PREFIXED,
+        topic::KEY_VERSION,
+    ],
     later: &[],
 };
 

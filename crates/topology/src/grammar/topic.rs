@@ -29,6 +29,12 @@ pub(super) const CLEANUP: Key = key(
 pub(super) const CONFIG: Key =
     key("config", Type::Map(MapKey::TopicConfig, &TEXTS), "Any other topic configuration, by its Kafka name.");
 pub(super) const PROTECTED: Key = key("protected", Type::Flag, "Deletion protection: `--delete` keeps the topic.");
+pub(super) const KEY_VERSION: Key = key(
+    "key_version",
+    Type::Integer,
+    "The registered version of the key subject whose id keys are written with, so that they stay in their partitions. \
+     Default: the version that matches the schema file.",
+);
 pub(super) const TRAFFIC_KEY: Key =
     key("traffic", Type::Mapping(&TRAFFIC), "The expected throughput, for cost estimates.");
 
@@ -60,6 +66,7 @@ pub(crate) const TOPIC: Shape = Shape {
         ),
         key("was", Type::Text, "The topic's previous name. `apply` copies the records of that topic to this one."),
         key("key", PAYLOADS, "The key format: a schema, a list of schemas or a primitive format. Default: `none`."),
+        KEY_VERSION,
         key("value", PAYLOADS, "The value format: a schema, a list of schemas or a primitive format. Required."),
         key(
             "subject_name_strategy",

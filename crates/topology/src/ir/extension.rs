@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use super::{Environment, InternalKind, InternalRetention, Policy, PolicyRules, Service, Topology};
+use super::{Environment, InternalKind, InternalRetention, KeyVersions, Policy, PolicyRules, Service, Topology};
 use crate::kafka::acl::Operation;
 use crate::name::{EnvironmentName, ServiceName};
 use crate::source::Location;
@@ -15,6 +15,7 @@ use crate::source::Location;
 /// The extensions of all declarations of a topology.
 #[derive(Debug)]
 pub(crate) struct Extensions {
+    pub(crate) key_versions: KeyVersions,
     pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
     pub(crate) environments: BTreeMap<EnvironmentName, EnvironmentExtension>,
     pub(crate) policies: BTreeMap<String, PolicyExtension>,
@@ -32,6 +33,8 @@ pub(crate) struct ServiceExtension {
 pub(crate) struct EnvironmentExtension {
     /// The defaults for internal topics.
     pub(crate) internal_retention: InternalRetention,
+    /// The overrides of `key_version`.
+    pub(crate) key_versions: KeyVersions,
     /// The overrides of services.
     pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
     /// Whether the manifest has connectors and the environment has `connect`, on which their ACLs depend.
@@ -54,8 +57,8 @@ pub(crate) struct PolicyExtension {
 impl EnvironmentExtension {
     /// Whether it overrides nothing.
     pub(crate) fn is_empty(&self) -> bool {
-        let Self { internal_retention, services, has_connect } = self;
-        internal_retention.is_empty() && services.is_empty() && !has_connect
+        let Self { internal_retention, key_versions, services, has_connect } = self;
+        internal_retention.is_empty() && key_versions.is_empty() && services.is_empty() && !has_connect
     }
 }
 

@@ -35,6 +35,7 @@ pub(super) fn resolve<'t>(
     let mut overrides = Overrides { defaults: topic::defaults(defaults, findings), ..Overrides::default() };
     let mut extension = EnvironmentExtension {
         internal_retention: internal::defaults(defaults, findings),
+        key_versions: BTreeMap::new(),
         services: BTreeMap::new(),
         has_connect: !targets.connectors.list.is_empty() && !all("connect").is_empty(),
     };
@@ -44,6 +45,7 @@ pub(super) fn resolve<'t>(
         let Some((id, fields)) = id.zip(fields) else { continue };
         let Topic { external, traffic, .. } = &targets.topics[id.value.index()];
         let settings = topic::own_settings(&fields, *external, traffic.as_ref(), findings);
+        extension.key_versions.extend(topic::key_version(&fields, &targets.topics[id.value.index()], findings));
         let prefixed = fields.get("prefixed").and_then(|field| field.flag(findings));
         overrides.namespace.prefixed.extend(prefixed.map(|prefixed| (id.value, prefixed)));
         overrides.topics.insert(id.value, Spanned::new(settings, whole(&entry)));

@@ -1,5 +1,6 @@
 //! Resolves topics and their defaults.
 
+mod key_version;
 mod payload;
 mod traffic;
 
@@ -15,10 +16,11 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::{DEFAULTS, TOPIC, TOPIC_DEFAULTS};
 use crate::grammar::word::{Cleanup, Word};
-use crate::ir::{Choice, Layer, Payload, Topic, TopicId, TopicSettings, Traffic};
+use crate::ir::{Choice, KeyVersions, Layer, Payload, Topic, TopicId, TopicSettings, Traffic};
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
+pub(super) use key_version::key_version;
 pub(super) use payload::Payloads;
 use payload::{strategies, unframed, validate};
 
@@ -35,6 +37,7 @@ pub(super) struct Topics<'t> {
     pub(super) list: Vec<Topic>,
     /// The settings that each topic declares itself.
     pub(super) settings: Vec<TopicSettings>,
+    pub(super) key_versions: KeyVersions,
     pub(super) declared: Declared<'t, TopicId>,
     pub(super) only_in: OnlyIn<'t, TopicId>,
 }
@@ -58,13 +61,16 @@ pub(super) fn resolve<'t>(
     let mut found = Topics {
         list: Vec::with_capacity(count),
         settings: Vec::with_capacity(count),
+        key_versions: KeyVersions::new(),
         declared: section.declarations(),
         only_in: Vec::new(),
     };
     for entry in &section.entries {
         let topic = topic(entry, &mut Payloads { contracts, choices }, fallback, findings);
         found.declared.declare(entry.key, topic.is_some().then_some(TopicId(found.list.len())));
-        if let Some((mut topic, own, only_in)) = topic {
+        if let Some((mut topic, own, fields)) = topic {
+            found.key_versions.extend(key_version(&fields, &topic, findings));
+            let only_in = fields.get("environments");
             found.only_in.extend(only_in.map(|field| (TopicId(found.list.len()), field)));
             topic.configure(&[(Layer::Defaults, defaults), (Layer::Declaration, &own)]);
             found.list.push(topic);
@@ -74,14 +80,13 @@ pub(super) fn resolve<'t>(
     found
 }
 
-/// Reads one topic. Returns the topic with built-in defaults, the settings that it declares, and its `environments`
-/// field.
+/// Reads one topic. Returns the topic with built-in defaults, the settings that it declares, and its fields.
 fn topic<'t>(
     entry: &Field<'t>,
     payloads: &mut Payloads<'_, 't>,
     fallback: Option<Payload>,
     findings: &mut Findings,
-) -> Option<(Topic, TopicSettings, Option<Field<'t>>)> {
+) -> Option<(Topic, TopicSettings, Fields<'t>)> {
     let declared = entry.key.location();
     let name = name("topic", entry.key.text(), declared, findings);
     let fields = Fields::of_named(&TOPIC, entry.key, entry.value, findings)?;
@@ -123,7 +128,7 @@ fn topic<'t>(
         config: Config::new(),
         traffic: None,
     };
-    Some((topic, own, fields.get("environments")))
+    Some((topic, own, fields))
 }
 
 /// Reads the settings of a topic or of its override. `external` is the location of the topic's `external: true`, if
