@@ -201,7 +201,7 @@ impl Catalog {
                 pub mod #one_of;
             }
         });
-        let has_contracts = topology.schemas().any(|(_, schema)| schema.format() != Format::Avro);
+        let has_contracts = topology.schemas().any(|(_, schema)| schema.format() != Format::Avro && schema.has_root());
         let contracts = has_contracts.then(|| {
             quote!(
                 mod #contracts;

@@ -16,6 +16,7 @@ mod boundary;
 mod user;
 mod quota;
 mod contract;
+mod subjects;
 mod key_version;
 mod failure;
 mod internal;
@@ -85,7 +86,7 @@ pub use environment::{
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
-pub(crate) use extension::{EnvironmentExtension, Extensions, PolicyExtension, ServiceExtension};
+pub(crate) use extension::{EnvironmentExtension, Extensions, PolicyExtension, SchemaExtension, ServiceExtension};
 pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
@@ -110,6 +111,8 @@ pub(crate) use source_topics::implied_topics;
 pub use source_topics::{publication, replication_slot};
 pub use stored::{StoredAccumulator, StoredRows};
 pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
+pub(crate) use subjects::DeclaredSubject;
+pub use subjects::{SubjectReference, SubjectVersion, subject_context, subject_relative_to};
 #[doc(hidden)]
 pub use test::VALUE_MISMATCH as MISFIT;
 pub use test::{

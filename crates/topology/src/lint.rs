@@ -33,6 +33,7 @@ mod cogroups;
 mod cluster;
 mod platform;
 mod contracts;
+mod subjects;
 mod framing;
 mod json;
 mod keys;
@@ -111,6 +112,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     cogroups::check(topology, &mut findings);
     cluster::check(topology, &mut findings);
     contracts::check(topology, &mut findings);
+    subjects::check(topology, &mut findings);
     framing::check(topology, &mut findings);
     json::check(topology, &mut findings);
     keys::check(topology, &mut findings);

@@ -185,6 +185,7 @@ fn resolve_with(
             services: services.extensions,
             environments: environment_extensions,
             policies: policy_extensions,
+            schemas: contracts.extensions,
         }),
         selected: None,
         as_declared: None,

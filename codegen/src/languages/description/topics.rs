@@ -83,7 +83,7 @@ pub struct Alternative {
 }
 
 pub(super) fn schemas<'t>(topology: &'t Topology, types: &Types<'t>, protobuf: &Files) -> Vec<Schema<'t>> {
-    let schemas = topology.schemas().map(|(id, schema)| {
+    let schemas = topology.schemas().filter(|(_, schema)| schema.has_root()).map(|(id, schema)| {
         let root = match &schema.kind {
             SchemaKind::Protobuf { message, .. } => Root::Message { file: protobuf.roots[&id], full_name: message },
             SchemaKind::Avro { .. } | SchemaKind::Json { .. } => Root::Definition(types.roots[&id]),
@@ -118,7 +118,9 @@ fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>])
         payload @ (Payload::Schema(_) | Payload::OneOf(_)) => {
             let mut alternatives: Vec<Alternative> = Vec::new();
             for id in topology.schemas_of(payload) {
-                let schema = id.index();
+                // Schemas without a root are omitted, so the position can be lower than the id.
+                let mut candidates = schemas.iter().take(id.index() + 1);
+                let Some(schema) = candidates.rposition(|it| it.name == topology[id].name.as_str()) else { continue };
                 if alternatives.iter().all(|known| schemas[known.schema].root != schemas[schema].root) {
                     let subject = topology.subject_name(topic, side, id).unwrap_or_default();
                     alternatives.push(Alternative { schema, subject });

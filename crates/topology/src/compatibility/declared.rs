@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use schema::{Document, Referenced, Source, Strictness};
 
-use crate::ir::{Schema, Side, Subject, Topology};
+use crate::ir::{Schema, SchemaFile, Side, Subject, Topology};
 use crate::name::TopicName;
 use crate::source::FileId;
 
@@ -120,26 +120,25 @@ impl<'t> Declared<'t> {
         let mut texts = Vec::new();
         let mut files = vec![subject.file];
         let mut seen: BTreeSet<&str> = BTreeSet::new();
-        let mut work: Vec<(&str, &str, bool)> = steps(subject);
-        while let Some((name, target, is_expanded)) = work.pop() {
-            let target = self.get(target)?;
+        // A reference can lead to an external subject or an earlier version, so this follows files and not subjects.
+        let steps = |file: &'t SchemaFile| file.references.iter().rev().map(|to| (to, false));
+        let mut work: Vec<_> = steps(self.topology.files.get(&subject.file)?).collect();
+        while let Some((to, is_expanded)) = work.pop() {
+            let target = self.topology.files.get(&to.file)?;
             if is_expanded {
-                files.push(target.file);
+                let name = to.name.as_str();
+                files.push(to.file);
                 texts.push(Referenced {
                     name: name.into(),
-                    subject: target.name.as_str().into(),
+                    subject: name.into(),
                     version: 0,
                     text: target.text.clone(),
                 });
-            } else if seen.insert(&target.name) {
-                work.push((name, &target.name, true));
+            } else if seen.insert(&to.name) {
+                work.push((to, true));
                 work.extend(steps(target));
             }
         }
         Some((texts, files))
     }
-}
-
-fn steps(subject: &Subject) -> Vec<(&str, &str, bool)> {
-    subject.references.iter().rev().map(|(name, target)| (name.as_str(), target.as_str(), false)).collect()
 }

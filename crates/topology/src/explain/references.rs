@@ -56,9 +56,9 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "schema::misplaced-key",
         severity: Severity::Error,
-        summary: "A key that does not apply to the format of the schema.",
+        summary: "A key that does not apply to the format or the subject of the schema.",
         why: "`message` selects a message of a Protobuf file, and `policy` sets how JSON Schemas are checked for \
-              compatibility.",
+              compatibility. `version` and `external` describe a `subject`, whose versions share its settings.",
         example: "schemas: { order: { file: schemas/order.avsc, message: Order } }\n",
         fix: "schemas: { order: { file: schemas/order.avsc } }\n",
     },

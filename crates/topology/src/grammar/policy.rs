@@ -142,7 +142,7 @@ pub(crate) const SCHEMAS: Shape = Shape {
     keys: &[
         MATCHING,
         NAME,
-        key("require", Type::List(&Type::Word(|| vec!["doc"])), "The keys that must be present."),
+        key("require", Type::List(&Type::Word(|| vec!["owner", "doc"])), "The keys that must be present."),
         key("compatibility", Type::List(&word::<Level>()), "The allowed compatibility levels."),
     ],
     later: &[],

@@ -1,6 +1,5 @@
 //! Schemas, their references, and their registry settings.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schema::Format;
@@ -48,7 +47,7 @@ pub enum SchemaKind {
     },
     /// Protobuf.
     Protobuf {
-        /// The full name of the message.
+        /// The full name of the message; empty if the schema [has none](Schema::has_root).
         message: String,
         /// The message indexes that precede the payload in the wire format: the index among the file's top-level
         /// messages, followed by the index at each level of nesting.
@@ -195,25 +194,6 @@ impl Topology {
         }
     }
 
-    /// Every subject that this manifest registers, in dependency order. The first declaration of a name takes precedence.
-    pub fn subjects(&self) -> Vec<Subject> {
-        let mut found = Subjects::of(self, self.managed_topics());
-        for service in &self.services {
-            for topic in self.flow_topics(service) {
-                for (schema, name) in [Side::Key, Side::Value].into_iter().flat_map(|side| topic.subjects(self, side)) {
-                    found.add_with_references(name, self[schema].source, Some(schema), service.declared);
-                }
-            }
-        }
-        found.list
-    }
-
-    /// The subjects of the external topics, and the subjects that they reference, in dependency order. The owners of
-    /// those topics register them.
-    pub fn external_subjects(&self) -> Vec<Subject> {
-        Subjects::of(self, self.existing_topics().filter(|topic| topic.external.is_some())).list
-    }
-
     /// For each key schema of an internal topic, the subject that pins the schema id with which its keys are
     /// partitioned.
     ///
@@ -279,83 +259,6 @@ impl Topology {
     /// Maps a position in an Avro type to its source location.
     pub fn avro_location(&self, place: schema::avro::Place) -> Option<Location> {
         self.avro_files.get(place.file).map(|file| Location { file: *file, span: place.span })
-    }
-}
-
-struct Subjects<'t> {
-    topology: &'t Topology,
-    list: Vec<Subject>,
-    names: BTreeSet<String>,
-    /// Caches the text of each schema, because thousands of subjects may share one schema.
-    texts: BTreeMap<SchemaId, Arc<str>>,
-}
-
-/// A subject that is waiting for its references to be added.
-struct Pending {
-    name: String,
-    file: FileId,
-    schema: Option<SchemaId>,
-    location: Location,
-    is_expanded: bool,
-}
-
-impl<'t> Subjects<'t> {
-    fn of(topology: &'t Topology, topics: impl Iterator<Item = &'t Topic>) -> Self {
-        let mut found = Self { topology, list: Vec::new(), names: BTreeSet::new(), texts: BTreeMap::new() };
-        for topic in topics {
-            // Plain JSON needs no subject. A managed topic gets one anyway, so that the registry checks changes.
-            let has_subject = |side: &Side| topic.external.is_none() || !topic.is_unframed(*side);
-            for side in [Side::Key, Side::Value].into_iter().filter(has_subject) {
-                for (schema, location) in topology.named(topic, side) {
-                    let Some(name) = topology.subject_name(topic, side, schema) else { continue };
-                    found.add_with_references(name, topology[schema].source, Some(schema), location);
-                }
-            }
-        }
-        found
-    }
-
-    fn add_with_references(&mut self, name: String, file: FileId, schema: Option<SchemaId>, location: Location) {
-        let mut work = vec![Pending { name, file, schema, location, is_expanded: false }];
-        while let Some(pending) = work.pop() {
-            if self.names.contains(&pending.name) {
-                continue;
-            }
-            let references = self.topology.files.get(&pending.file).map_or(&[][..], |file| &file.references);
-            if !pending.is_expanded {
-                let inner = references.iter().rev().map(|reference| Pending {
-                    name: self.topology.referenced_subject(&pending.name, &reference.name),
-                    file: reference.file,
-                    schema: self.topology.schema_of_file(reference.file),
-                    location: reference.location,
-                    is_expanded: false,
-                });
-                let inner: Vec<_> = inner.collect();
-                work.push(Pending { is_expanded: true, ..pending });
-                work.extend(inner);
-                continue;
-            }
-            self.add(pending);
-        }
-    }
-
-    fn add(&mut self, pending: Pending) {
-        let Pending { name, file, schema, location, .. } = pending;
-        let Some(read) = self.topology.files.get(&file) else { return };
-        self.names.insert(name.clone());
-        let text = match schema {
-            Some(schema) => self.texts.entry(schema).or_insert_with(|| self.topology.registered_text(schema)).clone(),
-            None => read.text.clone(),
-        };
-        let reference = |to: &Reference| (to.name.clone(), self.topology.referenced_subject(&name, &to.name));
-        let references = read.references.iter().map(reference).collect();
-        self.list.push(Subject { name, format: read.format, text, references, file, schema, location });
-    }
-}
-
-impl Topology {
-    fn schema_of_file(&self, file: FileId) -> Option<SchemaId> {
-        self.schemas().find(|(_, schema)| schema.source == file).map(|(id, _)| id)
     }
 }
 

@@ -7,10 +7,13 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use super::{Environment, InternalKind, InternalRetention, KeyVersions, Policy, PolicyRules, Service, Topology};
+use super::{
+    DeclaredSubject, Environment, InternalKind, InternalRetention, KeyVersions, Policy, PolicyRules, Schema, Service,
+    Topology,
+};
 use crate::kafka::acl::Operation;
-use crate::name::{EnvironmentName, ServiceName};
-use crate::source::Location;
+use crate::name::{EnvironmentName, SchemaName, ServiceName};
+use crate::source::{Location, Spanned};
 
 /// The extensions of all declarations of a topology.
 #[derive(Debug)]
@@ -19,6 +22,16 @@ pub(crate) struct Extensions {
     pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
     pub(crate) environments: BTreeMap<EnvironmentName, EnvironmentExtension>,
     pub(crate) policies: BTreeMap<String, PolicyExtension>,
+    pub(crate) schemas: BTreeMap<SchemaName, SchemaExtension>,
+}
+
+/// Extends a [`Schema`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SchemaExtension {
+    pub(crate) subject: Option<DeclaredSubject>,
+    pub(crate) owner: Option<Spanned<String>>,
+    /// The schema that each entry of `references` names. Its file does not identify it, because schemas can share one.
+    pub(crate) references: BTreeMap<String, Spanned<SchemaName>>,
 }
 
 /// Extends a [`Service`], or its override in an environment.
@@ -77,6 +90,11 @@ impl Topology {
     /// The extension of the selected environment.
     pub(super) fn selected_extension(&self) -> Option<&EnvironmentExtension> {
         Some(self.environment_extension(&self.environments[self.selected?]))
+    }
+
+    pub(crate) fn schema_extension(&self, schema: &Schema) -> &SchemaExtension {
+        static DEFAULT: LazyLock<SchemaExtension> = LazyLock::new(SchemaExtension::default);
+        self.extensions.schemas.get(&schema.name).unwrap_or(&DEFAULT)
     }
 
     pub(crate) fn policy_extension(&self, policy: &Policy) -> &PolicyExtension {

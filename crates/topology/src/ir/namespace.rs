@@ -151,11 +151,6 @@ impl Topology {
         if topic.is_prefixed { self.prefix() } else { "" }
     }
 
-    /// The subject of a schema that the subject `referrer` references by `name`; prefixed if `referrer` is.
-    pub(super) fn referenced_subject(&self, referrer: &str, name: &str) -> String {
-        format!("{}{name}", if referrer.starts_with(self.prefix()) { self.prefix() } else { "" })
-    }
-
     /// Whether a service of [`Topology::as_declared`] exists in the selected environment.
     pub(crate) fn has_service(&self, id: ServiceId) -> bool {
         self.namespace().is_none_or(|namespace| !namespace.absent_services.contains_key(&id))

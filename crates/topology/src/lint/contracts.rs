@@ -30,7 +30,7 @@ consumers: { billing: { topics: [events] } }
 ",
 };
 
-const CLAIMED_TWICE: Rule = Rule {
+pub(super) const CLAIMED_TWICE: Rule = Rule {
     code: "subject::claimed-twice",
     severity: Severity::Error,
     summary: "A subject under which two different schemas would be registered.",

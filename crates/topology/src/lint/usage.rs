@@ -102,13 +102,13 @@ fn unused_schemas(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                 UNUSED_SCHEMA
                     .finding(format!("schema `{}` is not used", schema.name))
                     .label(schema.declared, "no topic and no other schema uses it")
-                    .help("remove it, or make it the `value` of a topic"),
+                    .help("remove it, make it the `value` of a topic, or register it with `subject`"),
             );
         }
     }
 }
 
-/// The schemas that topics and stages name.
+/// The schemas that topics and stages name, and those with a subject of their own.
 fn used_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
     let payloads = topology.topics.iter().flat_map(|topic| [topic.key.value, topic.value.value]);
     let stages = topology.processors().flat_map(|(_, processor)| &processor.flow);
@@ -123,7 +123,8 @@ fn used_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
         Operation::Decide { state, .. } => vec![state.value],
         _ => Vec::new(),
     });
-    payloads.chain(made).flat_map(|payload| topology.schemas_of(payload)).collect()
+    let registered = topology.schemas().map(|(id, _)| id).filter(|id| topology.declared_subject(*id).is_some());
+    payloads.chain(made).flat_map(|payload| topology.schemas_of(payload)).chain(registered).collect()
 }
 
 /// Every type that is reachable from the roots of these schemas.

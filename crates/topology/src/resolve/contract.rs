@@ -10,7 +10,7 @@
 //! In reading order:
 //! * `file`: paths and file contents.
 //! * [`draft`]: an entry of `schemas`, read but not parsed.
-//! * [`settings`], [`rules`]: the registry settings of a subject.
+//! * [`settings`], [`rules`]: the registry settings of a subject; [`subject`]: its name, version and owner.
 //! * [`references`]: resolves references to files; [`self_reference`]: self-references.
 //! * [`avro`], [`document`]: parses schemas to types.
 
@@ -18,6 +18,7 @@ pub(super) mod file;
 mod draft;
 mod settings;
 mod rules;
+mod subject;
 mod references;
 mod self_reference;
 mod avro;
@@ -28,10 +29,12 @@ mod tests;
 use std::collections::BTreeMap;
 
 use super::declared::Declared;
+use super::fields::Field;
 use super::section::Section;
 use crate::files::ProjectFiles;
 use crate::findings::Findings;
-use crate::ir::{Schema, SchemaFile, SchemaId};
+use crate::ir::{Schema, SchemaExtension, SchemaFile, SchemaId};
+use crate::name::SchemaName;
 use crate::rule::Rule;
 use crate::source::{FileId, Location, Sources};
 
@@ -53,10 +56,20 @@ pub(super) struct Contracts<'t> {
     pub(super) files: BTreeMap<FileId, SchemaFile>,
     pub(super) avro: schema::avro::Schemas,
     pub(super) avro_files: Vec<FileId>,
+    pub(super) extensions: BTreeMap<SchemaName, SchemaExtension>,
     pub(super) declared: Declared<'t, SchemaId>,
 }
 
 impl Contracts<'_> {
+    /// A schema that `field` names as the type of records; `None`, with a finding, if it defines no such type.
+    pub(super) fn with_root(&self, id: SchemaId, field: &Field<'_>, findings: &mut Findings) -> Option<SchemaId> {
+        let schema = &self.schemas[id.index()];
+        if !schema.has_root() {
+            findings.push(field.point(document::no_message(&schema.name, schema.file.location), "this needs one"));
+        }
+        schema.has_root().then_some(id)
+    }
+
     /// The source location of a position in an Avro type. Falls back to the file of `otherwise` if the position's file
     /// is unknown.
     pub(super) fn location(&self, place: schema::avro::Place, otherwise: &Schema) -> Location {
@@ -80,6 +93,10 @@ pub(super) fn resolve<'t>(section: &Section<'t>, project: &mut Project<'_>, find
     let texts = references::link(&drafts, &positions, &mut files, findings);
     let avro = avro::parse(&drafts, &texts, findings);
     avro.check_listed(&drafts, &texts, findings);
+    let extensions = drafts.iter().map(|draft| (draft.name.clone(), draft.extension.clone()));
+    let extensions =
+        extensions.filter(|(_, it)| it.subject.is_some() || it.owner.is_some() || !it.references.is_empty());
+    let extensions = extensions.collect();
     let mut schemas = Vec::with_capacity(drafts.len());
     for draft in drafts {
         let key = draft.key;
@@ -87,5 +104,5 @@ pub(super) fn resolve<'t>(section: &Section<'t>, project: &mut Project<'_>, find
         declared.declare(key, Some(SchemaId(schemas.len())));
         schemas.push(schema);
     }
-    Contracts { schemas, files: texts.files, avro: avro.schemas, avro_files: avro.files, declared }
+    Contracts { schemas, files: texts.files, avro: avro.schemas, avro_files: avro.files, extensions, declared }
 }

@@ -143,9 +143,7 @@ fn rules(
             "name" => add(pattern(&field, findings).map(Constraint::Name)),
             "require" => {
                 for key in words::<Required>(&field, findings) {
-                    if key.value != Required::Doc && shape.noun == SCHEMAS.noun {
-                        field.report_mismatch("`[doc]`", findings);
-                    } else if key.value == Required::Protected && shape.noun != TOPICS.noun {
+                    if key.value == Required::Protected && shape.noun != TOPICS.noun {
                         field.report_mismatch("a list of `owner` and `doc`", findings);
                     } else {
                         add(Some(Constraint::Requires(key.value)));

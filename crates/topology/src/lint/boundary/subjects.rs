@@ -1,7 +1,8 @@
 //! Finds where an included file decides how a subject of another file is registered.
 //!
 //! Topics share a subject through the strategy `record`, or through a common import. A shared subject gets the settings
-//! of only one of the schemas, and is not registered at all if an external topic uses it.
+//! of only one of the schemas, and may not be registered at all if an external topic uses it. A schema
+//! that declares the subject decides both.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +22,10 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     let topology = checker.topology;
     for (subject, uses) in uses(topology).iter().filter(|(_, uses)| uses.len() > 1) {
         for (own, other) in uses.iter().flat_map(|own| uses.iter().map(move |other| (own, other))) {
+            // A declaration overrides the other uses of its subject, and not the reverse.
+            if declares(topology, other) && !declares(topology, own) {
+                continue;
+            }
             let differ =
                 |(own, other): (SchemaId, SchemaId)| !are_same(&topology[own].settings, &topology[other].settings);
             let verb = match (own.is_external, other.is_external) {
@@ -34,6 +39,10 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     }
 }
 
+fn declares(topology: &Topology, used: &Use) -> bool {
+    matches!(used.by, Declaration::Schema(id) if topology.declared_subject(id).is_some())
+}
+
 /// The uses of each subject. Of equivalent uses in one file, only the first is listed.
 fn uses(topology: &Topology) -> BTreeMap<String, Vec<Use>> {
     let mut all: BTreeMap<String, Vec<Use>> = BTreeMap::new();
@@ -45,6 +54,18 @@ fn uses(topology: &Topology) -> BTreeMap<String, Vec<Use>> {
         }
     };
     let mut imported: BTreeMap<FileId, BTreeSet<&str>> = BTreeMap::new();
+    let mut declared = BTreeSet::new();
+    for (id, subject) in topology.schemas().filter_map(|(id, _)| Some((id, topology.declared_subject(id)?))) {
+        declared.insert(topology[id].source);
+        let schema = subject.version.is_none().then_some(id);
+        let used = Use {
+            by: Declaration::Schema(id),
+            location: subject.name.location,
+            schema,
+            is_external: subject.is_external,
+        };
+        add(subject.name.value.clone(), used);
+    }
     for (id, topic) in topology.topics() {
         let (by, is_external) = (Declaration::Topic(id), topic.external.is_some());
         for side in [Side::Key, Side::Value] {
@@ -52,7 +73,8 @@ fn uses(topology: &Topology) -> BTreeMap<String, Vec<Use>> {
                 if let Some(subject) = topology.subject_name(topic, side, schema) {
                     add(subject, Use { by, location, schema: Some(schema), is_external });
                 }
-                for (subject, file) in imports(topology, topology[schema].source) {
+                let imports = imports(topology, topology[schema].source).into_iter();
+                for (subject, file) in imports.filter(|(_, file)| !declared.contains(file)) {
                     imported.entry(file).or_default().insert(subject);
                     add(subject.to_owned(), Use { by, location, schema: None, is_external });
                 }

@@ -92,6 +92,10 @@ impl Breach {
                 number,
             ),
             (Constraint::Compatibility(allowed), Declaration::Schema(id)) => {
+                // The level belongs to the subject's owner, and to its current version.
+                if topology.declared_subject(id).is_some_and(|it| it.is_external || it.version.is_some()) {
+                    return None;
+                }
                 let word = |level: &dyn ToString| level.to_string().to_lowercase();
                 let words: Vec<String> = allowed.iter().map(|level| format!("`{}`", word(level))).collect();
                 let remedy = format!("set `compatibility` to {}", words.join(" or "));
@@ -126,7 +130,7 @@ fn has(topology: &Topology, declaration: Declaration, key: Required) -> bool {
         Declaration::Topic(id) => (topology[id].owner.as_ref(), &topology[id].doc),
         Declaration::Service(id) => (topology[id].owner.as_ref(), &topology[id].doc),
         Declaration::Connector(id) => (topology[id].owner.as_ref(), &topology[id].doc),
-        Declaration::Schema(id) => (None, &topology[id].doc),
+        Declaration::Schema(id) => (topology.schema_owner(id), &topology[id].doc),
         Declaration::Principal(_) => return true,
     };
     let text = if key == Required::Owner { owner.map(|owner| &owner.value) } else { doc.as_ref() };

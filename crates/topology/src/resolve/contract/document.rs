@@ -13,6 +13,7 @@ use super::references::Texts;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::findings::Findings;
 use crate::ir::{Reference, Schema, SchemaKind};
+use crate::name::SchemaName;
 use crate::source::{FileId, Location};
 
 /// A schema with its references, and their source files.
@@ -125,16 +126,19 @@ fn message(draft: &Draft<'_>, document: &protobuf::Document, findings: &mut Find
             found
         }
     };
-    let Some((message, indexes)) = found else {
-        findings.push(
-            Diagnostic::error("schema::no-message", format!("schema `{}` has no message", draft.name))
-                .label(draft.file.location, "this file declares no message")
-                .note("A record is a Protobuf message. A file with only enums or services can only be imported.")
-                .help("use a file that declares a message and imports this file"),
-        );
+    if found.is_none() && draft.extension.subject.is_none() {
+        findings.push(no_message(&draft.name, draft.file.location));
         return None;
-    };
+    }
+    let (message, indexes) = found.unwrap_or_default();
     Some(SchemaKind::Protobuf { message, indexes })
+}
+
+pub(super) fn no_message(schema: &SchemaName, file: Location) -> Diagnostic {
+    Diagnostic::error("schema::no-message", format!("schema `{schema}` has no message"))
+        .label(file, "this file declares no message")
+        .note("A record is a Protobuf message. A file with only enums or services can only be imported.")
+        .help("use a file that declares a message and imports this file")
 }
 
 /// Every message of a file with its indexes, in source order. Synthetic map entry messages are not counted, because

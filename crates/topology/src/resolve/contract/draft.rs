@@ -4,12 +4,12 @@ use schema::Format;
 
 use super::super::fields::{Field, Fields, Shortened, either, name};
 use super::file::{self, Files};
-use super::settings;
+use super::{settings, subject};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::schema::SCHEMA;
 use crate::grammar::word::PAYLOAD_WORDS;
-use crate::ir::Settings;
+use crate::ir::{SchemaExtension, Settings};
 use crate::name::SchemaName;
 use crate::source::{FileId, Spanned};
 use crate::syntax::{Kind, Value};
@@ -25,6 +25,7 @@ pub(super) struct Draft<'t> {
     /// The entries of `references`, each of which maps a name to a schema.
     pub(super) references: Vec<Field<'t>>,
     pub(super) settings: Settings,
+    pub(super) extension: SchemaExtension,
     pub(super) doc: Option<String>,
 }
 
@@ -55,12 +56,14 @@ pub(super) fn read<'t>(entry: &Field<'t>, files: &mut Files<'_, '_>, findings: &
         record: None,
         references: Vec::new(),
         settings: Settings::default(),
+        extension: SchemaExtension::default(),
         doc: None,
     };
     if let Some(fields) = fields {
         draft.record = record(&fields, format, findings);
         draft.references = references(&fields, findings);
         draft.settings = settings::read(&fields, format, findings);
+        draft.extension = subject::read(&fields, &draft.references, findings);
         draft.doc = fields.get("doc").and_then(|field| field.prose(findings));
     }
     Some(draft)

@@ -106,6 +106,7 @@ pub(super) fn payload<'t>(
     }
     let text = field.text("the name of a schema", findings)?;
     let schema = contracts.declared.find_or(text.value, field, &PRIMITIVES.map(|(word, _)| word), findings)?;
+    let schema = contracts.with_root(schema, field, findings)?;
     Some(Spanned::new(Payload::Schema(schema), text.location))
 }
 

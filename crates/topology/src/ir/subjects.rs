@@ -1,0 +1,141 @@
+//! The subjects that a topology needs: those that schemas declare, those of topics, and those that they reference.
+
+mod walk;
+
+use self::walk::{Manager, Walk};
+use super::{Reference, Schema, SchemaId, SchemaKind, Subject, Topology};
+use crate::source::{FileId, Location, Spanned};
+
+/// The `subject` of a schema, with the keys that depend on it.
+#[derive(Clone, Debug)]
+pub(crate) struct DeclaredSubject {
+    /// The name, without the prefix of an environment.
+    pub(crate) name: Spanned<String>,
+    pub(crate) version: Option<u32>,
+    pub(crate) is_external: bool,
+    pub(crate) is_prefixed: bool,
+}
+
+/// The current version of a subject, or an earlier one.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SubjectVersion {
+    /// The subject, with the schema of this version.
+    pub subject: Subject,
+    /// The declared number of an earlier version; `None` for the current one. A registry may number it differently.
+    pub version: Option<u32>,
+    /// For each of the subject's references, the [`version`](Self::version) that it refers to.
+    pub pins: Vec<Option<u32>>,
+    /// Whether the manifest declares it as its own, or needs it for something that it manages.
+    pub is_managed: bool,
+    /// Whether it is declared as external, or something external needs it. A shared type can be managed too.
+    pub is_external: bool,
+}
+
+/// A schema reference, resolved to its subject.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SubjectReference<'t> {
+    /// The reference in the schema file.
+    pub reference: &'t Reference,
+    /// The declaration of the referenced schema; `None` if its file is only imported.
+    pub schema: Option<SchemaId>,
+    /// The subject, with its context and prefix.
+    pub subject: String,
+    /// The prefix in `subject`, which its own references inherit.
+    pub prefix: &'t str,
+    /// The `version` that the referenced schema declares.
+    pub version: Option<u32>,
+}
+
+/// Splits a subject into its registry context, such as `:.staging:`, and its name. The default context is empty.
+pub fn subject_context(subject: &str) -> (&str, &str) {
+    let end = subject.strip_prefix(":.").and_then(|rest| rest.find(':')).map_or(0, |colon| colon + ":.:".len());
+    let (context, name) = subject.split_at(end);
+    (if context == ":.:" { "" } else { context }, name)
+}
+
+/// How a reference of the subject `referrer` names `subject`. A registry resolves it in the context of `referrer`.
+pub fn subject_relative_to(subject: &str, referrer: &str) -> String {
+    match subject_context(subject) {
+        (context, name) if context == subject_context(referrer).0 => name.to_owned(),
+        ("", name) => format!(":.:{name}"),
+        _ => subject.to_owned(),
+    }
+}
+
+impl DeclaredSubject {
+    /// The name in a registry, and the prefix in it.
+    fn with_prefix<'p>(&self, prefix: &'p str) -> (String, &'p str) {
+        let prefix = if self.is_prefixed { prefix } else { "" };
+        let (context, name) = subject_context(&self.name.value);
+        (format!("{context}{prefix}{name}"), prefix)
+    }
+}
+
+impl Schema {
+    /// Whether records can have this schema. A Protobuf file without a message can only be a subject.
+    pub fn has_root(&self) -> bool {
+        !matches!(&self.kind, SchemaKind::Protobuf { message, .. } if message.is_empty())
+    }
+}
+
+impl Topology {
+    /// The current version of every subject that this manifest registers, in dependency order. The first declaration
+    /// of a name takes precedence.
+    pub fn subjects(&self) -> Vec<Subject> {
+        current(Walk::of(self, &[Manager::Own]).finish().into_iter().filter(|found| found.is_managed))
+    }
+
+    /// The external subjects, those of the external topics, and the subjects that they reference, in dependency order.
+    /// Their owners register them.
+    pub fn external_subjects(&self) -> Vec<Subject> {
+        current(self.external_subject_versions().into_iter())
+    }
+
+    /// Like [`Topology::external_subjects`], with their earlier versions.
+    pub fn external_subject_versions(&self) -> Vec<SubjectVersion> {
+        // What the manifest manages can lead to an external subject only through a declaration.
+        let managers: &[Manager] =
+            if self.declares_subjects() { &[Manager::Other, Manager::Own] } else { &[Manager::Other] };
+        Walk::of(self, managers).finish().into_iter().filter(|found| found.is_external).collect()
+    }
+
+    /// All versions of the managed and the external subjects, each after its references and its earlier versions.
+    pub fn subject_versions(&self) -> Vec<SubjectVersion> {
+        Walk::of(self, &[Manager::Own, Manager::Other]).finish()
+    }
+
+    /// Whether any schema has the key `subject`.
+    pub fn declares_subjects(&self) -> bool {
+        self.extensions.schemas.values().any(|schema| schema.subject.is_some())
+    }
+
+    /// The `owner` of a schema.
+    pub fn schema_owner(&self, schema: SchemaId) -> Option<&Spanned<String>> {
+        self.schema_extension(&self[schema]).owner.as_ref()
+    }
+
+    /// The references of a file that is registered as the subject `referrer`, whose name has the prefix `prefix`.
+    pub fn subject_references<'t>(
+        &'t self,
+        file: FileId,
+        referrer: &str,
+        prefix: &'t str,
+    ) -> Vec<SubjectReference<'t>> {
+        walk::references(self, file, (referrer, prefix), &walk::Index::default())
+    }
+
+    pub(crate) fn declared_subject(&self, schema: SchemaId) -> Option<&DeclaredSubject> {
+        self.schema_extension(&self[schema]).subject.as_ref()
+    }
+
+    /// Each schema whose `subject` would also get another schema, with the location that asks for that one.
+    pub(crate) fn subject_conflicts(&self) -> Vec<(SchemaId, Location)> {
+        Walk::of(self, &[Manager::Own, Manager::Other]).conflicts
+    }
+}
+
+fn current(versions: impl Iterator<Item = SubjectVersion>) -> Vec<Subject> {
+    versions.filter(|found| found.version.is_none()).map(|found| found.subject).collect()
+}
