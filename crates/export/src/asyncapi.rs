@@ -135,7 +135,10 @@ fn channel(topology: &Topology, topic: &Topic) -> Value {
     if topic.external.is_some() {
         return channel;
     }
-    let mut binding = json!({ "partitions": topic.partitions.value, "replicas": topic.replication_factor.value });
+    let mut binding = json!({ "partitions": topic.partitions.value });
+    if let Some(count) = topology.known_replicas(topic) {
+        binding["replicas"] = count.get().into();
+    }
     let settings = settings(topic);
     if !settings.is_empty() {
         binding["topicConfiguration"] = settings.into();

@@ -258,7 +258,8 @@ impl System<'_> {
         for TopicSpec { name, partitions, replication_factor: replicas, config } in &self.resources.topics {
             let settings: String =
                 config.iter().map(|(key, value)| format!(" --config {}", quoted(&format!("{key}={value}")))).collect();
-            script += &format!("create {name} --partitions {partitions} --replication-factor {replicas}{settings}\n");
+            let replicas = if *replicas == 0 { String::new() } else { format!(" --replication-factor {replicas}") };
+            script += &format!("create {name} --partitions {partitions}{replicas}{settings}\n");
         }
         script
     }

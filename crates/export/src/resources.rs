@@ -27,7 +27,7 @@ pub struct TopicSpec {
     pub name: String,
     /// The number of partitions.
     pub partitions: u32,
-    /// The number of replicas of each partition.
+    /// The number of replicas of each partition; 0 for the cluster's default.
     pub replication_factor: u32,
     /// The config overrides.
     pub config: BTreeMap<String, String>,

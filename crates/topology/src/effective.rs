@@ -2,6 +2,8 @@
 //!
 //! Variables are shown by name and never substituted, and secrets are omitted.
 
+use std::num::NonZeroU32;
+
 use serde::Serialize;
 use serde_json::Value as Json;
 
@@ -232,7 +234,11 @@ impl Builder<'_> {
         }
         if topic.external.is_none() {
             let replicas = origin(&|own| location(own.replication_factor.as_ref()));
-            values.push(self.setting("replication_factor", topic.replication_factor.value.get(), replicas));
+            values.push(self.setting(
+                "replication_factor",
+                replica_count(self.topology.known_replicas(topic)),
+                replicas,
+            ));
             values.push(self.setting("protected", topic.protected, origin(&|own| location(own.protected.as_ref()))));
         }
         for (key, value) in &topic.config {
@@ -247,21 +253,17 @@ impl Builder<'_> {
     }
 
     fn internal_topics(&self, service: &Service) -> Vec<Entry> {
-        let failures = self.topology.failure_topics(service).into_iter();
-        let failures = failures.map(|topic| (topic.name, [topic.partitions, topic.replication_factor], topic.config));
-        let flows = self.topology.flow_topics(service).into_iter();
-        let flows = flows.map(|topic| (topic.name, [topic.partitions, topic.replication_factor], topic.config));
         let derived = |key: &str, value: Json| Setting {
             layer: None,
             ..self.setting(key, value, Some((Layer::Declaration, service.declared)))
         };
-        let entries = failures.chain(flows).map(|(name, [partitions, replicas], config)| {
+        let entries = self.topology.internal_topics(service).into_iter().map(|topic| {
             let mut values = vec![
-                derived("partitions", partitions.get().into()),
-                derived("replication_factor", replicas.get().into()),
+                derived("partitions", topic.partitions.get().into()),
+                derived("replication_factor", replica_count(topic.replication_factor)),
             ];
-            values.extend(config.iter().map(|(key, value)| derived(key, scalar(value))));
-            Entry { name: name.to_string(), values }
+            values.extend(topic.config.iter().map(|(key, value)| derived(key, scalar(value))));
+            Entry { name: topic.name.to_string(), values }
         });
         entries.collect()
     }
@@ -316,6 +318,11 @@ impl Builder<'_> {
 fn without_credentials(url: &str) -> String {
     let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?.1)));
     parts.map_or_else(|| url.to_owned(), |(scheme, host)| format!("{scheme}://<secret>@{host}"))
+}
+
+/// A replication factor as the manifest writes it.
+fn replica_count(known: Option<NonZeroU32>) -> Json {
+    known.map_or(-1, |count| i64::from(count.get())).into()
 }
 
 fn location<T>(value: Option<&Spanned<T>>) -> Option<Location> {

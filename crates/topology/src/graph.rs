@@ -152,7 +152,7 @@ pub enum EdgeKind {
 pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
     let mut groups = vec![cluster(environment)];
     groups.extend(registry(environment));
-    groups.push(boxed("topics", "topics", topology.topics().map(topic).collect()));
+    groups.push(boxed("topics", "topics", topology.topics().map(|entry| topic(topology, entry)).collect()));
     groups.push(boxed("services", "services", services(topology)));
     groups.push(boxed("connectors", "Kafka Connect", connectors::nodes(topology)));
     groups.push(boxed("clients", "other clients", grants::nodes(topology)));
@@ -165,7 +165,7 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
 /// The diagram of services and topics only, without infrastructure.
 pub fn data_flow(topology: &Topology) -> Graph {
     let clients = [services(topology), connectors::nodes(topology), grants::nodes(topology)].concat();
-    let nodes = topology.topics().map(topic).chain(clients).collect();
+    let nodes = topology.topics().map(|entry| topic(topology, entry)).chain(clients).collect();
     let groups = vec![Group { id: "flow", title: None, nodes }];
     Graph { title: format!("{}: producers and consumers", topology.name), groups, edges: records(topology) }
 }
@@ -252,10 +252,12 @@ fn edge(from: impl Into<String>, to: impl Into<String>, label: impl Into<String>
     Edge { from, to, label, amount: String::new(), kind, only_from: Vec::new() }
 }
 
-fn topic((id, topic): (TopicId, &Topic)) -> Node {
+fn topic(topology: &Topology, (id, topic): (TopicId, &Topic)) -> Node {
     let plural = |count: u32, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
     let partitions = plural(topic.partitions.value.get(), "partition");
-    let replicas = plural(topic.replication_factor.value.get(), "replica");
+    let replicas = topology
+        .known_replicas(topic)
+        .map_or_else(|| "default replicas".to_owned(), |count| plural(count.get(), "replica"));
     let about = match (topic.external, topic.known_partitions()) {
         (None, _) => format!("{partitions}, {replicas}"),
         (Some(_), Some(_)) => format!("external, {partitions}"),

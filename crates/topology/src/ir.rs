@@ -10,6 +10,7 @@ mod authentication;
 mod layers;
 mod extension;
 mod namespace;
+mod replicas;
 mod policy;
 mod value_rule;
 mod boundary;
@@ -282,7 +283,7 @@ pub struct Topic {
     pub tombstones: bool,
     /// The number of partitions. Default: 1; see [`Topic::known_partitions`].
     pub partitions: Spanned<NonZeroU32>,
-    /// The number of replicas. Default: 3.
+    /// The number of replicas. Default: 3; see [`Topology::known_replicas`].
     pub replication_factor: Spanned<NonZeroU32>,
     /// The topic configuration in Kafka's notation, merged from `config`, `retention` and `cleanup`.
     pub config: IndexMap<String, Spanned<String>>,

@@ -154,6 +154,7 @@ fn resolve_with(
     let access = access::resolve(&roots.fields("access"), &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
     let contract::Contracts { schemas, files, avro, avro_files, .. } = contracts;
+    let default_replicas = defaults.cluster_defaults(&settings, &environments);
     let topology = Topology {
         name,
         runtime,
@@ -179,6 +180,7 @@ fn resolve_with(
             topics: settings,
             services: services.settings,
             connectors: connectors.settings,
+            default_replicas,
         }),
         extensions: Arc::new(Extensions {
             key_versions,

@@ -1,8 +1,11 @@
 //! Estimates how a plan changes the monthly cost.
 
+use std::collections::BTreeSet;
+
 use provision::Observed;
 use topology::Topology;
 use topology::cost::{self, Amount, Load, Prices, Provider};
+use topology::name::TopicName;
 use topology::source::Spanned;
 
 use crate::humanize::grouped;
@@ -10,7 +13,7 @@ use crate::humanize::grouped;
 /// The cost line of a plan; `None` if no topic declares `traffic`. The provider is that of the manifest's budget, or
 /// the cheapest whose prices are all known.
 pub(super) fn line(topology: &Topology, observed: &Observed) -> Option<String> {
-    let wanted = Load::of(topology);
+    let wanted = with_actual_replicas(Load::of(topology), topology, observed);
     if wanted.is_idle() {
         return None;
     }
@@ -23,7 +26,7 @@ pub(super) fn line(topology: &Topology, observed: &Observed) -> Option<String> {
         let known = all.filter(|estimate| estimate.total().most.is_some());
         known.min_by(|one, other| one.total().least.total_cmp(&other.total().least))?
     };
-    let now = current_load(topology, observed);
+    let now = with_actual_replicas(current_load(topology, observed), topology, observed);
     let before = estimate(after.provider, &now).filter(|_| !now.is_idle());
     let change = match before.and_then(|before| before.difference(&after)) {
         None => String::new(),
@@ -44,6 +47,16 @@ fn total(amount: Amount) -> String {
         Some(most) if most == least => format!("about ${least}"),
         Some(most) => format!("${least} to {most}"),
     }
+}
+
+/// Replaces the estimate of the cluster's default replication factor for the topics that exist.
+fn with_actual_replicas(mut load: Load, topology: &Topology, observed: &Observed) -> Load {
+    let estimated = topology.topics_with_default_replicas();
+    let estimated: BTreeSet<&str> = estimated.iter().map(TopicName::as_str).collect();
+    for topic in load.topics.iter_mut().filter(|topic| estimated.contains(topic.name.as_str())) {
+        topic.replicas = observed.topics.get(&topic.name).map_or(topic.replicas, |found| found.replication_factor);
+    }
+    load
 }
 
 /// The declared traffic with the topic configs that the cluster has now.

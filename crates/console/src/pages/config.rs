@@ -79,8 +79,10 @@ fn rows<'a>(
         name,
         effective: None,
         own: Some(value.to_string()),
-        declared: wanted.map(|wanted| wanted.to_string()),
-        is_unmanaged: name == "partitions" && declared.is_some_and(|declared| declared.keeps_partitions),
+        declared: wanted
+            .map(|wanted| if wanted == 0 { "the cluster's default".to_owned() } else { wanted.to_string() }),
+        is_unmanaged: wanted == Some(0)
+            || (name == "partitions" && declared.is_some_and(|declared| declared.keeps_partitions)),
     };
     let mut rows = vec![
         number("partitions", topic.partitions, declared.map(|declared| declared.partitions)),

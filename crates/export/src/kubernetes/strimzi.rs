@@ -219,7 +219,10 @@ impl Kafka {
 
     fn topic(&self, topic: &TopicSpec) -> Value {
         let name = topic.name.as_str();
-        let mut spec = json!({ "partitions": topic.partitions, "replicas": topic.replication_factor });
+        let mut spec = json!({ "partitions": topic.partitions });
+        if topic.replication_factor > 0 {
+            spec["replicas"] = topic.replication_factor.into();
+        }
         let resource = name::resource(name);
         if resource != name {
             spec["topicName"] = name.into();

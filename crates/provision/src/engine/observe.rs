@@ -21,6 +21,7 @@ use crate::resource::ownership::{Claim, Claims};
 use crate::resource::replica::model::PlacedPartition;
 use crate::resource::state::{Desired, DesiredAccess, Observed};
 use crate::resource::subject::model::ObservedRegistry;
+use crate::resource::topic::model::DEFAULT_REPLICAS;
 
 /// Reads the current state of the declared resources, and the names of all other topics.
 pub async fn observe(connection: &Connection, desired: &Desired) -> Result<Observed, Error> {
@@ -97,6 +98,7 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     let placement = cluster.placement(|name, partition| {
         wanted
             .get(name)
+            .filter(|wanted| **wanted != DEFAULT_REPLICAS)
             .is_some_and(|wanted| partition.is_reassigning() || partition.replicas.len() != *wanted as usize)
     });
     let mut topics = std::mem::take(&mut observed.topics);

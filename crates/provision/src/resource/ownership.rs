@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use self::external::ExternalUse;
 use super::run::Run;
 use super::state::{Desired, Observed};
-use super::topic::model::{DesiredTopic, ObservedTopic, TopicUse};
+use super::topic::model::{DesiredTopic, ObservedTopic, TopicUse, has_replicas};
 use super::{Applied, Claimed};
 use crate::client::cluster::ownership_log::CLAIMS_TOPIC;
 use crate::model::config::same_config;
@@ -168,7 +168,8 @@ impl Claim {
     /// The topic then counts as the same only if it has exactly the settings that the run was about to create.
     pub(crate) fn is_about(&self, topic: &ObservedTopic) -> bool {
         let is_as_created = |created: &DesiredTopic| {
-            (created.partitions, created.replication_factor) == (topic.partitions, topic.replication_factor)
+            created.partitions == topic.partitions
+                && has_replicas(topic.replication_factor, created.replication_factor)
                 && same_config(&created.config, &topic.config)
         };
         match (&self.topic_id, &topic.id) {

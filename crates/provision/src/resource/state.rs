@@ -23,7 +23,9 @@ use super::ownership::{Claimant, Deletion};
 use super::replica::model::Placement;
 use super::subject::model::{DesiredSubject, ObservedRegistry, Subject};
 use super::subject::partitioning::Partitioning;
-use super::topic::model::{DesiredReader, DesiredTopic, ObservedGroup, ObservedTopic, validation_configs};
+use super::topic::model::{
+    DEFAULT_REPLICAS, DesiredReader, DesiredTopic, ObservedGroup, ObservedTopic, validation_configs,
+};
 use super::topic::rename::ObservedRename;
 use super::user::model::DesiredUser;
 use crate::model::reply::Reply;
@@ -168,6 +170,9 @@ impl Desired {
         }
         for topic in topology.services.iter().flat_map(|service| topology.flow_topics(service)) {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of_flow(topic));
+        }
+        for name in topology.topics_with_default_replicas() {
+            desired.topics.entry(name).and_modify(|topic| topic.replication_factor = DEFAULT_REPLICAS);
         }
         for subject in topology.subjects() {
             let declared = DesiredSubject::of(topology, &subject);

@@ -14,8 +14,11 @@ const PAYLOADS: Type = Type::Either(&[SCHEMA, PRIMITIVE, Type::List(&SCHEMA)]);
 const STRATEGY: Type = word::<SubjectNameStrategy>();
 
 pub(super) const PARTITIONS: Key = key("partitions", Type::Integer, "The number of partitions. Default: 1.");
-pub(super) const REPLICATION_FACTOR: Key =
-    key("replication_factor", Type::Integer, "The number of replicas of each partition. Default: 3.");
+pub(super) const REPLICATION_FACTOR: Key = key(
+    "replication_factor",
+    Type::Integer,
+    "The number of replicas of each partition, or -1 for the cluster's default. Default: 3.",
+);
 pub(super) const RETENTION: Key = key(
     "retention",
     Type::Either(&[Type::Duration, Type::Word(|| vec!["forever"])]),

@@ -8,7 +8,7 @@ use crate::ir::{FlowRole, FlowTopic, Processor, Service, StageId, Topology};
 pub fn flow(topology: &Topology, service: &Service, about: impl Fn(&FlowTopic) -> String) -> Option<Graph> {
     let processor = service.processor()?;
     let own = topology.flow_topics(service);
-    let shared = distinct(service.reads().chain(service.writes())).map(|id| topic((id, &topology[id])));
+    let shared = distinct(service.reads().chain(service.writes())).map(|id| topic(topology, (id, &topology[id])));
     let internal = own.iter().enumerate();
     let internal = internal
         .map(|(index, topic)| node(internal_topic_id(index), NodeKind::Topic, topic.name.as_str(), about(topic)));

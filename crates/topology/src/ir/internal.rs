@@ -27,7 +27,8 @@ pub(crate) struct InternalTopic {
     pub(crate) name: TopicName,
     pub(crate) kind: InternalKind,
     pub(crate) partitions: NonZeroU32,
-    pub(crate) replication_factor: NonZeroU32,
+    /// `None` for the cluster's default.
+    pub(crate) replication_factor: Option<NonZeroU32>,
     pub(crate) config: IndexMap<String, String>,
     /// The declared topics whose records reach it.
     pub(crate) sources: BTreeSet<TopicId>,
@@ -64,19 +65,21 @@ impl FailureRole {
 impl Topology {
     /// All internal topics of a service.
     pub(crate) fn internal_topics(&self, service: &Service) -> Vec<InternalTopic> {
+        let is_known = !self.inherits_default_replicas(service.reads_as_group());
         let failures = self.failure_topics(service).into_iter().map(|topic| InternalTopic {
             name: topic.name,
             kind: topic.role.kind(),
             partitions: topic.partitions,
-            replication_factor: topic.replication_factor,
+            replication_factor: is_known.then_some(topic.replication_factor),
             config: topic.config,
             sources: service.reads_as_group().map(|source| source.value).collect(),
         });
+        let is_known = !self.inherits_default_replicas(service.reads().chain(service.writes()));
         let flows = self.flow_topics(service).into_iter().map(|topic| InternalTopic {
             name: topic.name,
             kind: if topic.role.is_changelog() { InternalKind::Changelog } else { InternalKind::Repartition },
             partitions: topic.partitions,
-            replication_factor: topic.replication_factor,
+            replication_factor: is_known.then_some(topic.replication_factor),
             config: topic.config,
             sources: service.processor().map(|flow| flow.sources(topic.role.stage())).unwrap_or_default(),
         });

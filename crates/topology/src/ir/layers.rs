@@ -5,7 +5,7 @@
 //! in all environments, except that service ids shift in an environment that lacks a service; see [`Namespace`].
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use super::{
     Topology, Traffic, Workload,
 };
 use crate::name::PrincipalName;
-use crate::source::Spanned;
+use crate::source::{Location, Spanned};
 
 /// Where a value is written. A later variant takes precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -40,7 +40,7 @@ pub enum Layer {
 pub struct TopicSettings {
     /// The number of partitions.
     pub partitions: Option<Spanned<NonZeroU32>>,
-    /// The replication factor.
+    /// The replication factor, or [`TopicSettings::CLUSTER_DEFAULT`].
     pub replication_factor: Option<Spanned<NonZeroU32>>,
     /// The topic configuration, including `retention` and `cleanup`.
     pub config: IndexMap<String, Spanned<String>>,
@@ -89,6 +89,8 @@ pub(crate) struct Layers {
     pub(crate) services: Vec<ServiceSettings>,
     /// The declared values of each connector, indexed by [`ConnectorId`].
     pub(crate) connectors: Vec<ConnectorSettings>,
+    /// The location of each `replication_factor: -1`, also in environments.
+    pub(crate) default_replicas: BTreeSet<Location>,
 }
 
 impl Overrides {
@@ -234,7 +236,8 @@ impl Topic {
                 self.partitions = partitions.clone();
             }
             if let Some(replicas) = &settings.replication_factor {
-                self.replication_factor = replicas.clone();
+                let known = Some(replicas.value).filter(|count| *count != TopicSettings::CLUSTER_DEFAULT);
+                self.replication_factor = Spanned::new(known.unwrap_or(Self::REPLICATION_FACTOR), replicas.location);
             }
             let config = settings.config.iter().filter(|(key, _)| applies || *key == "min.insync.replicas");
             self.config.extend(config.map(|(key, value)| (key.clone(), value.clone())));

@@ -286,7 +286,7 @@ fn replicas(
     let mut places: BTreeMap<Location, (u32, Vec<&Topic>)> = BTreeMap::new();
     for topic in topology.managed_topics() {
         let Spanned { value, location } = &topic.replication_factor;
-        if !is_accepted(value.get()) {
+        if topology.known_replicas(topic).is_some() && !is_accepted(value.get()) {
             places.entry(*location).or_insert((value.get(), Vec::new())).1.push(topic);
         }
     }

@@ -84,7 +84,8 @@ pub(super) const RULES: &[Rule] = &[TOO_MANY_REPLICAS, MIN_ISR_ABOVE_REPLICAS, M
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let internal = internal_topics(topology);
-    let all: Vec<&Topic> = topology.managed_topics().chain(&internal).collect();
+    let all: Vec<&Topic> =
+        topology.managed_topics().chain(&internal).filter(|topic| topology.known_replicas(topic).is_some()).collect();
     for (location, topics) in groups(places(&all)) {
         let replicas = topics[0].replication_factor.value.get();
         findings.extend(too_many(topology, location, replicas, &topics));
@@ -103,10 +104,9 @@ fn internal_topics(topology: &Topology) -> Vec<Topic> {
     for service in &topology.services {
         let topics = || service.reads().chain(service.writes()).map(|topic| &topology[topic.value]);
         let Some(external) = topics().find(|topic| topic.external.is_some()) else { continue };
-        let failures = topology.failure_topics(service).into_iter().map(|topic| (topic.name, topic.replication_factor));
-        let flows = topology.flow_topics(service).into_iter().map(|topic| (topic.name, topic.replication_factor));
-        let derived = failures.chain(flows).filter(|(_, replicas)| *replicas == external.replication_factor.value);
-        found.extend(derived.map(|(name, _)| Topic { name, ..external.clone() }));
+        let derived = topology.internal_topics(service).into_iter();
+        let derived = derived.filter(|topic| topic.replication_factor == Some(external.replication_factor.value));
+        found.extend(derived.map(|topic| Topic { name: topic.name, ..external.clone() }));
     }
     found
 }

@@ -4,6 +4,8 @@ mod key_version;
 mod payload;
 mod traffic;
 
+use std::num::NonZeroU32;
+
 use indexmap::IndexMap;
 
 use super::contract::Contracts;
@@ -178,10 +180,17 @@ fn owner_only_key(topic: &str, field: &Field<'_>, external: Location) -> Diagnos
 fn settings(fields: &Fields<'_>, findings: &mut Findings) -> TopicSettings {
     TopicSettings {
         partitions: fields.get("partitions").and_then(|field| field.count(MAX_PARTITIONS, findings)),
-        replication_factor: fields.get("replication_factor").and_then(|field| field.count(MAX_REPLICAS, findings)),
+        replication_factor: fields.get("replication_factor").and_then(|field| replicas(&field, findings)),
         config: config(fields, findings),
         ..TopicSettings::default()
     }
+}
+
+fn replicas(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<NonZeroU32>> {
+    if matches!(field.value.kind(), Kind::Scalar(scalar) if scalar.is_plain && scalar.text == "-1") {
+        return Some(Spanned::new(TopicSettings::CLUSTER_DEFAULT, field.location()));
+    }
+    field.count(MAX_REPLICAS, findings)
 }
 
 pub(super) fn owner(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {

@@ -26,6 +26,7 @@ pub(crate) type ConfigChanges<'a> = BTreeMap<&'a str, Option<&'a str>>;
 pub(crate) struct TopicToCreate<'a> {
     pub(crate) name: &'a str,
     pub(crate) partitions: u32,
+    /// 0 for the cluster's default.
     pub(crate) replication_factor: u32,
     pub(crate) config: &'a BTreeMap<String, String>,
 }
@@ -140,7 +141,10 @@ fn without_unknown(config: &BTreeMap<String, String>, error: &KrafkaError) -> Op
 
 fn new_topic(topic: &TopicToCreate<'_>) -> Result<NewTopic, KrafkaError> {
     let partitions = i32::try_from(topic.partitions).unwrap_or(i32::MAX);
-    let replicas = i16::try_from(topic.replication_factor).unwrap_or(i16::MAX);
+    let replicas = match topic.replication_factor {
+        0 => -1,
+        count => i16::try_from(count).unwrap_or(i16::MAX),
+    };
     let mut new = NewTopic::new(topic.name, partitions, replicas)?;
     new.configs = topic.config.iter().map(|(key, value)| (key.clone(), value.clone())).collect();
     Ok(new)

@@ -5,7 +5,7 @@ use crate::resource::change::Change;
 use crate::resource::ownership::{Claim, PlannedClaim};
 use crate::resource::step::Step;
 use crate::resource::subject::model::RegisterSchema;
-use crate::resource::topic::model::DesiredTopic;
+use crate::resource::topic::model::{DEFAULT_REPLICAS, DesiredTopic};
 use crate::resource::{Applied, Claimed};
 
 impl Ownership<'_> {
@@ -125,6 +125,13 @@ impl Ownership<'_> {
         let Claimed::Topic(name) = claimed else {
             return Claim { applied: Applied::declared(claimed, self.desired, self.observed), ..claim };
         };
-        Claim { topic: self.desired.topic(name).cloned(), ..claim }
+        let mut topic = self.desired.topic(name).cloned();
+        // With the actual count, `undo` recreates a deleted topic as it was.
+        if let Some((topic, seen)) = topic.as_mut().zip(self.observed.topics.get(name))
+            && topic.replication_factor == DEFAULT_REPLICAS
+        {
+            topic.replication_factor = seen.replication_factor;
+        }
+        Claim { topic, ..claim }
     }
 }

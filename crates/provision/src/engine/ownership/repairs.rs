@@ -12,6 +12,7 @@ use crate::model::config::same_config;
 use crate::resource::acl::model::ObservedAccess;
 use crate::resource::ownership::{Claim, ClaimRepair};
 use crate::resource::step::Findings;
+use crate::resource::topic::model::has_replicas;
 use crate::resource::{Applied, Claimed};
 
 impl Ownership<'_> {
@@ -45,7 +46,7 @@ impl Ownership<'_> {
                 let (applied, declared) = (claim.topic.as_ref()?, self.desired.topic(name)?);
                 (claim.topic_id.is_some() || seen.id.is_none())
                     && (applied.partitions == declared.partitions || declared.keeps_partitions)
-                    && applied.replication_factor == declared.replication_factor
+                    && has_replicas(applied.replication_factor, declared.replication_factor)
                     && same_config(&applied.config, &declared.config)
             }
 

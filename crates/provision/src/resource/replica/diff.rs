@@ -15,7 +15,7 @@ use crate::resource::change::Change;
 use crate::resource::notice::Notice;
 use crate::resource::state::Observed;
 use crate::resource::step::{Findings, Step};
-use crate::resource::topic::model::{DesiredTopic, ObservedTopic};
+use crate::resource::topic::model::{DEFAULT_REPLICAS, DesiredTopic, ObservedTopic, has_replicas};
 
 /// Compares the replication factor of an existing topic, and returns which step is to set its `min.insync.replicas`.
 pub(crate) fn compare(
@@ -25,8 +25,9 @@ pub(crate) fn compare(
     findings: &mut Findings,
 ) -> MinIsrStep {
     let Some(seen) = observed.topics.get(name.as_str()) else { return MinIsrStep::Config };
-    let Some(partitions) = observed.placement.topics.get(name.as_str()) else {
-        if seen.replication_factor != wanted.replication_factor {
+    let partitions = observed.placement.topics.get(name.as_str());
+    let Some(partitions) = partitions.filter(|_| wanted.replication_factor != DEFAULT_REPLICAS) else {
+        if !has_replicas(seen.replication_factor, wanted.replication_factor) {
             findings.problems.push(not_placed(name, seen.replication_factor, wanted.replication_factor));
         } else if !observed.placement.is_reassigning {
             leftover_throttle((name, wanted), seen, observed, findings);

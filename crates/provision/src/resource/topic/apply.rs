@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use topology::name::TopicName;
 
-use super::model::{AddPartitions, AlterConfig, CreateTopic, DeleteTopic, ObservedTopic};
+use super::model::{AddPartitions, AlterConfig, CreateTopic, DeleteTopic, ObservedTopic, has_replicas};
 use crate::client::cluster::Cluster;
 use crate::client::cluster::batch::batches;
 use crate::client::cluster::errors::ItemResponse;
@@ -157,7 +157,8 @@ impl TopicChange for CreateTopic {
         let is_applied: IsApplied<Self> = |change, topic| {
             let mut config = change.config.clone();
             config.retain(|key, value| !topic.implies(key, value));
-            (topic.partitions, topic.replication_factor) == (change.partitions, change.replication_factor)
+            topic.partitions == change.partitions
+                && has_replicas(topic.replication_factor, change.replication_factor)
                 && same_config(&topic.config, &config)
         };
         matches!(response, ItemResponse::AlreadyExists | ItemResponse::Unknown { .. }).then_some(is_applied)

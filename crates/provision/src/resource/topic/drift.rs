@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::diff::overrides;
-use super::model::{DesiredTopic, ObservedTopic};
+use super::model::{DEFAULT_REPLICAS, DesiredTopic, ObservedTopic};
 use crate::model::config::Override;
 use crate::model::drift::Fate;
 
@@ -28,7 +28,9 @@ fn differences(wanted: &DesiredTopic, seen: &ObservedTopic) -> BTreeMap<String, 
         ("partitions", wanted.partitions, seen.partitions),
         ("replication_factor", wanted.replication_factor, seen.replication_factor),
     ];
-    let is_ignored = |key: &str| key == "partitions" && wanted.keeps_partitions;
+    let is_ignored = |key: &str| {
+        if key == "partitions" { wanted.keeps_partitions } else { wanted.replication_factor == DEFAULT_REPLICAS }
+    };
     let numbers = numbers.into_iter().filter(|(key, wanted, seen)| wanted != seen && !is_ignored(key));
     let numbers = numbers.map(|(key, wanted, seen)| {
         let value = Override { before: Some(wanted.to_string()), after: Some(seen.to_string()), default: None };

@@ -10,6 +10,15 @@ use topology::name::TopicName;
 
 use crate::model::config::{Override, is_implied_before_3_6};
 
+/// The replication factor that stands for the cluster's default. It is not Kafka's -1, because earlier releases read
+/// ownership records and runs into unsigned fields.
+pub(crate) const DEFAULT_REPLICAS: u32 = 0;
+
+/// Whether a topic with `actual` replicas has the wanted replication factor. The cluster's default accepts any.
+pub(crate) fn has_replicas(actual: u32, wanted: u32) -> bool {
+    wanted == DEFAULT_REPLICAS || actual == wanted
+}
+
 /// A topic as declared.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredTopic {
@@ -18,7 +27,7 @@ pub struct DesiredTopic {
     /// Whether an existing topic keeps its current partition count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_partitions: bool,
-    /// The number of replicas of each partition, at least 1.
+    /// The number of replicas of each partition; 0 for the cluster's default, which never changes an existing topic.
     pub replication_factor: u32,
     /// Configuration overrides, keys and values as Kafka writes them.
     pub config: BTreeMap<String, String>,
@@ -104,7 +113,7 @@ pub struct CreateTopic {
     pub topic: TopicName,
     /// The number of partitions.
     pub partitions: u32,
-    /// The number of replicas of each.
+    /// The number of replicas of each; 0 for the cluster's default.
     pub replication_factor: u32,
     /// Its overrides.
     pub config: BTreeMap<String, String>,

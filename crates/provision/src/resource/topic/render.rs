@@ -1,6 +1,6 @@
 //! Formats changes to topics.
 
-use super::model::{AddPartitions, AlterConfig, CreateTopic, ProtectTopic};
+use super::model::{AddPartitions, AlterConfig, CreateTopic, DEFAULT_REPLICAS, ProtectTopic};
 use super::rename::CopyRecords;
 use crate::model::config::override_text;
 use crate::text::{Paint, arrow, attributes, in_line, line};
@@ -8,7 +8,11 @@ use crate::text::{Paint, arrow, attributes, in_line, line};
 pub(crate) fn creation(text: &mut String, change: &CreateTopic, paint: Paint) {
     let CreateTopic { topic, partitions, replication_factor, config } = change;
     line(text, 0, format!("{} topic {topic}", paint.add("+")));
-    let numbers = [("partitions", partitions.to_string()), ("replication_factor", replication_factor.to_string())];
+    let replicas = match *replication_factor {
+        DEFAULT_REPLICAS => "the cluster's default".to_owned(),
+        count => count.to_string(),
+    };
+    let numbers = [("partitions", partitions.to_string()), ("replication_factor", replicas)];
     let config = config.iter().map(|(key, value)| (key.as_str(), value.clone()));
     attributes(text, numbers.into_iter().chain(config));
 }

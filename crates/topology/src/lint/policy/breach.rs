@@ -71,6 +71,10 @@ impl Breach {
             }
             (Constraint::ReplicationFactor(bounds), Declaration::Topic(id)) => {
                 let count = &topology[id].replication_factor;
+                if topology.known_replicas(&topology[id]).is_none() {
+                    let remedy = format!("set `replication_factor` to {}", range(*bounds, number));
+                    return breach("leaves `replication_factor` to the cluster".into(), Some(count.location), remedy);
+                }
                 bounded("replication_factor", Some((count.value.get().into(), count.location)), *bounds, number)
             }
             (Constraint::Retention(bounds), Declaration::Topic(id)) => match only_compacted(&topology[id]) {

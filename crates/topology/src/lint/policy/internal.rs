@@ -95,7 +95,7 @@ fn breach(topology: &Topology, (service, topic): (&Service, &InternalTopic), rul
             counted("partitions", Some(topic.partitions.get().into()), Bounds { min: None, ..*bounds })?
         }
         Constraint::ReplicationFactor(bounds) => {
-            counted("replication_factor", Some(topic.replication_factor.get().into()), *bounds)?
+            counted("replication_factor", topic.replication_factor.map(|count| count.get().into()), *bounds)?
         }
         Constraint::Config(key, bounds) if is_derived(key) => counted(key, config(topic, key), *bounds)?,
         Constraint::Value(property @ Property::Config(key), rule) if is_derived(key) => {
