@@ -4,9 +4,11 @@
 //! * [`spare`]: decoded values whose memory is reused.
 //! * [`prefix`]: the names of topics, groups and subjects on the cluster.
 //! * [`topic_schemas`]: the schema ids of one topic. [`registry`]: the schema registry client.
+//! * [`id_header`]: schema ids in record headers.
 //! * [`resolution`]: reads Avro data of another writer schema. [`protobuf`]: message indexes.
 
 pub(crate) mod format;
+pub(crate) mod id_header;
 pub(crate) mod prefix;
 pub(crate) mod protobuf;
 pub(crate) mod registry;

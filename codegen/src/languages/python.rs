@@ -49,6 +49,7 @@ const RUNTIME: [(&str, &str); 37] = runtime_sources!(
         "failure.py",
         "group.py",
         "http.py",
+        "id_header.py",
         "json_schema.py",
         "logs.py",
         "message.py",

@@ -3,16 +3,17 @@
 //! Deserialization has two steps. `reading` finds the format of the bytes and validates them, which is all that a
 //! filter needs. `content` then converts them to JSON, for the records that are displayed.
 
+mod cache;
 mod reading;
 mod content;
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 
 use codec::dynamic::JsonCodec;
 use schema::Document;
 use serde_json::Value;
 
+use self::cache::SchemaCache;
 pub(crate) use self::content::Content;
 pub(crate) use self::reading::{Reading, Slot};
 use crate::deserializer::{Deserializer, Deserializers};
@@ -37,6 +38,16 @@ pub trait Schemas {
     ///
     /// If the lookup fails, so that it is unknown whether the schema exists.
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Self::Error>;
+
+    /// As [`schema`](Self::schema), but in the registry context that has the id under `subject`, if there is one.
+    fn schema_in(&mut self, id: u32, _subject: &str) -> Result<Result<Document, String>, Self::Error> {
+        self.schema(id)
+    }
+
+    /// As [`schema`](Self::schema), for a GUID from a record header. Also returns the id. Default: no schema.
+    fn schema_by_guid(&mut self, guid: &str) -> Result<Result<(u32, Document), String>, Self::Error> {
+        Ok(Err(format!("schema {guid} is unknown")))
+    }
 
     /// The ids of the schemas of a subject. They distinguish a record of eight bytes from a 64-bit integer.
     /// Default: none.
@@ -103,8 +114,8 @@ pub struct RecordTypes<'a> {
 pub struct Decoder<S> {
     schemas: S,
     deserializers: Deserializers,
-    loaded: BTreeMap<u32, Result<Schema, String>>,
-    /// The schema ids of the key subject and of the value subject of each topic.
+    cache: SchemaCache,
+    /// The schema ids of the value subject and of the key subject of each topic.
     subjects: BTreeMap<String, [Option<SubjectIds>; 2]>,
     /// How many lookups for bytes that only resembled the wire format have found no schema.
     misses: usize,
@@ -124,8 +135,13 @@ pub(crate) enum Schema {
 impl<S: Schemas> Decoder<S> {
     /// Creates a decoder with an empty schema cache.
     pub fn new(schemas: S) -> Self {
-        let (loaded, subjects) = (BTreeMap::new(), BTreeMap::new());
-        Self { schemas, deserializers: Deserializers::default(), loaded, subjects, misses: 0 }
+        Self {
+            schemas,
+            deserializers: Deserializers::default(),
+            cache: SchemaCache::default(),
+            subjects: BTreeMap::new(),
+            misses: 0,
+        }
     }
 
     /// Overrides the declared or detected types of records.
@@ -166,27 +182,37 @@ impl<S: Schemas> Decoder<S> {
     /// The unqualified type name of a key or value that was already [read](Self::read).
     pub fn type_name(&self, bytes: &[u8]) -> Option<String> {
         let frame = Frame::of(bytes)?;
-        let name = match self.loaded.get(&frame.schema)?.as_ref().ok()? {
-            Schema::Protobuf(document) => Some(protobuf::message_of(document, frame.payload)?.full_name().to_owned()),
-            Schema::Avro { name, .. } | Schema::Json { name, .. } => name.clone(),
-        }?;
-        name.rsplit('.').next().map(str::to_owned)
+        let (_, schema) = self.cache.entries.iter().flatten().rfind(|(id, _)| *id == frame.schema)?;
+        schema.type_name(frame.payload)
+    }
+
+    /// The unqualified type name of the value of a record.
+    #[doc(hidden)]
+    pub fn value_type(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Option<String>, S::Error> {
+        let reading = self.value_reading(record, types)?;
+        let content = self.content(&reading, record.value.as_deref());
+        Ok(match content.schema {
+            Some(schema) => schema.type_name(content.message_indexes()),
+            // A value that does not match its schema still has a type.
+            None => content.bytes.and_then(|bytes| self.type_name(bytes)),
+        })
     }
 
     pub(crate) fn content<'a>(&'a self, reading: &'a Reading, bytes: Option<&'a [u8]>) -> Content<'a> {
-        let schema = reading.schema.and_then(|id| self.loaded.get(&id)?.as_ref().ok());
-        Content { reading, bytes, schema }
-    }
-
-    fn load(&mut self, id: u32) -> Result<&Result<Schema, String>, S::Error> {
-        Ok(match self.loaded.entry(id) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(self.schemas.schema(id)?.map(Schema::of)),
-        })
+        let entry = reading.cached_at.and_then(|position| self.cache.entries[position].as_ref().ok());
+        Content { reading, bytes, schema: entry.map(|(_, schema)| schema) }
     }
 }
 
 impl Schema {
+    fn type_name(&self, message_indexes: &[u8]) -> Option<String> {
+        let name = match self {
+            Self::Protobuf(document) => Some(protobuf::message_of(document, message_indexes)?.full_name().to_owned()),
+            Self::Avro { name, .. } | Self::Json { name, .. } => name.clone(),
+        }?;
+        name.rsplit('.').next().map(str::to_owned)
+    }
+
     fn of(document: Document) -> Self {
         let name = document.record_name();
         match document {

@@ -5,6 +5,7 @@
 //! * [`validation`]: validation errors.
 //! * [`frame`], [`plain`]: the wire format and primitive types. `avro`, `protobuf` and `json_schema` handle schemas
 //!   that are known only at run time. [`precision`]: JSON numbers that would be rounded.
+//! * `schema_header`: schema ids in record headers.
 //! * `deserializer`, `detect`: the formats of bytes. `json_text`, `datum`: values that are read in place.
 //! * [`mod@decode`], [`encode`]: bytes to JSON and back; [`sample`]: sample values; [`partial`]: partial values in
 //!   tests.
@@ -25,6 +26,7 @@ pub mod point;
 pub mod timestamp;
 pub mod validation;
 pub mod frame;
+mod schema_header;
 pub mod plain;
 mod avro;
 mod protobuf;
@@ -72,4 +74,5 @@ pub mod internal {
     pub use crate::deserializer::{Deserializer, Deserializers, UnknownDeserializer};
     pub use crate::document::{Described, describe, original_bytes, original_headers};
     pub use crate::filter::{Match, RecordFilter, Tally, literal_bytes};
+    pub use crate::schema_header::{SchemaHeader, SchemaId};
 }

@@ -113,3 +113,15 @@ def test_a_failure_of_the_registry_is_not_that_of_the_record(server: MockServer,
     assert bound.decode_value(b'\0\0\0\0\x01"x"') == "x"
     with pytest.raises(DecodeError, match="not framed"):
         bound.decode_value(b'"text"')
+
+
+def test_a_header_names_the_schema_unless_only_the_prefix_fits(server: MockServer) -> None:
+    bound = binding(server.url)
+    schema = (200, {"schemaType": "JSON", "schema": "{}"})
+    server.responses["/schemas/guids/0a0a0a0a-0a0a-0a0a-0a0a-0a0a0a0a0a0a"] = schema
+    server.responses["/schemas/ids/1?subject=dev.t-value"] = schema
+    headers = [("__value_schema_id", b"\x01" + b"\x0a" * 16)]
+    assert bound.decode_value(b'"x"', headers) == "x"
+    assert bound.decode_value(b'\0\0\0\0\x01"y"', headers) == "y"
+    with pytest.raises(DecodeError, match="Expecting value"):
+        bound.decode_value(b"x", headers)

@@ -11,6 +11,7 @@ use crate::record::error::HandlerError;
 use crate::record::message::{Headers, Message};
 use crate::record::owned::OwnedRecord;
 use crate::schema::format::Format;
+use crate::schema::id_header::{self, Check, KEY_SCHEMA_ID, VALUE_SCHEMA_ID};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
 
@@ -158,8 +159,12 @@ impl<'a> RawRecord<'a> {
         schemas: &TopicSchemas,
         take: impl FnOnce(&K::Borrowed, &V::Borrowed) -> Result<(), HandlerError>,
     ) -> Attempt {
-        let lent = K::lend(self.key, &schemas.key, |key| {
-            let value = V::lend(self.value, &schemas.value, |value| take(key, value).map_err(Failure::of_handler));
+        let prefixed_key = self.prefixed::<K>(Side::Key, &schemas.key);
+        let prefixed_value = self.prefixed::<V>(Side::Value, &schemas.value);
+        let lent = K::lend(prefixed_key.as_deref().or(self.key), &schemas.key, |key| {
+            let value = V::lend(prefixed_value.as_deref().or(self.value), &schemas.value, |value| {
+                take(key, value).map_err(Failure::of_handler)
+            });
             value.unwrap_or_else(|cause| Err(Box::new(failure(Side::Value, &schemas.value, *cause))))
         });
         lent.unwrap_or_else(|cause| Err(Box::new(failure(Side::Key, &schemas.key, *cause))))
@@ -171,8 +176,10 @@ impl<'a> RawRecord<'a> {
         topic: &Topic<K, V>,
         schemas: &TopicSchemas,
     ) -> Result<Message<K::Value, V::Value>, Failure> {
-        let key = K::decode(self.key, &schemas.key);
-        let value = V::decode(self.value, &schemas.value);
+        let prefixed_key = self.prefixed::<K>(Side::Key, &schemas.key);
+        let prefixed_value = self.prefixed::<V>(Side::Value, &schemas.value);
+        let key = K::decode(prefixed_key.as_deref().or(self.key), &schemas.key);
+        let value = V::decode(prefixed_value.as_deref().or(self.value), &schemas.value);
         Ok(Message {
             key: key.map_err(|cause| failure(Side::Key, &schemas.key, cause))?,
             value: value.map_err(|cause| failure(Side::Value, &schemas.value, cause))?,
@@ -182,6 +189,22 @@ impl<'a> RawRecord<'a> {
             timestamp: self.timestamp,
             headers: self.decoded_headers(),
         })
+    }
+
+    /// The key or the value with its schema id as a prefix, if the record has that id in a header.
+    #[inline]
+    pub(crate) fn prefixed<F: Format>(&self, side: Side, schemas: &SideSchemas) -> Option<Vec<u8>> {
+        if F::CONTRACTS.is_empty() || self.lacks_headers() {
+            return None;
+        }
+        self.prefixed_by_header(side, &|bytes| F::decode(Some(bytes), schemas).map(drop))
+    }
+
+    fn prefixed_by_header(&self, side: Side, check: Check<'_>) -> Option<Vec<u8>> {
+        match side {
+            Side::Key => id_header::with_prefix(self.header(KEY_SCHEMA_ID)?, self.key?, check),
+            Side::Value => id_header::with_prefix(self.header(VALUE_SCHEMA_ID)?, self.value?, check),
+        }
     }
 
     /// The headers in the form that handlers see.

@@ -3,7 +3,9 @@
 //! No function retries; that is left to the caller. Requests run on tokio's blocking threads, so a slow registry delays
 //! only the caller.
 
-use std::collections::{BTreeMap, HashSet};
+mod writer;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,8 +21,6 @@ use ureq::typestate::AgentScope;
 use crate::record::secret::Secret;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum number of transitive schema references. More are treated as a cycle.
-const MAX_REFERENCES: usize = 1000;
 /// The versioned name of the Avro record in a partitioning subject. The default of its field is the pinned id.
 const PIN_FORMAT: &str = "TopologyPartitioning1";
 
@@ -140,45 +140,6 @@ impl Registry {
             id.map(Some).ok_or_else(|| RegistryError::UnknownPin { subject })
         })
         .await
-    }
-
-    /// The schema with the given id, and all its references.
-    pub(crate) async fn schema(&self, id: u32) -> Result<WriterSchema, RegistryError> {
-        self.on_blocking_thread(move |this| {
-            let body = this.request(&format!("/schemas/ids/{id}"), None)?;
-            let mut references = Vec::new();
-            this.references(&body, &mut HashSet::new(), &mut references)?;
-            let text = this.text(&body)?;
-            let kind = body["schemaType"].as_str().unwrap_or("AVRO").to_owned();
-            Ok(WriterSchema { references, text, kind })
-        })
-        .await
-    }
-
-    /// Adds the references of a schema to `found`, dependencies first. Like the registry, it includes each name once
-    /// and accepts soft-deleted versions.
-    fn references(
-        &self,
-        body: &Value,
-        visited: &mut HashSet<String>,
-        found: &mut Vec<String>,
-    ) -> Result<(), RegistryError> {
-        for reference in body["references"].as_array().map(Vec::as_slice).unwrap_or_default() {
-            let (Some(subject), Some(version)) = (reference["subject"].as_str(), reference["version"].as_i64()) else {
-                return Err(self.unexpected("references of subject and version"));
-            };
-            if !visited.insert(reference["name"].as_str().unwrap_or(subject).to_owned()) {
-                continue;
-            }
-            if visited.len() > MAX_REFERENCES {
-                return Err(self.unexpected("a schema of at most 1000 references"));
-            }
-            let body =
-                self.request(&format!("/subjects/{}/versions/{version}?deleted=true", encoded(subject)), None)?;
-            self.references(&body, visited, found)?;
-            found.push(self.text(&body)?);
-        }
-        Ok(())
     }
 
     fn text(&self, body: &Value) -> Result<String, RegistryError> {

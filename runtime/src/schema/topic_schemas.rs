@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use topology_codec::{Contract, ReadError, SchemaFormat};
 
 use super::format::Format;
+use super::id_header::DisplayId;
 use super::prefix;
 use super::protobuf::{self, Outline};
 use super::registry::WriterSchema;
@@ -44,10 +45,10 @@ pub enum Undecodable {
     #[error("schema id {0} was not looked up yet")]
     UnknownId(u32),
     /// The registry does not know the id.
-    #[error("the registry has no schema with id {0}")]
+    #[error("the registry has no schema with id {}", DisplayId(*.0))]
     UnregisteredId(u32),
     /// The writer schema is incompatible with the reader schema.
-    #[error("schema id {id} cannot be read as {reader}")]
+    #[error("schema id {} cannot be read as {reader}", DisplayId(*id))]
     Unresolvable {
         /// The id of the writer schema.
         id: u32,
@@ -58,7 +59,7 @@ pub enum Undecodable {
         reason: Arc<ResolutionError>,
     },
     /// The bytes do not match the writer schema.
-    #[error("its bytes do not match schema id {id}")]
+    #[error("its bytes do not match schema id {}", DisplayId(*id))]
     Transcode {
         /// The id of the writer schema.
         id: u32,
@@ -67,10 +68,10 @@ pub enum Undecodable {
         reason: ResolutionError,
     },
     /// A Protobuf record has truncated or malformed message indexes.
-    #[error("the message indexes after schema id {0} are truncated, negative or too many")]
+    #[error("the message indexes after schema id {} are truncated, negative or too many", DisplayId(*.0))]
     MessageIndexes(u32),
     /// A Protobuf record has an unexpected message type.
-    #[error("it is {found} of schema id {id}, not {expected}")]
+    #[error("it is {found} of schema id {}, not {expected}", DisplayId(*id))]
     OtherMessage {
         /// The id of the writer schema.
         id: u32,
@@ -206,6 +207,11 @@ impl SideSchemas {
     /// The local schemas, by index; empty if the registry is not needed.
     pub(crate) fn registered(&self) -> &[Registered] {
         &self.registered
+    }
+
+    /// The subjects of the local schemas.
+    pub(crate) fn subjects(&self) -> Vec<String> {
+        self.registered.iter().map(|registered| registered.subject.clone()).collect()
     }
 
     /// Stores the id of a local schema. Later calls have no effect, because ids never change.

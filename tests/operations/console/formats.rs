@@ -211,3 +211,37 @@ fn the_link_of_a_key_selects_only_that_key() {
     let csv = console.get("/topics/keys/download?format=csv", None).1;
     assert!(!csv.contains('\0') && csv.contains(r#","\u{0}\u{0}\u{0}","#), "{csv}");
 }
+
+#[test]
+fn schemas_are_found_by_a_header_and_in_the_context_of_the_topic() {
+    let project = TestProject::start();
+    let version = project.registry.get("/subjects/orders-value/versions/1");
+    let guid =
+        u128::from_str_radix(&version["guid"].as_str().expect("a GUID").replace('-', ""), 16).expect("hexadecimal");
+    let header = [&[1][..], &guid.to_be_bytes()].concat();
+    let headers = OwnedHeaders::new().insert(Header { key: "__value_schema_id", value: Some(&header) });
+    create(&project, "named");
+    let producer: BaseProducer = project.client().create().expect("a valid client config");
+    // The second record has a prefix, and a header that it has inherited.
+    let prefixed = order(&project);
+    for value in [&prefixed[5..], &prefixed] {
+        let record = BaseRecord::<(), _>::to("named").payload(value).headers(headers.clone());
+        producer.send(record).expect("the queue has room");
+    }
+    producer.flush(Duration::from_secs(30)).expect("the records are delivered");
+    // The default context has another schema with this id.
+    assert_eq!(project.registry.register(":.east:linked-value", r#""string""#), 1);
+    fill(&project, "linked", &[Some(b"\0\0\0\0\x01\x0aPorto".to_vec())]);
+
+    let tail = |topic| project.lines(&["topic", "tail", topic, "--until-end"]);
+    let named = tail("named");
+    assert_eq!(named.iter().map(|record| &record["value"]["id"]).collect::<Vec<_>>(), ["tea", "tea"]);
+    assert_eq!(named[0]["value_schema"], version["id"]);
+    assert_eq!(tail("linked")[0]["value"], "Porto");
+    let console = Console::start(&project, &[]);
+    assert_eq!(offsets(&scan(&console, "named", "filter=value.amount > 1")["records"]).len(), 2);
+
+    let copy = json!({ "key": "k", "value": named[0]["value"], "headers": named[0]["headers"] });
+    project.feed(&["topic", "produce", "orders", "--records"], &copy.to_string()).expect_code(0);
+    assert_eq!(tail("orders")[0]["headers"], json!({}));
+}

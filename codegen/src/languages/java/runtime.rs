@@ -30,6 +30,7 @@ pub(super) fn files(description: &Description<'_>) -> impl Iterator<Item = File>
             "Harness.java",
             "Http.java",
             "HttpPort.java",
+            "IdHeader.java",
             "Logging.java",
             "Message.java",
             "Metrics.java",

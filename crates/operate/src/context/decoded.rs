@@ -43,7 +43,7 @@ impl Decoded {
         let Described { key, value, mut document } = describe(record, context.types(record), decoder)?;
         let topic = context.topology().zip(context.origin(record));
         let has_several = topic.is_some_and(|(topology, topic)| topology.named(topic, Side::Value).len() > 1);
-        let value_type = record.value.as_deref().filter(|_| has_several).and_then(|bytes| decoder.type_name(bytes));
+        let value_type = if has_several { decoder.value_type(record, context.types(record))? } else { None };
         if let Some(name) = &value_type {
             document[VALUE_TYPE] = name.as_str().into();
         }

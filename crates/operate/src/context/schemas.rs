@@ -1,5 +1,7 @@
 //! Fetches schemas from a registry by the ids that records carry.
 
+use std::fmt::Display;
+
 use provision::Connection;
 use provision::registry::{Client, Listing, Refusal, SchemaVersion};
 use records::decode::Schemas;
@@ -41,20 +43,37 @@ impl RegistrySchemas {
             }
         }
     }
+
+    /// Requests the schema that records call `name`, and parses it.
+    fn fetch(
+        &self,
+        name: impl Display,
+        request: impl FnOnce(&Client) -> Result<Option<SchemaVersion>, Refusal>,
+    ) -> Result<Result<(u32, Document), String>, Failure> {
+        let Some(client) = &self.client else {
+            return Ok(Err(format!("schema {name} needs a schema registry; set `--registry-url`")));
+        };
+        let refused = |refusal: Refusal| Failure::from(client.error(&format!("return schema {name}"), refusal));
+        let Some(found) = request(client).map_err(refused)? else {
+            return Ok(Err(format!("the registry has no schema {name}")));
+        };
+        Ok(document(client, &found).map_err(refused)?.map(|document| (found.id, document)))
+    }
 }
 
 impl Schemas for RegistrySchemas {
     type Error = Failure;
 
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Failure> {
-        let Some(client) = &self.client else {
-            return Ok(Err(format!("schema {id} needs a schema registry; set `--registry-url`")));
-        };
-        let refused = |refusal: Refusal| Failure::from(client.error(&format!("return schema {id}"), refusal));
-        let Some(found) = client.schema(id).map_err(refused)? else {
-            return Ok(Err(format!("the registry has no schema {id}")));
-        };
-        document(client, &found).map_err(refused)
+        Ok(self.fetch(id, |client| client.schema(id))?.map(|(_, document)| document))
+    }
+
+    fn schema_in(&mut self, id: u32, subject: &str) -> Result<Result<Document, String>, Failure> {
+        Ok(self.fetch(id, |client| client.schema_in(id, subject))?.map(|(_, document)| document))
+    }
+
+    fn schema_by_guid(&mut self, guid: &str) -> Result<Result<(u32, Document), String>, Failure> {
+        self.fetch(guid, |client| client.schema_by_guid(guid))
     }
 
     fn ids_of(&mut self, subject: &str) -> Result<Vec<u32>, String> {

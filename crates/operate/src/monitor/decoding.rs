@@ -85,8 +85,9 @@ impl<'a> RecordDecoder<'a> {
         self.add_attempts(record, &mut document);
         let mut details = json!({ "bytes": size(record) });
         add_checksums(record, &mut details);
-        let value = record.value.as_deref().filter(|_| document.get("value_schema").is_some());
-        if let Some(name) = value.and_then(|bytes| self.decoder.type_name(bytes)) {
+        if document.get("value_schema").is_some()
+            && let Some(name) = self.decoder.value_type(record, self.context.types(record))?
+        {
             details["type"] = name.into();
         }
         if let Some(alias) = self.key_alias(record, &document) {
@@ -136,23 +137,36 @@ impl<'a> RecordDecoder<'a> {
     }
 }
 
+impl LenientSchemas {
+    fn ask<T>(
+        &mut self,
+        request: impl FnOnce(&mut RegistrySchemas) -> Result<Result<T, String>, Failure>,
+    ) -> Result<T, String> {
+        if let Some(problem) = self.problem.get() {
+            return Err(problem.clone());
+        }
+        request(&mut self.registry)
+            .unwrap_or_else(|failure| Err(self.problem.get_or_init(|| failure.sentence()).clone()))
+    }
+}
+
 impl Schemas for LenientSchemas {
     type Error = Failure;
 
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Failure> {
-        if let Some(problem) = self.problem.get() {
-            return Ok(Err(problem.clone()));
-        }
-        let found = self.registry.schema(id);
-        Ok(found.unwrap_or_else(|failure| Err(self.problem.get_or_init(|| failure.sentence()).clone())))
+        Ok(self.ask(|registry| registry.schema(id)))
+    }
+
+    fn schema_in(&mut self, id: u32, subject: &str) -> Result<Result<Document, String>, Failure> {
+        Ok(self.ask(|registry| registry.schema_in(id, subject)))
+    }
+
+    fn schema_by_guid(&mut self, guid: &str) -> Result<Result<(u32, Document), String>, Failure> {
+        Ok(self.ask(|registry| registry.schema_by_guid(guid)))
     }
 
     fn ids_of(&mut self, subject: &str) -> Result<Vec<u32>, String> {
-        if let Some(problem) = self.problem.get() {
-            return Err(problem.clone());
-        }
-        let found = self.registry.subject_ids(subject);
-        found.unwrap_or_else(|failure| Err(self.problem.get_or_init(|| failure.sentence()).clone()))
+        self.ask(|registry| registry.subject_ids(subject))
     }
 }
 

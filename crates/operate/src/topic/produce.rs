@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 
 use records::document::read_headers;
 use records::headers::Header;
+use records::internal::SchemaHeader;
 use records::internal::{FORBIDDEN_NULL, original_bytes, original_headers};
 use records::sample::Rng;
 use records::validation::ValidationError;
@@ -118,9 +119,15 @@ impl<'a> TopicProducer<'a> {
             return Err(ValidationError::at("unreadable", "an unreadable record cannot be produced again"));
         }
         let timestamp = timestamp_of(&record).or_else(|error| self.options.timestamp.map(Some).ok_or(error))?;
-        let headers = original_headers(&record)
+        let mut headers = original_headers(&record)
             .map_or_else(|| read_headers(&record["headers"]), Ok)
             .map_err(|error| ValidationError::new(format!("headers: {error}")))?;
+        // A part that is encoded again gets its schema id as a prefix, so the header would name the wrong schema.
+        for ((side, encoders), name) in sides.into_iter().zip([SchemaHeader::KEY, SchemaHeader::VALUE]) {
+            if !encoders.accepts_bytes() || record.get(format!("{side}_schema")).is_some() {
+                headers.retain(|header| header.name != name.as_bytes());
+            }
+        }
         // Name the value's type. Otherwise it would be encoded as the first type that has the same fields.
         let named = record[VALUE_TYPE].as_str().map(|name| json!({ name: record["value"] }));
         let value = named.filter(|named| self.values.named(named).is_some()).unwrap_or_else(|| record["value"].clone());

@@ -7,6 +7,7 @@
 
 pub(crate) mod wire;
 pub(crate) mod transport;
+mod ids;
 mod settings;
 #[cfg(test)]
 mod tests;

@@ -73,7 +73,15 @@ impl<'a> Content<'a> {
 
     /// The bytes after the schema id.
     pub(crate) fn payload(self) -> &'a [u8] {
+        if self.reading.header_indexes.is_some() {
+            return self.bytes.unwrap_or_default();
+        }
         self.bytes.and_then(Frame::of).map(|frame| frame.payload).unwrap_or_default()
+    }
+
+    /// Bytes that start with the message indexes of Protobuf.
+    pub(crate) fn message_indexes(self) -> &'a [u8] {
+        self.reading.header_indexes.as_deref().unwrap_or_else(|| self.payload())
     }
 
     /// The bytes of the Protobuf fields that the schema lacks.

@@ -11,6 +11,7 @@ use crate::deserializer::{Deserializer, Format};
 use crate::frame::Frame;
 use crate::plain::{self, Payload};
 use crate::read::Record;
+use crate::schema_header::{SchemaHeader, SchemaId};
 use crate::validation::ValidationError;
 use crate::{detect, json_text, precision, protobuf};
 
@@ -30,6 +31,10 @@ pub(crate) struct Reading {
     /// Whether the format has no schema and was neither declared nor chosen.
     pub(crate) is_detected: bool,
     pub(crate) schema: Option<u32>,
+    /// The position of that schema in the decoder's cache.
+    pub(super) cached_at: Option<usize>,
+    /// If a header names the schema, its message indexes. The bytes then have no prefix.
+    pub(super) header_indexes: Option<Vec<u8>>,
     /// A Protobuf message, which can be validated only by decoding it.
     pub(crate) message: Option<protobuf::Message>,
     /// Why the bytes cannot be deserialized. The format is then binary, or text for malformed JSON.
@@ -44,12 +49,38 @@ pub(crate) enum Slot<'a> {
     Header,
 }
 
+impl<'a> Slot<'a> {
+    pub(super) fn topic(self) -> Option<&'a str> {
+        match self {
+            Self::Key(topic) | Self::Value(Some(topic)) => Some(topic),
+            Self::Value(None) | Self::Header => None,
+        }
+    }
+
+    pub(super) fn is_key(self) -> bool {
+        matches!(self, Self::Key(_))
+    }
+
+    /// The subject of the default subject name strategy.
+    pub(super) fn subject(self) -> Option<String> {
+        Some(format!("{}-{}", self.topic()?, if self.is_key() { "key" } else { "value" }))
+    }
+}
+
 impl Reading {
     /// The reading of null, and of a part that a filter does not need.
     pub(crate) const NONE: Self = Self::of(Format::Binary);
 
     const fn of(format: Format) -> Self {
-        Self { format, is_detected: false, schema: None, message: None, error: None }
+        Self {
+            format,
+            is_detected: false,
+            schema: None,
+            cached_at: None,
+            header_indexes: None,
+            message: None,
+            error: None,
+        }
     }
 
     fn failed(error: ValidationError) -> Self {
@@ -74,7 +105,7 @@ impl Reading {
 impl<S: Schemas> Decoder<S> {
     pub(crate) fn key_reading(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Reading, S::Error> {
         let Some(bytes) = &record.key else { return Ok(Reading::null(types.requires_key)) };
-        self.reading(self.deserializers.key, types.key, Slot::Key(types.topic), bytes)
+        self.part_reading(record, types.key, Slot::Key(types.topic), bytes)
     }
 
     pub(crate) fn value_reading(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Reading, S::Error> {
@@ -88,7 +119,35 @@ impl<S: Schemas> Decoder<S> {
         if self.deserializers.value == Deserializer::Auto && types.is_unframed {
             return Ok(Reading::unframed(bytes));
         }
-        self.reading(self.deserializers.value, types.value, Slot::Value(Some(types.topic)), bytes)
+        self.part_reading(record, types.value, Slot::Value(Some(types.topic)), bytes)
+    }
+
+    /// Reads a key or a value, whose schema a header may name.
+    ///
+    /// The header has precedence. But a program that passes headers on may have copied it from another record, so it is
+    /// ignored if the bytes can be read only without it.
+    fn part_reading(
+        &mut self,
+        record: &Record,
+        payload: Payload,
+        slot: Slot<'_>,
+        bytes: &[u8],
+    ) -> Result<Reading, S::Error> {
+        let deserializer = if slot.is_key() { self.deserializers.key } else { self.deserializers.value };
+        let name = if slot.is_key() { SchemaHeader::KEY } else { SchemaHeader::VALUE };
+        let may_have_schema = matches!(
+            (deserializer, payload),
+            (Deserializer::Auto, Payload::Schema | Payload::Unknown) | (Deserializer::Registry, _)
+        );
+        let Some(header) = SchemaHeader::of(&record.headers, name).filter(|_| may_have_schema) else {
+            return self.reading(deserializer, payload, slot, bytes);
+        };
+        let by_header = self.with_schema(slot, header.id, &[header.indexes, bytes].concat())?;
+        if by_header.error.is_none() {
+            return Ok(Reading { header_indexes: Some(header.indexes.to_vec()), ..by_header });
+        }
+        let without_header = self.reading(deserializer, payload, slot, bytes)?;
+        Ok(if without_header.error.is_none() { without_header } else { by_header })
     }
 
     pub(crate) fn header_readings(&mut self, record: &Record) -> Result<Vec<Reading>, S::Error> {
@@ -111,7 +170,7 @@ impl<S: Schemas> Decoder<S> {
             (Deserializer::Auto, Payload::Unknown) => return self.detect(slot, bytes),
             (Deserializer::Auto, Payload::Nothing) => return Ok(Reading { error: None, ..Reading::detected(bytes) }),
             (Deserializer::Auto, Payload::Schema) | (Deserializer::Registry, _) => match Frame::of(bytes) {
-                Some(frame) => return self.framed(frame),
+                Some(frame) => return self.framed(slot, frame),
                 None => Err(plain::not_framed()),
             },
             (Deserializer::Auto, Payload::String) => plain::text(bytes).map(|text| detect::text_format(text).0),
@@ -137,10 +196,10 @@ impl<S: Schemas> Decoder<S> {
         let is_long = bytes.len() == size_of::<i64>();
         let is_likely = !is_long && frame.schema < MAX_LIKELY_ID && !detect::is_uuid(bytes);
         if is_likely && !matches!(slot, Slot::Header) {
-            return self.framed(frame);
+            return self.framed(slot, frame);
         }
         match self.is_in_subject(slot, frame.schema) {
-            Ok(true) => return self.framed(frame),
+            Ok(true) => return self.framed(slot, frame),
             Err(why) if frame.schema < MAX_LIKELY_ID => {
                 let reason = format!("only the registry can tell whether it has schema {}: {why}", frame.schema);
                 return Ok(Reading::failed(ValidationError::new(reason)));
@@ -149,12 +208,12 @@ impl<S: Schemas> Decoder<S> {
         }
         // Integer keys and headers are common, and some of them would match the schema of another topic by chance.
         let is_integer = is_long && !matches!(slot, Slot::Value(_));
-        if is_integer || (self.misses >= MAX_MISSES && !self.loaded.contains_key(&frame.schema)) {
+        let is_new = self.cache.find(slot, SchemaId::Id(frame.schema)).is_none();
+        if is_integer || (self.misses >= MAX_MISSES && is_new) {
             return Ok(Reading::detected(bytes));
         }
-        let is_new = !self.loaded.contains_key(&frame.schema);
-        let exists = match self.load(frame.schema) {
-            Ok(schema) => schema.is_ok(),
+        let exists = match self.cache.load(&mut self.schemas, slot, SchemaId::Id(frame.schema)) {
+            Ok(position) => self.cache.entries[position].is_ok(),
             Err(error) if !matches!(slot, Slot::Header) => return Err(error),
             // Keys and values without a schema stay readable while the registry is down.
             Err(_) => {
@@ -163,29 +222,31 @@ impl<S: Schemas> Decoder<S> {
             }
         };
         self.misses += usize::from(is_new && !exists);
-        let reading = if exists { Some(self.framed(frame)?) } else { None };
+        let reading = if exists { Some(self.framed(slot, frame)?) } else { None };
         Ok(reading.filter(|reading| reading.error.is_none() || !is_long).unwrap_or_else(|| Reading::detected(bytes)))
     }
 
     /// Whether a schema is registered under the default subject of the topic's keys or values.
     fn is_in_subject(&mut self, slot: Slot<'_>, id: u32) -> Result<bool, &str> {
-        let (topic, side) = match slot {
-            Slot::Key(topic) => (topic, 0),
-            Slot::Value(Some(topic)) => (topic, 1),
-            Slot::Value(None) | Slot::Header => return Ok(false),
-        };
+        let Some(topic) = slot.topic() else { return Ok(false) };
         if !self.subjects.contains_key(topic) {
             self.subjects.insert(topic.to_owned(), [None, None]);
         }
-        let ids = &mut self.subjects.get_mut(topic).expect("the topic was just inserted")[side];
-        match ids.get_or_insert_with(|| self.schemas.ids_of(&format!("{topic}-{}", ["key", "value"][side]))) {
+        let ids = &mut self.subjects.get_mut(topic).expect("the topic was just inserted")[usize::from(slot.is_key())];
+        match ids.get_or_insert_with(|| self.schemas.ids_of(&slot.subject().unwrap_or_default())) {
             Ok(ids) => Ok(ids.contains(&id)),
             Err(why) => Err(why),
         }
     }
 
-    fn framed(&mut self, Frame { schema: id, payload }: Frame<'_>) -> Result<Reading, S::Error> {
-        let read = match self.load(id)? {
+    fn framed(&mut self, slot: Slot<'_>, frame: Frame<'_>) -> Result<Reading, S::Error> {
+        self.with_schema(slot, SchemaId::Id(frame.schema), frame.payload)
+    }
+
+    fn with_schema(&mut self, slot: Slot<'_>, id: SchemaId, payload: &[u8]) -> Result<Reading, S::Error> {
+        let position = self.cache.load(&mut self.schemas, slot, id)?;
+        let entry = self.cache.entries[position].as_ref();
+        let read = match entry.map(|(_, schema)| schema) {
             Ok(Schema::Avro { codec, .. }) if Encoded::new(codec, payload).is_valid() => Ok((Format::Avro, None)),
             Ok(Schema::Avro { codec, .. }) => avro::read(codec, payload).map(|_| (Format::Avro, None)),
             Ok(Schema::Protobuf(document)) => {
@@ -195,7 +256,8 @@ impl<S: Schemas> Decoder<S> {
             Err(reason) => Err(ValidationError::new(reason.as_str())),
         };
         Ok(read.map_or_else(Reading::failed, |(format, message)| Reading {
-            schema: Some(id),
+            schema: entry.ok().map(|(id, _)| *id),
+            cached_at: Some(position),
             message,
             ..Reading::of(format)
         }))

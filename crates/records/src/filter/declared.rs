@@ -30,7 +30,7 @@ pub(super) fn undeclared_step(content: Content<'_>, steps: &[Step], each_field: 
     let mut declared = match content.schema? {
         Schema::Avro { codec, .. } => Declared::Avro(&codec.arena, codec.root),
         Schema::Protobuf(document) => {
-            Declared::of_kind(Kind::Message(protobuf::message_of(document, content.payload())?))
+            Declared::of_kind(Kind::Message(protobuf::message_of(document, content.message_indexes())?))
         }
         Schema::Json { definition, .. } => Declared::Json(definition, definition),
     };

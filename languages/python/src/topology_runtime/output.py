@@ -3,12 +3,15 @@
 from collections.abc import Mapping
 from typing import Any
 
+from . import id_header
 from .message import Headers, Message, Record, headers_of
 from .partition import Segment
 from .sender import Outgoing, Target
 from .topic import Topic
 
-_UNINHERITED = frozenset(f"topology-{name}" for name in ("call", "expects", "command", "version", "origin", "pack"))
+_UNINHERITED = frozenset(id_header.NAMES.values()).union(
+    f"topology-{name}" for name in ("call", "expects", "command", "version", "origin", "pack")
+)
 """The headers that describe one specific record."""
 
 

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple, Protocol
 
 from .errors import Halted, RefusedError, RegistryError, Reject, SendError, ServiceError, describe
 from .failure import CircuitBreaker, DeadlineExceeded, display_key, failure_headers, kind_of, restore
+from .id_header import display_id
 from .logs import log
 from .message import Message, Record, offset_of, timestamp_of
 from .metrics import BUCKETS, TopicMetrics
@@ -96,7 +97,7 @@ class Processor:
         loop, so it repeats the steps of `_attempt` with as few calls as possible.
         """
         (binding, handle), metrics = self.routes[partition.topic], self._process.metrics.topics[partition.topic]
-        decode_key, decode_value, topic = binding.keys.decode, binding.values.decode, binding.topic.name
+        decode, topic = binding._decode, binding.topic.name
         context, new, clock, fast = self._process.context, object.__new__, time.monotonic, BUCKETS[0]
         output = self._output_class(self._targets) if self._output_class else None
         available, slow_count, slow_seconds, failure = length_hint(records), 0, 0.0, None
@@ -106,8 +107,7 @@ class Processor:
             for record in records:
                 segment.current = record
                 message = new(Message)
-                message.key = decode_key(record.key())
-                message.value = decode_value(record.value())
+                message.key, message.value = decode(record)
                 message.topic = topic
                 message._record = record
                 result = handle(message, context) if output is None else handle(message, context, output)
@@ -217,13 +217,12 @@ class Processor:
                 raise Reject(f"it is from topic `{origin.topic}`, which this service does not read")
             route, records = self.routes[origin.topic], [origin.record]
         binding, messages = route.binding, list[Message[Any, Any]]()
-        decode_key, decode_value, topic = binding.keys.decode, binding.values.decode, binding.topic.name
+        decode, topic = binding._decode, binding.topic.name
         while True:
             try:
                 for record in records[len(messages) :]:
                     message = object.__new__(Message)
-                    message.key = decode_key(record.key())
-                    message.value = decode_value(record.value())
+                    message.key, message.value = decode(record)
                     message.topic = topic
                     message._record = record
                     messages.append(message)
@@ -252,7 +251,8 @@ class Processor:
             if self._fetches.get(key) is future:
                 del self._fetches[key]
             if future.exception() is not None:
-                reason = f"waiting for the registry to return schema id {unknown.schema_id}: {future.exception()}"
+                schema_id = display_id(unknown.schema_id)
+                reason = f"waiting for the registry to return schema id {schema_id}: {future.exception()}"
                 partition.stall = self._process.status.last_error = reason
                 await self._sleep(partition, segment, next(pauses))
             elif future.result():

@@ -2,18 +2,23 @@
 
 import base64
 import json
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Protocol
 from urllib.parse import quote
+from uuid import UUID
 
 from .errors import RegistryError
 from .http import HttpClient, public_url
+from .id_header import guid_of
 from .schema import Schema, WriterSchema
 from .tokens import TokenSource
 
 _MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 _MAX_REFERENCES = 1000
+_GUIDS = "/schemas/guids/"
+_CONTEXT = re.compile(r":\.[^:]+:")
 
 
 class NotFoundError(RegistryError):
@@ -26,8 +31,8 @@ class Registry(Protocol):
     def look_up(self, subject: str, schema: Schema, prefix: str) -> int:
         """The id of a schema under `subject`. The subjects of its references have `prefix`."""
 
-    def writer_schema(self, schema_id: int) -> WriterSchema:
-        """The schema with this id, and all its references."""
+    def writer_schema(self, schema_id: int, subjects: Sequence[str]) -> WriterSchema:
+        """The schema with this id, and all its references. `subjects` select the registry context."""
 
 
 class HttpRegistry:
@@ -61,12 +66,34 @@ class HttpRegistry:
             versions[reference.name] = self._member(found, "version", int)
         return int(self._member(find(subject, schema.contract.text, schema.contract.refers_to), "id", int))
 
-    def writer_schema(self, schema_id: int) -> WriterSchema:
-        body = self._request(f"/schemas/ids/{schema_id}")
-        references = self._references(body, set())
+    def writer_schema(self, schema_id: int, subjects: Sequence[str]) -> WriterSchema:
+        guid = guid_of(schema_id)
+        body, subject = self._by_guid(guid) if guid else self._by_id(schema_id, subjects)
+        references = self._references(body, subject, set())
         return WriterSchema(body.get("schemaType") or "AVRO", self._member(body, "schema", str), references)
 
-    def _references(self, body: dict[str, Any], visited: set[str]) -> list[str]:
+    def _by_id(self, schema_id: int, subjects: Sequence[str]) -> tuple[dict[str, Any], str]:
+        """A schema, and its subject as far as it is known."""
+        first = None
+        for subject in subjects:
+            try:
+                body = self._request(f"/schemas/ids/{schema_id}?subject={quote(subject, safe='')}")
+            except RegistryError as error:
+                # Some registries and roles refuse a subject that does not have the id.
+                if error.is_permanent:
+                    continue
+                raise
+            if str(body.get("subject")).endswith(subject):
+                return body, body["subject"]
+            first = first or body
+        return first or self._request(f"/schemas/ids/{schema_id}"), ""
+
+    def _by_guid(self, guid: UUID) -> tuple[dict[str, Any], str]:
+        body = self._request(f"{_GUIDS}{guid}")
+        ids = self._send(f"{_GUIDS}{guid}/ids", None) if body.get("references") else None
+        return body, f":{self._member(ids[0], 'context', str)}:" if isinstance(ids, list) and ids else ""
+
+    def _references(self, body: dict[str, Any], referrer: str, visited: set[str]) -> list[str]:
         """The texts of the transitive references, dependencies first."""
         texts = []
         for reference in body.get("references") or ():
@@ -77,8 +104,10 @@ class HttpRegistry:
             visited.add(name)
             if len(visited) > _MAX_REFERENCES:
                 raise RegistryError(f"{self._url} returned a schema with more than {_MAX_REFERENCES} references")
+            if not subject.startswith(":.") and (context := _CONTEXT.match(referrer)):
+                subject = context[0] + subject
             found = self._request(f"/subjects/{quote(subject, safe='')}/versions/{version}?deleted=true")
-            texts += [*self._references(found, visited), self._member(found, "schema", str)]
+            texts += [*self._references(found, subject, visited), self._member(found, "schema", str)]
         return texts
 
     def _member(self, body: Any, name: str, cls: type) -> Any:
@@ -87,6 +116,10 @@ class HttpRegistry:
         return body[name]
 
     def _request(self, path: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
+        answer = self._send(path, body)
+        return answer if isinstance(answer, dict) else {}
+
+    def _send(self, path: str, body: dict[str, Any] | None) -> object:
         if self._url is None:
             problem = "TOPOLOGY_SCHEMA_REGISTRY_URL is not set, but a topic uses a schema"
             raise RegistryError(problem, is_permanent=True)
@@ -100,15 +133,16 @@ class HttpRegistry:
         answer = None
         with suppress(ValueError):
             answer = json.loads(text)
-        answer = answer if isinstance(answer, dict) else {}
         if status // 100 == 2:
             return answer
+        answer = answer if isinstance(answer, dict) else {}
         if status // 100 == 3:
             moved = f"status {status} redirects to {public_url(response_headers.get('Location', ''))}"
             remedy = "set TOPOLOGY_SCHEMA_REGISTRY_URL to the new address"
             raise RegistryError(f"{self._url} has moved: {moved}; {remedy}", is_permanent=True)
-        # A registry reports a missing resource with a code such as 40403; a plain 404 means a wrong URL.
-        if status == 404 and answer.get("error_code", 404) != 404:
+        # A registry reports a missing resource with a code such as 40403; a plain 404 means a wrong URL,
+        # or a registry without GUIDs.
+        if status == 404 and (answer.get("error_code", 404) != 404 or path.startswith(_GUIDS)):
             raise NotFoundError(f"{path} was not found", is_permanent=True)
         message = str(answer.get("message", "no message"))
         raise RegistryError(

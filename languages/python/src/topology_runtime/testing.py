@@ -65,7 +65,7 @@ class _Cluster:
             self._schemas.append(schema)
         return self._schemas.index(schema) + 1
 
-    def writer_schema(self, schema_id: int) -> WriterSchema:
+    def writer_schema(self, schema_id: int, subjects: Sequence[str]) -> WriterSchema:
         if not 0 < schema_id <= len(self._schemas):
             raise NotFoundError(f"schema id {schema_id} was not found")
         return self._schemas[schema_id - 1].as_writer()

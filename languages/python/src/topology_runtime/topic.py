@@ -4,13 +4,15 @@ Keys and values with a schema have Confluent's wire format. The others match Kaf
 """
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Generic, Literal, TypeAlias, TypeVar
 
 from .config import MAX_MESSAGE_BYTES, Config
 from .errors import DecodeError, EncodeError, RegistryError
+from .id_header import NAMES, display_id, prefix_of
+from .message import Headers, Record, header_list, headers_of
 from .registry import NotFoundError, Registry
 from .schema import FRAME_LENGTH, Schema, WriterSchema, instance_of, int32, int64, mistyped
 
@@ -68,13 +70,24 @@ class Binding(Generic[K, V]):
         """The bytes of a value; `None` for a tombstone."""
         return self.values.encode(value)
 
-    def decode_key(self, payload: bytes | None) -> K:
-        """Reads a key that was written with any compatible version of its schema."""
-        return self.keys.decode_blocking(payload)  # type: ignore[no-any-return]
+    def decode_key(self, payload: bytes | None, headers: Headers | None = None) -> K:
+        """Reads a key that was written with any compatible version of its schema, which a header may name."""
+        return self.keys.decode_blocking(payload, headers)  # type: ignore[no-any-return]
 
-    def decode_value(self, payload: bytes | None) -> V:
-        """Reads a value that was written with any compatible version of its schema."""
-        return self.values.decode_blocking(payload)  # type: ignore[no-any-return]
+    def decode_value(self, payload: bytes | None, headers: Headers | None = None) -> V:
+        """Reads a value that was written with any compatible version of its schema, which a header may name."""
+        return self.values.decode_blocking(payload, headers)  # type: ignore[no-any-return]
+
+    def _decode(self, record: Record) -> tuple[Any, Any]:
+        """The key and the value of a record. It never blocks, but raises `UnknownSchema`."""
+        try:
+            headers = headers_of(record) if self.keys.schemas or self.values.schemas else None
+        except DecodeError:
+            headers = None
+        if not headers:
+            return self.keys.decode(record.key()), self.values.decode(record.value())
+        last = dict(headers)
+        return self.keys.decode_with(record.key(), last), self.values.decode_with(record.value(), last)
 
 
 class UnknownSchema(Exception):
@@ -112,14 +125,32 @@ class Codec:
         except Exception as error:
             raise EncodeError(f"the {self._side} cannot be encoded: {error}") from None
 
-    def decode_blocking(self, payload: bytes | None) -> Any:
-        try:
+    def decode_with(self, payload: bytes | None, headers: Mapping[str, bytes | None]) -> Any:
+        """As `decode`, for a record whose headers may name the schema.
+
+        The header has precedence. But a program that passes headers on may have copied it from another record, so it
+        is ignored if the payload can be decoded only without it.
+        """
+        header = headers.get(NAMES[self._side])
+        if not header or payload is None or not self.schemas or (prefix := prefix_of(header)) is None:
             return self.decode(payload)
-        except UnknownSchema as unknown:
-            schema_id, since = unknown.schema_id, time.monotonic()
-        while not self.fetch(schema_id, since):
-            time.sleep(0.25)
-        return self.decode(payload)
+        try:
+            return self.decode(prefix + payload)
+        except DecodeError:
+            with suppress(DecodeError):
+                return self.decode(payload)
+            raise
+
+    def decode_blocking(self, payload: bytes | None, headers: Headers | None = None) -> Any:
+        last = dict(header_list(headers)) if headers else {}
+        since = time.monotonic()
+        while True:
+            try:
+                return self.decode_with(payload, last)
+            except UnknownSchema as unknown:
+                schema_id = unknown.schema_id
+            if not self.fetch(schema_id, since):
+                time.sleep(0.25)
 
     def look_up(self, subject: str, schema: Schema) -> None:
         """Requests the id of one of `schemas`."""
@@ -136,7 +167,7 @@ class Codec:
     def fetch(self, schema_id: int, arrived: float) -> bool:
         """Requests a writer's schema. Returns false if the registry may not know it yet."""
         try:
-            writer = self._registry.writer_schema(schema_id)
+            writer = self._registry.writer_schema(schema_id, [subject for subject, _ in self.schemas])
         except NotFoundError:
             if time.monotonic() - arrived < REGISTRATION_TIMEOUT:
                 return False
@@ -160,7 +191,7 @@ class Codec:
 
         def refuse(_: bytes) -> Any:
             names = " or ".join(f"`{schema.contract.name or subject}`" for subject, schema in self.schemas)
-            raise DecodeError(f"schema id {schema_id} cannot be read as {names}: {reason}")
+            raise DecodeError(f"schema id {display_id(schema_id)} cannot be read as {names}: {reason}")
 
         return refuse
 
@@ -208,7 +239,7 @@ class Codec:
             return self._poison(f"it is not framed: expected a zero byte and a four-byte schema id, found {found}")
         schema_id = int.from_bytes(payload[1:FRAME_LENGTH])
         if self._unregistered.get(schema_id, 0) > time.monotonic():
-            return self._poison(f"the registry has no schema with id {schema_id}")
+            return self._poison(f"the registry has no schema with id {display_id(schema_id)}")
         return UnknownSchema(self, schema_id)
 
     def _poison(self, reason: str) -> DecodeError:

@@ -6,9 +6,11 @@ use crate::engine::failure::Attempt;
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::{Header, Outgoing};
 use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
+use crate::schema::id_header::{KEY_SCHEMA_ID, VALUE_SCHEMA_ID};
 
 /// Headers that describe one specific record, and that its output does not inherit.
-const UNINHERITED_HEADERS: [&str; 6] = [CALL, EXPECTS, COMMAND, VERSION, STAMP, topology_codec::pack::HEADER];
+const UNINHERITED_HEADERS: [&str; 8] =
+    [CALL, EXPECTS, COMMAND, VERSION, STAMP, topology_codec::pack::HEADER, KEY_SCHEMA_ID, VALUE_SCHEMA_ID];
 
 impl Output {
     /// Whether [`write`](Self::write) has anything to do. Most records of a flow have no output, and so need no future.

@@ -12,6 +12,7 @@ use crate::engine::failure_router::FailureRouter;
 use crate::engine::policy::OnError;
 use crate::engine::raw::RawRecord;
 use crate::record::error::Chain;
+use crate::schema::id_header::{DisplayId, guid_of};
 use crate::schema::registry::RegistryError;
 use crate::schema::topic_schemas::{SchemaMapping, SideSchemas};
 use crate::service::backoff::Backoff;
@@ -133,10 +134,15 @@ impl<H: EngineTask> Worker<H> {
     pub(super) async fn fetch_schema(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
         let (mut backoff, mut stall) = (Backoff::startup(), None);
         loop {
-            match self.task_context.registry.schema(id).await {
+            match self.task_context.registry.schema(id, schemas.subjects()).await {
                 Ok(writer) => {
                     let mapping = SchemaMapping::of(schemas, &writer);
-                    tracing::info!(side = schemas.name(), id, "first record with a new writer schema: {mapping}");
+                    tracing::info!(
+                        side = schemas.name(),
+                        id,
+                        guid = guid_of(id),
+                        "first record with a new writer schema: {mapping}"
+                    );
                     schemas.cache_mapping(id, mapping);
                     return Ok(());
                 }
@@ -148,7 +154,8 @@ impl<H: EngineTask> Worker<H> {
                     return Ok(());
                 }
                 Err(error) => {
-                    let reason = format!("waiting for the registry to return schema id {id}: {}", Chain(&error));
+                    let reason =
+                        format!("waiting for the registry to return schema id {}: {}", DisplayId(id), Chain(&error));
                     self.task_context.readiness.note_error(&reason);
                     stall.replace(self.task_context.readiness.stall(reason));
                     self.pause(backoff.pause()).await?;

@@ -122,8 +122,25 @@ async fn fetches_a_shared_reference_once_even_if_its_version_is_deleted() {
         ("/subjects/money/versions/2?deleted=true", 200, r#"{"schema":"money"}"#),
     ])
     .await;
-    let schema = registry.schema(7).await.unwrap();
+    let schema = registry.schema(7, vec!["unknown".to_owned()]).await.unwrap();
     assert_eq!(schema.references, ["money", "uses money", "uses money"]);
+}
+
+#[tokio::test]
+async fn fetches_a_schema_and_its_references_from_the_context_of_its_subject() {
+    let registry = registry_of(&[
+        ("/schemas/ids/7?subject=a", 200, r#"{"schema":"unrelated"}"#),
+        (
+            "/schemas/ids/7?subject=b",
+            200,
+            r#"{"subject":":.east:b","schema":"root","references":[{"name":"M","subject":"money","version":1}]}"#,
+        ),
+        ("/subjects/%3A.east%3Amoney/versions/1?deleted=true", 200, r#"{"schema":"money"}"#),
+    ])
+    .await;
+    let schema = registry.schema(7, vec!["a".to_owned(), "b".to_owned()]).await.unwrap();
+    assert_eq!(schema.text, "root");
+    assert_eq!(schema.references, ["money"]);
 }
 
 #[tokio::test]

@@ -53,7 +53,9 @@ impl Partitioning {
         let registered = &keys.registered[number];
         // In the pinned version of the `.proto` file, the message may have different indexes.
         let indexes = match registered.contract.format {
-            SchemaFormat::Protobuf => Outline::of(&registry.schema(id).await?.text).indexes(registered.contract.name),
+            SchemaFormat::Protobuf => {
+                Outline::of(&registry.schema(id, keys.subjects()).await?.text).indexes(registered.contract.name)
+            }
             SchemaFormat::Avro | SchemaFormat::Json => None,
         };
         let prefix = indexes.map_or_else(|| registered.prefix.clone(), |indexes| protobuf::indexes_to_bytes(&indexes));

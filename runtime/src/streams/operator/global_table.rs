@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 use std::{fmt, io};
 
+use crate::engine::failure::Side;
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::partitions::partition_of;
 use crate::schema::format::{Format, Nothing};
@@ -42,6 +43,8 @@ pub(crate) struct Globals(pub(crate) Vec<GlobalTable>);
 pub(crate) struct GlobalTable {
     pub(crate) schemas: TopicSchemas,
     read: Read,
+    /// The value of a record that has its schema id in a header, in a form that needs no header.
+    prefixed: fn(&RawRecord<'_>, &TopicSchemas) -> Option<Vec<u8>>,
     rows: Rows,
     /// Held while a row changes.
     writer: Mutex<Writer>,
@@ -112,7 +115,14 @@ impl GlobalTable {
             };
             Ok((key, row))
         };
-        Self { schemas, read: Box::new(read), rows: Rows::Memory(RwLock::default()), writer: Mutex::default() }
+        let prefixed = |raw: &RawRecord<'_>, schemas: &TopicSchemas| raw.prefixed::<V>(Side::Value, &schemas.value);
+        Self {
+            schemas,
+            read: Box::new(read),
+            prefixed,
+            rows: Rows::Memory(RwLock::default()),
+            writer: Mutex::default(),
+        }
     }
 
     /// Moves an empty table to disk.
@@ -139,7 +149,8 @@ impl GlobalTable {
                 (all.put(Candidate { partition, timestamp, row }, own_partition), all.undeleted())
             }
             Rows::Disk(store) => {
-                let (mut all, row) = (stored(store, &key), raw.value.map(<[u8]>::to_vec));
+                let mut all = stored(store, &key);
+                let row = (self.prefixed)(raw, &self.schemas).or_else(|| raw.value.map(<[u8]>::to_vec));
                 let is_latest = all.put(Candidate { partition, timestamp, row }, own_partition);
                 store.put(&key, Some(&all.to_bytes()));
                 (is_latest, all.undeleted())

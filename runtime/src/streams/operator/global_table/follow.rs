@@ -186,7 +186,7 @@ impl GlobalTableFollower {
 pub(crate) async fn fetch_schema(registry: &Registry, shutdown: &Shutdown, schemas: &SideSchemas, id: u32) {
     let (started_at, mut backoff) = (Instant::now(), Backoff::startup());
     while !shutdown.is_set() {
-        match registry.schema(id).await {
+        match registry.schema(id, schemas.subjects()).await {
             Ok(writer) => return schemas.cache_mapping(id, SchemaMapping::of(schemas, &writer)),
             Err(RegistryError::NotFound { .. }) if started_at.elapsed() > UNKNOWN_SCHEMA_TIMEOUT => {
                 return schemas.cache_mapping(id, SchemaMapping::unregistered());

@@ -162,11 +162,12 @@ impl Client {
                     let Some(version) = version else { continue };
                     work.push(Visit::Add(Referenced {
                         name: reference.name.into(),
-                        subject: reference.subject.into(),
+                        subject: reference.subject.as_str().into(),
                         version: version.version,
                         text: version.schema.into(),
                     }));
-                    work.extend(version.references.into_iter().rev().map(Visit::Read));
+                    let inner = version.references.iter().rev();
+                    work.extend(inner.map(|inner| Visit::Read(inner.seen_from(&reference.subject))));
                 }
             }
         }

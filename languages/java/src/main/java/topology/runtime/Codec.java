@@ -3,12 +3,18 @@
 package topology.runtime;
 
 import java.util.function.Function;
+import org.apache.kafka.common.header.Headers;
 
 interface Codec<T> {
     byte[] encode(T value);
 
     /** Decodes a value, and waits for the registry if its schema id is new. {@code arrived} is a nano time. */
     T decode(byte[] bytes, Waiter waiter, long arrived);
+
+    /** Decodes a value of a record whose headers may name the schema. */
+    default T decode(byte[] bytes, Headers headers, Waiter waiter, long arrived) {
+        return decode(bytes, waiter, arrived);
+    }
 
     /** Looks up the ids of the schemas. Those that are only read need not be registered. */
     default void lookUp(Waiter waiter, boolean isWritten) {}

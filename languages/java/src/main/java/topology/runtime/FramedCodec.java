@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.apache.kafka.common.header.Headers;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -127,6 +128,28 @@ final class FramedCodec<T> implements Codec<T> {
         return reading.decoder().apply(bytes);
     }
 
+    /**
+     * The header has precedence. But a program that passes headers on may have copied it from another record, so it is
+     * ignored if the bytes can be decoded only without it.
+     */
+    @Override
+    public T decode(byte[] bytes, Headers headers, Waiter waiter, long arrived) {
+        byte[] prefixed = IdHeader.withPrefix(headers.lastHeader(side.isKey() ? IdHeader.KEY : IdHeader.VALUE), bytes);
+        if (prefixed == null) {
+            return decode(bytes, waiter, arrived);
+        }
+        try {
+            return decode(prefixed, waiter, arrived);
+        } catch (DecodeException withHeader) {
+            try {
+                return decode(bytes, waiter, arrived);
+            } catch (DecodeException withoutHeader) {
+                withHeader.addSuppressed(withoutHeader);
+                throw withHeader;
+            }
+        }
+    }
+
     @Override
     public void lookUp(Waiter waiter, boolean isWritten) {
         for (Local<?> local : locals) {
@@ -145,11 +168,13 @@ final class FramedCodec<T> implements Codec<T> {
     private Reading<T> fetch(int id, Waiter waiter, long arrived) {
         Long asked = unregistered.get(id);
         // The registry has no negative ids, and might refuse the request instead of answering it.
-        if (id >= 0 && (asked == null || System.nanoTime() - asked > UNREGISTERED_NANOS)) {
+        boolean mayExist = id >= 0 || IdHeader.guidOf(id) != null;
+        if (mayExist && (asked == null || System.nanoTime() - asked > UNREGISTERED_NANOS)) {
             try {
-                String what = "waiting for the registry to return schema id " + id;
+                String what = "waiting for the registry to return schema id " + IdHeader.display(id);
+                List<String> subjects = locals.stream().map(it -> it.subject).toList();
                 Registry.Writer writer =
-                        ask(() -> side.registry().schema(id), what, waiter, arrived + LAG_NANOS, false);
+                        ask(() -> side.registry().schema(id, subjects), what, waiter, arrived + LAG_NANOS, false);
                 return readings.computeIfAbsent(id, unused -> new Reading<>(id, decoder(id, writer)));
             } catch (RegistryException e) {
                 if (unregistered.size() >= MAX_UNREGISTERED) {
@@ -158,7 +183,7 @@ final class FramedCodec<T> implements Codec<T> {
                 unregistered.put(id, System.nanoTime());
             }
         }
-        throw new DecodeException("the registry has no schema with id " + Integer.toUnsignedString(id));
+        throw new DecodeException("the registry has no schema with id " + IdHeader.display(id));
     }
 
     /** Repeats a request until the registry answers it. Until {@code lagEnd}, "not found" is not an answer. */
@@ -196,7 +221,8 @@ final class FramedCodec<T> implements Codec<T> {
                     ? bytes -> local.read(bytes, HEADER_LENGTH)
                     : bytes -> local.read(conversion.apply(bytes, HEADER_LENGTH), 0);
         } catch (DecodeException e) {
-            String reason = "schema id " + id + " cannot be read as " + expected() + ": " + e.getMessage();
+            String reason =
+                    "schema id " + IdHeader.display(id) + " cannot be read as " + expected() + ": " + e.getMessage();
             return bytes -> {
                 throw new DecodeException(reason);
             };
@@ -237,7 +263,8 @@ final class FramedCodec<T> implements Codec<T> {
                     return local.read(bytes, found.offset());
                 }
             }
-            throw new DecodeException("it is `" + found.name() + "` of schema id " + id + ", not " + expected());
+            throw new DecodeException(
+                    "it is `" + found.name() + "` of schema id " + IdHeader.display(id) + ", not " + expected());
         };
     }
 

@@ -28,7 +28,9 @@ public final class Outgoing {
             "topology-command",
             "topology-version",
             "topology-origin",
-            "topology-pack");
+            "topology-pack",
+            IdHeader.KEY,
+            IdHeader.VALUE);
 
     final Destination destination;
     private final byte @Nullable [] key;

@@ -12,7 +12,8 @@ interface Registry {
     /** The id of a schema in a subject. The subjects of its references have the prefix. */
     int idOf(String subject, Contract contract, String prefix);
 
-    Writer schema(int id);
+    /** The schema with this id. Each registry context has its own ids, and the subjects select it. */
+    Writer schema(int id, List<String> subjects);
 
     /** A schema as the registry stores it, and the texts of its references, dependencies first. */
     record Writer(String kind, String text, List<String> references) {

@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import topology.runtime.RegistryException.Reason;
 import topology.runtime.codec.Contract;
@@ -23,6 +24,7 @@ final class RegistryClient implements Registry {
     private static final String URL = "TOPOLOGY_SCHEMA_REGISTRY_URL";
     private static final String PREFIX = "TOPOLOGY_SCHEMA_REGISTRY_";
     private static final String MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
+    private static final String GUIDS = "/schemas/guids/";
     private static final int MAX_REFERENCES = 1000;
 
     private final Map<String, String> headers = new HashMap<>();
@@ -78,23 +80,54 @@ final class RegistryClient implements Registry {
     }
 
     @Override
-    public Writer schema(int id) {
-        JsonNode body = request("/schemas/ids/" + id, null);
+    public Writer schema(int id, List<String> subjects) {
+        UUID guid = IdHeader.guidOf(id);
+        JsonNode body = guid == null ? byId(id, subjects) : request(GUIDS + guid, null);
+        String subject = body.path("subject").asText();
+        if (guid != null && !body.path("references").isEmpty()) {
+            JsonNode ids = request(GUIDS + guid + "/ids", null);
+            subject = ":" + ids.path(0).path("context").asText() + ":";
+        }
         List<String> references = new ArrayList<>();
-        addReferences(body, new HashSet<>(), references);
+        addReferences(body, subject, new HashSet<>(), references);
         return new Writer(body.path("schemaType").asText("AVRO"), text(body), references);
     }
 
-    private void addReferences(JsonNode body, Set<String> visited, List<String> found) {
+    private JsonNode byId(int id, List<String> subjects) {
+        JsonNode first = null;
+        for (String subject : subjects) {
+            try {
+                JsonNode body = request("/schemas/ids/" + id + "?subject=" + Http.encode(subject), null);
+                if (body.path("subject").asText().endsWith(subject)) {
+                    return body;
+                }
+                first = first != null ? first : body;
+            } catch (RegistryException e) {
+                // Some registries and roles refuse a subject that does not have the id.
+                if (e.reason() == Reason.UNAVAILABLE) {
+                    throw e;
+                }
+            }
+        }
+        return first != null ? first : request("/schemas/ids/" + id, null);
+    }
+
+    /** A referenced subject with the context of the referring one, unless it names a context itself. */
+    private static String qualified(String subject, String referrer) {
+        int end = referrer.startsWith(":.") ? referrer.indexOf(':', 2) : -1;
+        return end > 2 && !subject.startsWith(":.") ? referrer.substring(0, end + 1) + subject : subject;
+    }
+
+    private void addReferences(JsonNode body, String referrer, Set<String> visited, List<String> found) {
         for (JsonNode reference : body.path("references")) {
-            String subject = reference.path("subject").asText();
+            String subject = qualified(reference.path("subject").asText(), referrer);
             if (visited.add(reference.path("name").asText(subject))) {
                 if (visited.size() > MAX_REFERENCES) {
                     throw unexpected("a schema of at most 1000 references");
                 }
                 String path = "/subjects/" + Http.encode(subject) + "/versions/" + number(reference, "version");
                 JsonNode inner = request(path + "?deleted=true", null);
-                addReferences(inner, visited, found);
+                addReferences(inner, subject, visited, found);
                 found.add(text(inner));
             }
         }
@@ -144,8 +177,9 @@ final class RegistryClient implements Registry {
         if (status / 100 == 2) {
             return response.body();
         }
-        // A registry reports a missing resource with a code such as 40403; a plain 404 means a wrong URL.
-        if (status == 404 && response.body().path("error_code").asInt(404) != 404) {
+        // A registry reports a missing resource with a code such as 40403; a plain 404 means a wrong URL,
+        // or a registry without GUIDs.
+        if (status == 404 && (response.body().path("error_code").asInt(404) != 404 || path.startsWith(GUIDS))) {
             throw new RegistryException(Reason.NOT_FOUND, path + " was not found");
         }
         String message = status / 100 == 3

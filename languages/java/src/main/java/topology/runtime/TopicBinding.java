@@ -4,6 +4,7 @@ package topology.runtime;
 
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.header.Headers;
 import org.apache.kafka.common.serialization.Deserializer;
 import org.apache.kafka.common.serialization.Serde;
 import org.apache.kafka.common.serialization.Serdes;
@@ -73,7 +74,19 @@ public final class TopicBinding<K, V> {
 
     private static <T> Deserializer<T> deserializer(Codec<T> codec) {
         Waiter waiter = Waiter.untilInterrupted();
-        return (unused, bytes) -> bytes == null ? null : codec.decode(bytes, waiter, System.nanoTime());
+        return new Deserializer<>() {
+            @Override
+            public @Nullable T deserialize(String unused, byte @Nullable [] bytes) {
+                return bytes == null ? null : codec.decode(bytes, waiter, System.nanoTime());
+            }
+
+            @Override
+            public @Nullable T deserialize(String unused, @Nullable Headers headers, byte @Nullable [] bytes) {
+                return bytes == null || headers == null
+                        ? deserialize(unused, bytes)
+                        : codec.decode(bytes, headers, waiter, System.nanoTime());
+            }
+        };
     }
 
     void lookUp(Waiter waiter, boolean isWritten) {
@@ -102,11 +115,14 @@ public final class TopicBinding<K, V> {
             int attempt,
             Waiter waiter,
             long arrived) {
+        Headers headers = record.headers();
         String side = "key";
         try {
-            K key = record.key() == null ? absent(topic.key) : keys.decode(record.key(), waiter, arrived);
+            K key = record.key() == null ? absent(topic.key) : keys.decode(record.key(), headers, waiter, arrived);
             side = "value";
-            V value = record.value() == null ? absent(topic.value) : values.decode(record.value(), waiter, arrived);
+            V value = record.value() == null
+                    ? absent(topic.value)
+                    : values.decode(record.value(), headers, waiter, arrived);
             return new Message<>(topic.name(), key, value, record, source, attempt);
         } catch (DecodeException e) {
             throw new DecodeException("its " + side + " cannot be decoded: " + e.getMessage());

@@ -91,7 +91,7 @@ public final class Written {
         }
 
         @Override
-        public Writer schema(int id) {
+        public Writer schema(int id, List<String> subjects) {
             throw new DecodeException("the registry has no schema with id " + id);
         }
     }

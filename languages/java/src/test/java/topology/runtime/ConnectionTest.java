@@ -18,12 +18,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import org.apache.kafka.common.header.Headers;
+import org.apache.kafka.common.header.internals.RecordHeaders;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import topology.runtime.codec.Contract;
@@ -136,7 +139,8 @@ class ConnectionTest {
                 "503 {}",
                 "200 {\"schemaType\":\"JSON\",\"schema\":\"{}\"}",
                 "404 {\"error_code\":40401}",
-                "200 {\"id\":3}"));
+                "200 {\"id\":3}",
+                "200 {\"schemaType\":\"JSON\",\"schema\":\"{}\"}"));
         List<String> requests = new CopyOnWriteArrayList<>();
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {
@@ -161,8 +165,14 @@ class ConnectionTest {
                     new byte[] {0, 0, 0, 0, 3, '5'}, counts.valueSerializer().serialize("", 5L));
             assertThrows(EncodeException.class, () -> counts.encodeValue(null));
             assertEquals(
-                    List.of("/schemas/ids/7 Bearer t", "/subjects/eu.counts-value Bearer t"),
+                    List.of("/schemas/ids/7?subject=eu.counts-value Bearer t", "/subjects/eu.counts-value Bearer t"),
                     requests.stream().distinct().toList());
+
+            Headers headers = new RecordHeaders().add(IdHeader.VALUE, Arrays.copyOf(new byte[] {1, 10}, 17));
+            assertEquals(6, counts.valueDeserializer().deserialize("", headers, new byte[] {'6'}));
+            assertTrue(requests.contains("/schemas/guids/0a000000-0000-0000-0000-000000000000 Bearer t"));
+            // A header that was copied from another record does not hide the prefix.
+            assertEquals(5, counts.valueDeserializer().deserialize("", headers, new byte[] {0, 0, 0, 0, 7, '5'}));
         } finally {
             server.stop(0);
         }

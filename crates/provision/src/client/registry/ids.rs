@@ -1,0 +1,55 @@
+//! Finds the schema that a record names, in any context of the registry.
+
+use serde::Deserialize;
+
+use super::wire::{Refusal, SchemaVersion};
+use super::{Client, encode};
+
+/// An entry of `GET /schemas/guids/{guid}/ids`.
+#[derive(Deserialize)]
+struct ContextId {
+    context: String,
+    id: u32,
+}
+
+impl Client {
+    /// Gets a schema by id, from the context that has it under `subject`, or else from the default context.
+    pub fn schema_in(&self, id: u32, subject: &str) -> Result<Option<SchemaVersion>, Refusal> {
+        match self.get::<SchemaVersion>(&format!("/schemas/ids/{id}?subject={}", encode(subject))) {
+            Ok(found) => {
+                let references = found.references.iter().map(|reference| reference.seen_from(&found.subject)).collect();
+                Ok(Some(SchemaVersion { id, references, ..found }))
+            }
+            // Some registries and roles refuse a subject that does not have the id.
+            Err(refusal) if matches!(refusal.status, 400 | 403 | 404 | 422) => self.schema(id),
+            Err(refusal) => Err(refusal),
+        }
+    }
+
+    /// Gets a schema by GUID, with its id in the first context that has it.
+    pub fn schema_by_guid(&self, guid: &str) -> Result<Option<SchemaVersion>, Refusal> {
+        let path = format!("/schemas/guids/{}", encode(guid));
+        let ids: Vec<ContextId> = match self.get(&format!("{path}/ids")) {
+            Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Vec::new(),
+            response => response?,
+        };
+        let Some(ContextId { context, id }) = ids.into_iter().next() else { return Ok(None) };
+        let found: SchemaVersion = self.get(&path)?;
+        let referrer = format!(":{context}:");
+        let references = found.references.iter().map(|reference| reference.seen_from(&referrer)).collect();
+        Ok(Some(SchemaVersion { id, references, ..found }))
+    }
+}
+
+impl super::wire::SchemaReference {
+    /// The reference with the context of the referring subject, unless it names a context itself.
+    pub(crate) fn seen_from(&self, referrer: &str) -> Self {
+        let context = referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':'));
+        match context {
+            Some((context, _)) if !context.is_empty() && !self.subject.starts_with(":.") => {
+                Self { subject: format!(":.{context}:{}", self.subject), ..self.clone() }
+            }
+            _ => self.clone(),
+        }
+    }
+}
