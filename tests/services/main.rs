@@ -20,6 +20,7 @@ mod embedding;
 mod evolution;
 mod exactly_once;
 mod executables;
+mod existing_cluster;
 mod exit_codes;
 mod failures;
 mod fixtures;
@@ -261,6 +262,12 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     kills as "" {
         kills_lose_and_duplicate_nothing_on_the_embedded_cluster,
         kills_lose_and_duplicate_nothing_on_apache_kafka,
+    }
+    existing_cluster as "existing_cluster::" {
+        python_reproduces_every_record,
+        java_reproduces_every_record,
+        rust_reproduces_every_record,
+        kafka_streams_and_mirror_maker_keep_their_topics,
     }
     languages::contract as "languages::" { failures_look_the_same_in_every_language }
     languages::corpus as "languages::" { every_language_reads_what_every_language_writes_on_apache_kafka }
