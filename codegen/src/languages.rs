@@ -33,8 +33,9 @@ pub fn files(topology: &Topology) -> Vec<File> {
 /// The package of one language, even if no service uses it, and the stubs of its services.
 pub fn files_in(topology: &Topology, language: Language) -> Vec<File> {
     let description = Description::new(topology, language);
+    let type_names = description.type_names(topology);
     match language {
-        Language::Python => python::files(&description),
-        Language::Java => java::files(&description),
+        Language::Python => python::files(&description, &type_names),
+        Language::Java => java::files(&description, &type_names),
     }
 }

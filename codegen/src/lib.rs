@@ -4,6 +4,7 @@
 //! * [`mod@file`]: the generated files, and who owns each.
 //! * [`crates`]: the names and directories of a project's packages.
 //! * `package`: the `Cargo.toml` of one package.
+//! * `proto_set`: the Protobuf files of all schemas as one set of types.
 //! * [`events`]: the crate of event types with their codecs.
 //! * [`services`]: one library crate for each service.
 //! * [`project`]: the workspace, and the scaffold of each service's binary.
@@ -17,6 +18,7 @@
 pub mod file;
 pub mod crates;
 mod package;
+mod proto_set;
 pub mod events;
 pub mod services;
 pub mod project;

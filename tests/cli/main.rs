@@ -35,6 +35,7 @@ mod state;
 mod symlinks;
 mod teams;
 mod toolchains;
+mod type_versions;
 mod up;
 mod workflows;
 mod workstation;

@@ -65,8 +65,8 @@ impl Catalog {
         for (id, schema) in topology.schemas() {
             let path = match &schema.kind {
                 SchemaKind::Avro { root } => Some(types.path(*root).clone()),
-                SchemaKind::Protobuf { message, .. } => {
-                    catalog.protobuf.message(message).map(|(modules, name)| below(&catalog.modules[0], modules, name))
+                SchemaKind::Protobuf { .. } => {
+                    catalog.protobuf.message(id).map(|(modules, name)| below(&catalog.modules[0], modules, name))
                 }
                 SchemaKind::Json { .. } => {
                     catalog.json.root(id).map(|(module, name)| below(&catalog.modules[1], &[module], &name))
@@ -131,9 +131,9 @@ impl Catalog {
     }
 
     /// The fields of a message, with type paths for service crates.
-    pub(crate) fn message_fields(&self, full_name: &str) -> Vec<MessageField> {
+    pub(crate) fn message_fields(&self, schema: SchemaId) -> Vec<MessageField> {
         let root = ident(&self.modules[0]);
-        self.protobuf.fields(full_name, &quote!(crate::events::#root))
+        self.protobuf.fields(schema, &quote!(crate::events::#root))
     }
 
     /// The properties of a JSON Schema object, with type paths for service crates.

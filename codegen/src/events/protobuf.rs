@@ -25,14 +25,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost_build::{Config, Module};
 use prost_types::FileDescriptorProto;
 use quote::quote;
-use schema::Document;
 use syn::{Item, ItemMod, parse_quote};
 use topology::Topology;
-use topology::ir::{Schema, SchemaKind};
+use topology::ir::{Schema, SchemaId, SchemaKind};
 
-use names::{NamedField, Origin};
+use names::{NamedField, Names, Origin};
 
 use super::source::ident;
+use crate::proto_set::{Placement, ProtoSet};
 use crate::render;
 
 pub(crate) use fields::{Accepts, MessageField};
@@ -46,6 +46,8 @@ pub(crate) struct Protobuf {
     messages: BTreeMap<String, (Vec<String>, String)>,
     /// The fields of each message, by its full name.
     fields: BTreeMap<String, Vec<NamedField>>,
+    /// The generated full name of each schema's message. Such names are the keys of `messages` and `fields`.
+    roots: BTreeMap<SchemaId, String>,
     /// Whether well-known types are used.
     pub(crate) uses_known_types: bool,
     /// The `prost-types` messages that are used as field types.
@@ -58,7 +60,13 @@ impl Protobuf {
     /// Generates all types of the topology's Protobuf schemas; `well_known` names the module for the JSON mapping of
     /// well-known types.
     pub(crate) fn new(topology: &Topology, well_known: &str) -> Self {
-        let files: Vec<FileDescriptorProto> = files(topology).into_values().collect();
+        let set = ProtoSet::new(topology);
+        let by_path: BTreeMap<&str, usize> = set.files.iter().map(|file| file.path.as_str()).zip(0..).collect();
+        let files: Vec<_> = by_path.into_values().map(|file| set.descriptor(file, Placement::Declared)).collect();
+        let roots = set.roots.iter().filter_map(|(id, file)| {
+            Some((*id, set.generated_name(*file, &topology.record_name(*id)?, Placement::Declared)))
+        });
+        let versions = Names::of_messages(set.declared_names());
         let is_known_record = |schema: &Schema| match &schema.kind {
             SchemaKind::Protobuf { message, .. } => names::is_well_known(message),
             _ => false,
@@ -67,13 +75,14 @@ impl Protobuf {
         // Keys and values must be local types. Those of `prost-types` are foreign, and some are not structs.
         let known =
             files.iter().filter(|file| has_known_records && names::is_well_known(file.package())).cloned().collect();
-        let mut protobuf = Self { well_known: well_known.to_owned(), ..Self::default() };
-        protobuf.add(files, Origin::Linked);
-        protobuf.add(known, Origin::Generated);
+        let mut protobuf = Self { roots: roots.collect(), well_known: well_known.to_owned(), ..Self::default() };
+        protobuf.add(files, Origin::Linked, &versions);
+        protobuf.add(known, Origin::Generated, &versions);
         protobuf
     }
 
-    fn add(&mut self, mut files: Vec<FileDescriptorProto>, known: Origin) {
+    /// `versions` has the declared names of the messages that [`ProtoSet`] has renamed.
+    fn add(&mut self, mut files: Vec<FileDescriptorProto>, known: Origin, versions: &Names) {
         let names = names::rename(&mut files, known);
         let requests = files.into_iter();
         let requests = requests.map(|file| (Module::from_protobuf_package_name(file.package()), file)).collect();
@@ -90,11 +99,12 @@ impl Protobuf {
             self.uses_known_types |= text.contains("::prost_types::");
             let mut items = syn::parse_file(&text).expect("prost writes Rust").items;
             names.restore(&mut items, &modules);
-            document(&mut items);
+            document(&mut items, versions);
             traits::complete(&mut items);
             let serde = json_mapping::SerdeSupport { fields: &names.fields, well_known: &self.well_known };
             serde.append_impls(&mut items, &mut self.known_messages);
             find_messages(&items, &modules, &mut self.messages);
+            versions.restore(&mut items, &modules);
             self.packages.insert(modules, items);
         }
         self.fields.extend(names.fields);
@@ -104,9 +114,9 @@ impl Protobuf {
         self.packages.is_empty()
     }
 
-    /// The module path and the type name of a message.
-    pub(crate) fn message(&self, full_name: &str) -> Option<&(Vec<String>, String)> {
-        self.messages.get(full_name)
+    /// The module path and the type name of a schema's message.
+    pub(crate) fn message(&self, schema: SchemaId) -> Option<&(Vec<String>, String)> {
+        self.messages.get(self.roots.get(&schema)?)
     }
 
     /// Whether the crate needs the JSON mapping of well-known types.
@@ -165,46 +175,18 @@ fn module_of<'a>(item: &'a mut Item, name: &str) -> Option<&'a mut ItemMod> {
     }
 }
 
-/// The descriptors of the schema files and their imports, by path.
-fn files(topology: &Topology) -> BTreeMap<String, FileDescriptorProto> {
-    let mut files = BTreeMap::new();
-    let mut symbols: BTreeMap<String, String> = BTreeMap::new();
-    for schema in &topology.schemas {
-        let Document::Protobuf(document) = &*schema.document else { continue };
-        let root = document.file();
-        let path = |number: usize, name: &str| {
-            let file = schema.document_files.get(number).and_then(|file| topology.files.get(file));
-            file.map_or_else(|| name.to_owned(), |file| file.path.clone())
-        };
-        for file in root.parent_pool().files() {
-            let reference = document.source().references.iter().position(|reference| *reference.name == *file.name());
-            let number = if file == *root { Some(0) } else { reference.map(|reference| reference + 1) };
-            let path = number.map_or_else(|| file.name().to_owned(), |number| path(number, file.name()));
-            // Two copies of a file declare the same types, which the crate can define only once.
-            let names = file.messages().map(|message| message.full_name().to_owned());
-            let names: Vec<String> =
-                names.chain(file.enums().map(|declared| declared.full_name().to_owned())).collect();
-            if names.iter().any(|name| symbols.get(name).is_some_and(|owner| *owner != path)) {
-                continue;
-            }
-            symbols.extend(names.into_iter().map(|name| (name, path.clone())));
-            files.entry(path).or_insert_with(|| file.file_descriptor_proto().clone());
-        }
-    }
-    files
-}
-
 /// Documents each message with its full name; the source comments are no longer available.
-fn document(items: &mut [Item]) {
+fn document(items: &mut [Item], versions: &Names) {
     let names = full_names(items);
     for item in items {
         match item {
             Item::Struct(message) => {
                 let name = message.ident.to_string();
-                let doc = format!(" The message `{}`.", names.get(&name).unwrap_or(&name));
+                let name = names.get(&name).unwrap_or(&name);
+                let doc = format!(" The message `{}`.", versions.messages.get(name).unwrap_or(name));
                 message.attrs.insert(0, parse_quote!(#[doc = #doc]));
             }
-            Item::Mod(ItemMod { content: Some((_, items)), .. }) => document(items),
+            Item::Mod(ItemMod { content: Some((_, items)), .. }) => document(items, versions),
             _ => {}
         }
     }

@@ -56,4 +56,12 @@ impl<'t> Description<'t> {
             services: topology.services_in(language).map(Service::new).collect(),
         }
     }
+
+    /// The name from which a language derives the identifier of each definition. That of a pinned type has its version.
+    pub(super) fn type_names<'a>(&'a self, topology: &'a Topology) -> Vec<&'a str> {
+        let mut names: Vec<&str> = topology.avro.iter().map(|(id, _)| topology.avro.generated_name(id)).collect();
+        let others = &self.definitions[names.len()..];
+        names.extend(others.iter().map(|definition| definition.name.as_str()));
+        names
+    }
 }

@@ -77,8 +77,8 @@ const RUNTIME: [(&str, &str); 37] = runtime_sources!(
 const PROTOBUF_RUNTIME: [(&str, &str); 1] = runtime_sources!("python/src/topology_runtime", ["protobuf.py"]);
 
 /// The files of `generated/python`, and the scaffolds in `services/`.
-pub(super) fn files(description: &Description<'_>) -> Vec<File> {
-    let names = &Names::new(description);
+pub(super) fn files(description: &Description<'_>, type_names: &[&str]) -> Vec<File> {
+    let names = &Names::new(description, type_names);
     let has_protobuf = !description.proto_files.is_empty();
     let doc = format!("The types, topics and services of `{}`.", description.name);
     let mut modules = vec![

@@ -60,9 +60,7 @@ pub(super) fn all(names: &Names<'_>, schema: SchemaId) -> Vec<Field> {
             let fields = declared.iter().zip(names.types.fields(*root));
             fields.map(|(declared, field)| of_avro(names, &declared.name, field)).collect()
         }
-        SchemaKind::Protobuf { message, .. } => {
-            names.catalog.message_fields(message).into_iter().map(of_message).collect()
-        }
+        SchemaKind::Protobuf { .. } => names.catalog.message_fields(schema).into_iter().map(of_message).collect(),
         SchemaKind::Json { .. } => names.catalog.object_members(schema).into_iter().map(of_object).collect(),
     }
 }

@@ -3,6 +3,7 @@
 //! * [`model`]: the typed representation of schemas.
 //! * `tree` and `idl` convert a file in any notation to JSON.
 //! * [`parse()`] parses all files of a project together and resolves names across them.
+//! * `versions` tells apart the definitions that several files give one name.
 //! * `canonical` computes the Parsing Canonical Form and its fingerprint.
 //! * `text` serializes a schema, either as a registry stores it or with every reference inlined.
 //! * [`document`]: one schema with its references, as a registry stores it.
@@ -13,6 +14,7 @@ mod name;
 mod tree;
 mod idl;
 mod parse;
+mod versions;
 pub mod canonical;
 mod text;
 pub mod document;
@@ -23,5 +25,6 @@ mod tests;
 pub use document::{Document, Fingerprints};
 pub(crate) use idl::imports;
 pub use model::{Field, FixedLogical, FullName, Logical, NamedKind, NamedType, Place, Schemas, Symbol, Type, TypeId};
-pub use parse::{File, Parsed, parse};
+pub use parse::{File, Parsed, parse, parse_pinned};
 pub use tree::Notation;
+pub use versions::Pins;

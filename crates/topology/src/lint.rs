@@ -34,6 +34,7 @@ mod cluster;
 mod platform;
 mod contracts;
 mod subjects;
+mod definitions;
 mod framing;
 mod json;
 mod keys;
@@ -113,6 +114,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     cluster::check(topology, &mut findings);
     contracts::check(topology, &mut findings);
     subjects::check(topology, &mut findings);
+    definitions::check(topology, &mut findings);
     framing::check(topology, &mut findings);
     json::check(topology, &mut findings);
     keys::check(topology, &mut findings);
@@ -151,6 +153,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         cluster::RULES,
         platform::RULES,
         contracts::RULES,
+        definitions::RULES,
         framing::RULES,
         json::RULES,
         expression::RULES,

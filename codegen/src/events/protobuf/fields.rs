@@ -3,6 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::{Fields, GenericArgument, Item, ItemMod, PathArguments, Type};
+use topology::ir::SchemaId;
 
 use super::Protobuf;
 use crate::events::source::ident;
@@ -39,7 +40,8 @@ pub(crate) enum Accepts {
 
 impl Protobuf {
     /// The fields of a message; `root` is the caller's path to the generated modules.
-    pub(crate) fn fields(&self, full_name: &str, root: &TokenStream) -> Vec<MessageField> {
+    pub(crate) fn fields(&self, schema: SchemaId, root: &TokenStream) -> Vec<MessageField> {
+        let Some(full_name) = self.roots.get(&schema) else { return Vec::new() };
         let Some((modules, name)) = self.messages.get(full_name) else { return Vec::new() };
         let named = self.fields.get(full_name).map(Vec::as_slice).unwrap_or_default();
         let Some(Item::Struct(message)) = self.item(modules, name) else { return Vec::new() };

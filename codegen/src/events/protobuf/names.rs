@@ -65,6 +65,13 @@ pub(super) struct Names {
     values: BTreeMap<String, String>,
 }
 
+impl Names {
+    /// A mapping of messages alone: their original full names by their new ones.
+    pub(super) fn of_messages(messages: BTreeMap<String, String>) -> Self {
+        Self { messages, ..Self::default() }
+    }
+}
+
 /// Pairs of new and original names.
 type RenamedValues = Vec<(String, String)>;
 

@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 
 use prost_types::FileDescriptorProto;
-use schema::Document;
-use schema::protobuf::{FileDescriptor, well_known_text};
+use schema::protobuf::well_known_text;
 use topology::Topology;
-use topology::ir::{Schema, SchemaId};
+use topology::ir::{SchemaFile, SchemaId};
+
+use crate::proto_set::{Placement, ProtoSet, STANDARD_PACKAGE, declared_package};
 
 /// A Protobuf file.
 #[derive(Clone, Debug)]
@@ -18,10 +19,24 @@ pub struct ProtoFile {
     pub name: String,
     /// Its source. `None` for `google/protobuf/*`, which every Protobuf library includes.
     pub text: Option<String>,
-    /// Its descriptor, without the values of custom options.
+    /// Its descriptor, without the values of custom options. If another file declares one of its symbols, it has a
+    /// package of its own, and the types whose names are taken have a suffix.
     pub descriptor: FileDescriptorProto,
     /// The descriptor in Protobuf's encoding, without source information.
     pub encoded: Vec<u8>,
+}
+
+impl ProtoFile {
+    /// The full name in the descriptor of the message that its schema declares with this name and these indexes.
+    pub(crate) fn message_name(&self, declared: &str, indexes: &[u32]) -> String {
+        let package = self.descriptor.package();
+        let outer = indexes.first().and_then(|index| self.descriptor.message_type.get(*index as usize));
+        let Some(outer) = outer.filter(|_| declared_package(package) != package) else { return declared.to_owned() };
+        let mut parts: Vec<&str> =
+            declared.rsplit('.').take(indexes.len() - 1).chain([outer.name(), package]).collect();
+        parts.reverse();
+        parts.join(".")
+    }
 }
 
 #[derive(Default)]
@@ -29,47 +44,37 @@ pub(super) struct Files {
     pub(super) all: Vec<ProtoFile>,
     /// The index of the file that declares each schema's message.
     pub(super) roots: BTreeMap<SchemaId, usize>,
-    /// The index of each file by its path, and by the full name of each of its top-level types.
-    known: BTreeMap<String, usize>,
+    /// The index of each file, by its index in the [`ProtoSet`].
+    known: BTreeMap<usize, usize>,
 }
 
 impl Files {
     pub(super) fn new(topology: &Topology) -> Self {
+        let set = ProtoSet::new(topology);
         let mut found = Self::default();
-        for (id, schema) in topology.schemas() {
-            let Document::Protobuf(document) = &*schema.document else { continue };
-            let root = found.add(topology, (schema, document), document.file());
-            found.roots.insert(id, root);
+        for (id, member) in &set.roots {
+            let root = found.add(&set, *member, set.files[*member].source);
+            found.roots.insert(*id, root);
         }
         found
     }
 
-    /// Adds a file after its imports, unless it or a copy of it is known, and returns its index.
-    fn add(
-        &mut self,
-        topology: &Topology,
-        (schema, document): (&Schema, &schema::protobuf::Document),
-        file: &FileDescriptor,
-    ) -> usize {
-        let reference = document.source().references.iter().position(|reference| *reference.name == *file.name());
-        let number = if file == document.file() { Some(0) } else { reference.map(|reference| reference + 1) };
-        let source = number.and_then(|number| topology.files.get(schema.document_files.get(number)?));
-        let is_standard = file.package_name() == "google.protobuf" && number != Some(0);
-        let source = source.filter(|_| !is_standard);
-        let path = source.map_or(file.name(), |source| source.path.as_str());
-        let mut keys = vec![format!("/{path}")];
-        keys.extend(file.messages().map(|message| message.full_name().to_owned()));
-        keys.extend(file.enums().map(|declared| declared.full_name().to_owned()));
-        if let Some(index) = keys.iter().find_map(|key| self.known.get(key)) {
+    /// Adds a member of the set after its imports, unless it is known, and returns its index.
+    fn add(&mut self, set: &ProtoSet<'_>, member: usize, source: Option<&SchemaFile>) -> usize {
+        if let Some(index) = self.known.get(&member) {
             return *index;
         }
+        let file = &set.files[member].file;
+        let path = source.map_or(file.name(), |source| source.path.as_str());
         let mut imports = BTreeMap::new();
-        for import in file.dependencies() {
-            let index = self.add(topology, (schema, document), &import);
-            imports.insert(import.name().to_owned(), self.all[index].name.clone());
+        for (name, import) in &set.files[member].imports {
+            let imported = &set.files[*import];
+            let source = imported.source.filter(|_| imported.file.package_name() != STANDARD_PACKAGE);
+            let index = self.add(set, *import, source);
+            imports.insert(name.clone(), self.all[index].name.clone());
         }
         let name = self.free_name(path);
-        let mut descriptor = file.file_descriptor_proto().clone();
+        let mut descriptor = set.descriptor(member, Placement::Isolated);
         descriptor.name = Some(name.clone());
         for import in &mut descriptor.dependency {
             *import = imports.get(import.as_str()).unwrap_or(&*import).clone();
@@ -78,7 +83,7 @@ impl Files {
         let text = text.map(|text| with_imports(text, &imports));
         let encoded = schema::protobuf::encode(&FileDescriptorProto { source_code_info: None, ..descriptor.clone() });
         let index = self.all.len();
-        self.known.extend(keys.into_iter().map(|key| (key, index)));
+        self.known.insert(member, index);
         self.all.push(ProtoFile { name, text, descriptor, encoded });
         index
     }

@@ -75,10 +75,11 @@ pub(super) struct Model<'d> {
 }
 
 impl<'d> Model<'d> {
-    pub(super) fn new(description: &'d Description<'d>) -> Self {
+    pub(super) fn new(description: &'d Description<'d>, type_names: &[&str]) -> Self {
         let definitions = description.definitions.as_slice();
         let mut packages = Packages::new(description.name);
-        let mut classes: Vec<Class<'d>> = definitions.iter().map(|it| Class::new(it, &packages)).collect();
+        let mut classes: Vec<Class<'d>> =
+            definitions.iter().zip(type_names).map(|(it, name)| Class::new(it, name, &packages)).collect();
         // A name that needs no conversion has the first choice.
         let mut order: Vec<usize> = (0..definitions.len()).collect();
         order.sort_by_key(|id| (classes[*id].name != definitions[*id].name, definitions[*id].full_name()));
@@ -205,12 +206,12 @@ impl<'d> Model<'d> {
 
 impl Class<'_> {
     /// A class whose name is not yet unique, and whose body is not yet known.
-    fn new(definition: &Definition<'_>, packages: &Packages) -> Self {
+    fn new(definition: &Definition<'_>, name: &str, packages: &Packages) -> Self {
         let (folder, noun) = if definition.format == Format::Avro { ("", "Avro") } else { ("json", "JSON Schema") };
         let fallback = format!("The {noun} type <code>{}</code>.", escape_doc(&definition.full_name()));
         Self {
             package: packages.below(["events", folder].into_iter().chain(definition.module.iter().map(String::as_str))),
-            name: names::class(&definition.name),
+            name: names::class(name),
             doc: doc_or(definition.doc.as_deref(), &fallback),
             format: Some(definition.format),
             body: Body::Native,

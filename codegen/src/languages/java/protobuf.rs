@@ -13,6 +13,7 @@ use super::names::{self, Packages};
 use super::source::indent;
 use crate::file::File;
 use crate::languages::description::ProtoFile;
+use crate::proto_set::declared_package;
 use crate::render::HEADER;
 
 /// The names that a class cannot have, besides keywords: protoc's code uses them, or Java restricts them.
@@ -43,7 +44,8 @@ impl<'d> Protobuf<'d> {
         let mut this = Self { files, java: Vec::new(), types: BTreeMap::new(), root: packages.root.clone() };
         for (index, file) in files.iter().enumerate() {
             let descriptor = &file.descriptor;
-            let package = packages.below(["events", "protobuf"].into_iter().chain(descriptor.package().split('.')));
+            let package = packages
+                .below(["events", "protobuf"].into_iter().chain(declared_package(descriptor.package()).split('.')));
             let mut claim = |name: &str| {
                 let name = packages.claim(&package, name);
                 packages.claim(&package, &format!("{name}OrBuilder"));

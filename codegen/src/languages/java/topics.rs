@@ -45,7 +45,9 @@ impl<'d> Topics<'d> {
         let schemas = description.schemas.as_slice();
         let classes = schemas.iter().map(|schema| match schema.root {
             Root::Definition(id) => model.classes[id].marker(),
-            Root::Message { full_name, .. } => protobuf.marker(full_name),
+            Root::Message { file, full_name } => {
+                protobuf.marker(&description.proto_files[file].message_name(full_name, schema.contract.indexes))
+            }
         });
         let types = classes.zip(names::distinct(schemas.iter().map(|schema| schema.name), names::member)).collect();
         let mut this = Self { all: Vec::new(), schemas, types, used: BTreeSet::new(), choices: String::new() };

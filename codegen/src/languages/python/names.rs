@@ -10,6 +10,7 @@ use topology::rust::ident::{allocate, snake_case, type_name};
 
 use super::protobuf;
 use crate::languages::description::{Binding, Description};
+use crate::proto_set::declared_package;
 
 const KEYWORDS: &str = "False None True and as assert async await break class continue def del elif else except \
                         finally for from global if import in is lambda nonlocal not or pass raise return try while with \
@@ -36,10 +37,11 @@ pub(super) struct Names<'d> {
 }
 
 impl<'d> Names<'d> {
-    pub(super) fn new(description: &'d Description<'d>) -> Self {
+    pub(super) fn new(description: &'d Description<'d>, type_names: &[&str]) -> Self {
         let declared = protobuf::declarations(description);
-        let of_definitions = description.definitions.iter().map(|it| (it.module.join("."), it.name.clone()));
-        let of_protobuf = declared.iter().map(|it| (it.package.to_owned(), it.path.clone()));
+        let of_definitions =
+            description.definitions.iter().zip(type_names).map(|(it, name)| (it.module.join("."), (*name).to_owned()));
+        let of_protobuf = declared.iter().map(|it| (declared_package(it.package).to_owned(), it.path.clone()));
         let mut definitions = classes(&of_definitions.chain(of_protobuf).collect::<Vec<_>>());
         let messages = definitions.split_off(description.definitions.len());
         let mut package = lower(description.name, "topology");

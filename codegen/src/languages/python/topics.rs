@@ -51,7 +51,10 @@ pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) 
 fn root_type(names: &Names<'_>, schema: &Schema<'_>) -> String {
     match schema.root {
         Root::Definition(id) => format!("events.{}", names.definitions[id]),
-        Root::Message { full_name, .. } => format!("events.{}", names.protobuf[full_name]),
+        Root::Message { file, full_name } => {
+            let name = names.description.proto_files[file].message_name(full_name, schema.contract.indexes);
+            format!("events.{}", names.protobuf[&name])
+        }
     }
 }
 

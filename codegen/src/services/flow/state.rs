@@ -19,6 +19,7 @@ use super::Flow;
 use super::fingerprint::hash;
 use super::operation::argument;
 use super::retractions::owned_row;
+use crate::languages::description::Contract;
 use crate::services::aggregate::AggregateResult;
 use crate::services::names::{Names, StageNames, ident};
 
@@ -413,13 +414,19 @@ fn messages(topology: &Topology, processor: &Processor, stages: &[StageId]) -> B
         _ => Vec::new(),
     });
     let schemas = payloads.flatten().flat_map(|payload| topology.schemas_of(payload));
-    let messages = schemas.filter_map(|schema| match &*topology[schema].document {
-        Document::Protobuf(document) => {
-            Some((topology.record_name(schema)?, document.file().parent_pool().encode_to_vec()))
+    let mut messages = BTreeMap::new();
+    for schema in schemas {
+        let Document::Protobuf(document) = &*topology[schema].document else { continue };
+        let files = document.file().parent_pool().encode_to_vec();
+        let contract = Contract::new(topology, schema);
+        if *messages.entry(contract.name.clone()).or_insert_with(|| files.clone()) != files {
+            // The runtime finds another definition of a name by the text of its schema.
+            let texts = contract.references.iter().map(|reference| &*reference.text);
+            messages
+                .insert([contract.name.as_str(), &*contract.text].into_iter().chain(texts).collect::<String>(), files);
         }
-        _ => None,
-    });
-    messages.collect()
+    }
+    messages
 }
 
 /// The store type and the configuration for a kind of window.

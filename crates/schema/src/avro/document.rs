@@ -14,6 +14,7 @@ use super::model::{Place, Schemas, Type, TypeId};
 use super::parse::{Linked, Validation, link};
 use super::text::{self, Style};
 use super::tree::{Duplicates, Notation, Tree, read_tree};
+use super::versions::Pins;
 use crate::document::MAX_BYTES;
 use crate::json::Json;
 use crate::{Finding, Severity, Source, Strictness};
@@ -213,7 +214,7 @@ impl Model {
         };
         let trees: Vec<Option<Tree>> = texts.enumerate().map(read).collect();
         let distinct: Vec<usize> = (0..trees.len()).collect();
-        let Linked { mut schemas, findings: found } = link(trees, &distinct, validation, found);
+        let Linked { mut schemas, findings: found } = link(trees, (&distinct, &Pins::default()), validation, found);
         let is_usable = found.iter().all(|finding| finding.severity != Severity::Error);
         findings.extend(found);
         if is_usable && schemas.tree(0).is_some_and(|tree| tree.root.is_none()) {

@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 
 use super::compatibility::FieldIndex;
 use super::tree::Tree;
+use super::versions::Versions;
 use crate::json::{Json, Text};
 
 /// The identity of a named type in [`Schemas`].
@@ -28,6 +29,7 @@ pub struct FullName {
 #[derive(Clone, Debug, Default)]
 pub struct Schemas {
     pub(super) types: Vec<NamedType>,
+    pub(super) versions: Versions,
     /// One entry for each input file; `None` where the file has no usable root.
     pub(super) roots: Vec<Option<Type>>,
     /// The JSON of each file, which retains what the types omit: custom attributes and the original notation.

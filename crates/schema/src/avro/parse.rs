@@ -30,6 +30,7 @@ pub(super) use strictness::Validation;
 
 use super::model::{FullName, NamedType, Place, Schemas, Type, TypeId};
 use super::tree::{Duplicates, Notation, Tree, read_tree};
+use super::versions::{Pins, Versions};
 use crate::json::{Json, JsonError, Text};
 use crate::{Finding, Severity, Span};
 
@@ -57,13 +58,18 @@ pub struct Parsed {
 /// type. Different definitions become separate types, which [`Schemas::iter`] yields in file order. As in Java's Avro,
 /// the JSON may have comments.
 pub fn parse(files: &[File<'_>]) -> Parsed {
+    parse_pinned(files, &Pins::default())
+}
+
+/// As [`parse()`], for files that have explicit references or versions.
+pub fn parse_pinned(files: &[File<'_>], pins: &Pins) -> Parsed {
     let mut findings = Vec::new();
     let read = |(position, file): (usize, &File<'_>)| {
         let notation = (Notation::of_path(file.name), Duplicates::Rejected);
         read_tree((position, file.name), &file.text.into(), notation, &mut findings)
     };
     let trees: Vec<Option<Tree>> = files.iter().enumerate().map(read).collect();
-    let linked = link(trees, &first_positions(files), Validation::Project, findings);
+    let linked = link(trees, (&first_positions(files), pins), Validation::Project, findings);
     Parsed { schemas: linked.schemas, findings: linked.findings }
 }
 
@@ -76,13 +82,14 @@ pub(super) struct Linked {
 /// Resolves the names in the trees. `distinct` maps each file to the index of its first occurrence.
 pub(super) fn link(
     trees: Vec<Option<Tree>>,
-    distinct: &[usize],
+    (distinct, pins): (&[usize], &Pins),
     validation: Validation,
     findings: Vec<Finding>,
 ) -> Linked {
     let mut parser = declare(&trees, distinct, validation, Copies::Merged);
     if parser.has_conflicting_copies {
         parser = declare(&trees, distinct, validation, Copies::Separate);
+        parser.pins = pins.clone();
     }
     parser.findings.splice(0..0, findings);
     let mut roots: Vec<Option<Type>> = Vec::with_capacity(trees.len());
@@ -160,7 +167,9 @@ struct Parser<'a> {
     has_conflicting_copies: bool,
     /// Each file's own definition of a name. Only used with `Copies::Separate`.
     local_definitions: BTreeMap<(usize, FullName), TypeId>,
-    /// Names that a file uses without defining them. Only used with `Copies::Separate`.
+    /// Only used with `Copies::Separate`.
+    pins: Pins,
+    /// Names that a file uses, and that neither it nor its references define. Only used with `Copies::Separate`.
     external_uses: Vec<(FullName, Place)>,
     /// The JSON definition of each type, for comparison with a redefinition.
     definitions: Vec<&'a Json>,
@@ -187,7 +196,10 @@ impl Parser<'_> {
     fn finish(mut self, roots: Vec<Option<Type>>, distinct: &[usize]) -> Linked {
         let definitions = self.definitions.iter().zip(&self.types);
         let definitions = definitions.map(|(json, named)| Place { file: named.place.file, span: json.span }).collect();
-        let mut schemas = Schemas { types: self.types, roots, definitions, ..Schemas::default() };
+        let defined = self.defined_at.iter().map(|((file, _), id)| (*file, *id));
+        let copies = defined.filter(|(file, id)| self.types[id.0 as usize].place.file != *file).collect();
+        let versions = Versions { copies, names: self.pins.generated_names(&self.types) };
+        let mut schemas = Schemas { types: self.types, versions, roots, definitions, ..Schemas::default() };
         default::check(&schemas, self.validation, &mut self.findings);
         finite::check(&schemas, self.validation, &mut self.findings);
         self.findings.sort_by_key(|finding| (finding.place.file, finding.place.span));

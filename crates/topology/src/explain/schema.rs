@@ -176,7 +176,7 @@ pub(super) const RULES: &[Rule] = &[
         severity: Severity::Error,
         summary: "Two different definitions of one full name, where a schema needs exactly one.",
         why: "A full name identifies one type within a schema. Files that each define the name may differ, because \
-              they are registered as separate schemas. In a file that only uses the name, the reference is ambiguous.",
+              they are registered as separate schemas. A file that only uses the name must choose one with `references`.",
         example: "{\"type\": \"record\", \"name\": \"Order\", \"fields\": [{\"name\": \"a\", \"type\": {\"type\": \"enum\", \"name\": \"E\", \"symbols\": [\"X\"]}}, {\"name\": \"b\", \"type\": {\"type\": \"enum\", \"name\": \"E\", \"symbols\": [\"Y\"]}}]}\n",
         fix: "{\"type\": \"record\", \"name\": \"Order\", \"fields\": [{\"name\": \"a\", \"type\": {\"type\": \"enum\", \"name\": \"E\", \"symbols\": [\"X\", \"Y\"]}}, {\"name\": \"b\", \"type\": \"E\"}]}\n",
     },

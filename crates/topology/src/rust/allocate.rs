@@ -75,7 +75,7 @@ pub(super) fn types(avro: &Schemas, unions: &mut [Union]) -> BTreeMap<TypeId, Ty
     let tree = Tree::of(avro);
     let mut paths = BTreeMap::new();
     for (namespace, ids) in &tree.types {
-        let names: Vec<&str> = ids.iter().map(|id| &*avro.get(*id).name.name).collect();
+        let names: Vec<&str> = ids.iter().map(|id| avro.generated_name(*id)).collect();
         let modules = &tree.modules[namespace];
         let taken = reserved().chain(tree.children(namespace)).collect();
         for (id, ident) in ids.iter().zip(ident::allocate(&names, ident::type_name, &taken)) {

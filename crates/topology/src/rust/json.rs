@@ -7,6 +7,7 @@
 
 mod read;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::{Document, Format};
@@ -161,7 +162,8 @@ pub fn fields(schema: &Schema, document: &schema::json_schema::Document) -> Opti
 impl JsonTypes {
     /// Reads every schema.
     pub fn new(topology: &Topology) -> Self {
-        let mut reader = Reader::new(modules(topology));
+        let pinned = topology.pinned_files();
+        let mut reader = Reader::new(modules(topology, &pinned));
         let mut by_file: BTreeMap<FileId, DefinitionId> = BTreeMap::new();
         let mut roots = BTreeMap::new();
         for (id, schema) in topology.schemas() {
@@ -171,6 +173,7 @@ impl JsonTypes {
         }
         let mut types = Self { definitions: reader.definitions, roots, fallbacks: reader.fallbacks };
         types.replace_ambiguous_enums();
+        types.add_versions(&pinned);
         types.name();
         types
     }
@@ -208,6 +211,22 @@ impl JsonTypes {
     /// Every part of a schema that is mapped to arbitrary JSON, in file order.
     pub fn fallbacks(&self) -> impl Iterator<Item = &Fallback> {
         self.fallbacks.iter()
+    }
+
+    /// Adds its version to each type of a pinned file whose name a current file or a later version has too.
+    fn add_versions(&mut self, pinned: &BTreeMap<FileId, u32>) {
+        let version = |definition: &Definition| pinned.get(&definition.location?.file).copied();
+        let mut order: Vec<&mut Definition> = self.definitions.iter_mut().collect();
+        order.sort_by_key(|definition| version(definition).map(Reverse));
+        let mut seen = BTreeSet::new();
+        for definition in order {
+            let name = camel_case(&definition.wanted);
+            if !seen.insert(name.clone())
+                && let Some(version) = version(definition)
+            {
+                definition.wanted = format!("{name}V{version}");
+            }
+        }
     }
 
     /// Makes the names unique within each module.
@@ -292,8 +311,9 @@ impl JsonTypes {
 }
 
 /// A module for each JSON file, named after it.
-fn modules(topology: &Topology) -> BTreeMap<FileId, String> {
-    let files: Vec<_> = topology.files.iter().filter(|(_, file)| file.format == Format::Json).collect();
+fn modules(topology: &Topology, pinned: &BTreeMap<FileId, u32>) -> BTreeMap<FileId, String> {
+    let mut files: Vec<_> = topology.files.iter().filter(|(_, file)| file.format == Format::Json).collect();
+    files.sort_by_key(|(id, _)| pinned.get(*id).map(Reverse));
     let stem = |path: &str| {
         let name = path.rsplit('/').next().unwrap_or(path);
         name.split('.').next().unwrap_or(name).to_owned()

@@ -148,7 +148,10 @@ pub(super) fn shapes(avro: &Schemas, recursion: &Recursion) -> Shapes {
             let idents = ident::allocate(&names, ident::snake_case, &BTreeSet::new());
             let rust_fields = fields.iter().zip(idents).map(|(field, ident)| {
                 let mut record = Shaper { record: id, recursion, unions: &mut shapes.unions };
-                RustField { ident, rust_type: record.shape(&field.schema, &Position::of_field(named, field)) }
+                RustField {
+                    ident,
+                    rust_type: record.shape(&field.schema, &Position::of_field(named, avro.generated_name(id), field)),
+                }
             });
             let rust_fields = rust_fields.collect();
             shapes.fields.insert(id, rust_fields);
@@ -171,8 +174,8 @@ struct Position {
 }
 
 impl Position {
-    fn of_field(record: &NamedType, field: &Field) -> Self {
-        let around = ident::type_name(&record.name.name) + ident::upper_camel_case(&field.name).trim_matches('_');
+    fn of_field(record: &NamedType, generated_name: &str, field: &Field) -> Self {
+        let around = ident::type_name(generated_name) + ident::upper_camel_case(&field.name).trim_matches('_');
         Self {
             place: format!("{}.{}", record.name, field.name),
             former_name: around.clone(),

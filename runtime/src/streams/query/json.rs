@@ -38,7 +38,8 @@ pub(crate) struct Shape {
     rewrite: fn(&[u8]) -> Option<Vec<u8>>,
 }
 
-/// The name of a Protobuf message, and the `FileDescriptorSet` that defines it and its dependencies.
+/// The name of a Protobuf message, and the `FileDescriptorSet` that defines it and its dependencies. If a service has
+/// several definitions of a name, each later name is followed by the texts of its schema and of its references.
 pub(crate) type Described = (&'static str, &'static [u8]);
 
 impl Shape {
@@ -104,7 +105,7 @@ impl Shape {
         let reader = |contract: &Contract| match contract.format {
             SchemaFormat::Avro => JsonCodec::parse(contract.definition).map_or(JsonReader::None, JsonReader::Avro),
             SchemaFormat::Json => JsonReader::Json,
-            SchemaFormat::Protobuf => JsonReader::message(contract.name, described),
+            SchemaFormat::Protobuf => JsonReader::message(contract, described),
         };
         JsonPrinter { kind: self.kind, readers: self.contracts.iter().map(reader).collect() }
     }
@@ -158,14 +159,18 @@ impl JsonPrinter {
 
 impl JsonReader {
     #[cfg(feature = "protobuf")]
-    fn message(name: &str, described: &[Described]) -> Self {
-        let files = described.iter().find(|(described, _)| *described == name).map(|(_, files)| *files);
+    fn message(contract: &Contract, described: &[Described]) -> Self {
+        let name = contract.name;
+        let texts = contract.references.iter().map(|reference| reference.text);
+        let with_texts: String = [name, contract.text].into_iter().chain(texts).collect();
+        let find = |name: &str| described.iter().find(|(described, _)| *described == name).map(|(_, files)| *files);
+        let files = find(&with_texts).or_else(|| find(name));
         let pool = files.and_then(|files| prost_reflect::DescriptorPool::decode(files).ok());
         pool.and_then(|pool| pool.get_message_by_name(name)).map_or(Self::None, Self::Protobuf)
     }
 
     #[cfg(not(feature = "protobuf"))]
-    fn message(_: &str, _: &[Described]) -> Self {
+    fn message(_: &Contract, _: &[Described]) -> Self {
         Self::None
     }
 
@@ -286,9 +291,13 @@ mod tests {
         };
         let message = [field(1, b"Sale"), named("sold_pieces", 1, 3), named("sold_by", 2, 9)].concat();
         let files = field(1, &[field(1, b"sale.proto"), field(4, &message), field(12, b"proto3")].concat());
-        let contract = Contract { format: SchemaFormat::Protobuf, name: "Sale", ..Contract::avro("", "") };
+        let contract = Contract { format: SchemaFormat::Protobuf, ..Contract::avro("Sale", "message Sale {}") };
         let shape = Shape { kind: Kind::Event, contracts: vec![contract].leak(), rewrite: |_| None };
-        let printer = shape.printer(&[("Sale", files.leak())]);
+        let files: &[u8] = files.leak();
+        let with_text: &str = format!("Sale{}", shape.contracts[0].text).leak();
+        let second = shape.printer(&[("Sale", &[]), (with_text, files)]);
+        assert_eq!(second.json(&[0, 1 << 3, 7]), r#"{"sold_pieces":7,"sold_by":""}"#);
+        let printer = shape.printer(&[("Sale", files)]);
         assert_eq!(printer.json(&[0, 1 << 3, 7]), r#"{"sold_pieces":7,"sold_by":""}"#);
         assert!(printer.is(&[0, 1 << 3, 7], &json!({ "sold_by": "", "sold_pieces": 7 })));
         // A message without a descriptor is displayed as base64.

@@ -2,7 +2,7 @@
 //!
 //! Self-contained files repeat the types that they share. Identical copies are merged into one type. A copy that
 //! differs, such as an earlier or later version, stays a separate type, because a registry treats each file as a
-//! separate schema. The name is then ambiguous only in a file that uses it without defining it.
+//! separate schema. The name is then ambiguous only in a file that uses it without defining or referencing it.
 
 #[cfg(test)]
 mod tests;
@@ -47,10 +47,16 @@ impl Parser<'_> {
             }
         }
         roots.iter_mut().flatten().for_each(|root| named_types(root, &renumber));
+        self.defined_at.values_mut().for_each(renumber);
 
         let mut by_name: BTreeMap<&FullName, Vec<Place>> = BTreeMap::new();
         for named in &self.types {
-            by_name.entry(&named.name).or_default().push(named.place);
+            let is_pinned = |place: &Place| self.pins.versions.contains_key(&place.file);
+            let places = by_name.entry(&named.name).or_default();
+            // A pinned version does not compete with a current one.
+            if !is_pinned(&named.place) || places.first().is_none_or(is_pinned) {
+                places.push(named.place);
+            }
         }
         let ambiguous_name =
             self.external_uses.iter().filter_map(|(name, place)| match by_name.get(name)?.as_slice() {
@@ -93,7 +99,7 @@ fn ambiguous_name(name: &FullName, place: Place, first: Place, second: Place) ->
         .also(first, "defined here")
         .also(second, "and differently here")
         .note("Each file that defines the name uses its own definition; in any other file the name is ambiguous.")
-        .help("copy the intended definition into this file, or rename one of the two types")
+        .help("list the intended schema under `references`, copy its definition into this file, or rename one of the two types")
 }
 
 fn name_collision(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) -> Finding {

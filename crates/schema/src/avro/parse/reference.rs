@@ -11,13 +11,14 @@ use crate::suggest::nearest;
 const MAX_SUGGESTIONS: usize = 20;
 
 impl Parser<'_> {
-    /// Resolves a name to a primitive, or to a named type in any file.
+    /// Resolves a name to a primitive, or to a named type: that of the file, of its references, or of any file.
     pub(super) fn reference(&mut self, written: &str, json: &Json, scope: Scope<'_>) -> Type {
         if let Some(primitive) = primitive(written) {
             return primitive;
         }
         let name = FullName::resolve(written, scope.namespace);
-        if let Some(id) = self.definition_for(&name, scope.file) {
+        let references = self.pins.references.get(&scope.file).map_or(&[][..], Vec::as_slice);
+        if let Some(id) = [scope.file].iter().chain(references).find_map(|file| self.definition_for(&name, *file)) {
             return Type::Named(id);
         }
         if let Some(id) = self.names.get(&name).copied() {

@@ -1,5 +1,7 @@
 //! Parses the Avro files of a manifest together, so that one file can use the names that another defines.
 
+use std::cell::LazyCell;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::{self, NamedKind, Type, TypeId};
@@ -40,10 +42,12 @@ pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings
             .filter(|(_, file)| file.format == Format::Avro)
             .filter_map(|(source, _)| seen.insert(*source).then_some(*source)),
     );
+    files.sort_by_key(|file| texts.versions.get(file).map(Reverse));
+    let pins = pins(&files, texts);
     let file = |source: &FileId| &texts.files[source];
     let inputs: Vec<_> =
         files.iter().map(|source| avro::File { name: &file(source).path, text: &file(source).text }).collect();
-    let parsed = avro::parse(&inputs);
+    let parsed = avro::parse_pinned(&inputs, &pins);
     let mut broken = BTreeSet::new();
     for finding in parsed.findings {
         if finding.severity == schema::Severity::Error {
@@ -59,26 +63,43 @@ pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings
             drafts.iter().filter(|draft| draft.source == *source).for_each(|draft| findings.push(no_named_root(draft)));
         }
     }
-    let uses = uses(&parsed.schemas, &files);
+    let uses = uses(&parsed.schemas, &files, &pins);
     Avro { schemas: parsed.schemas, files, roots, uses }
 }
 
-fn uses(schemas: &avro::Schemas, files: &[FileId]) -> BTreeMap<FileId, BTreeSet<FileId>> {
+fn pins(files: &[FileId], texts: &Texts) -> avro::Pins {
+    let positions: BTreeMap<FileId, usize> = files.iter().copied().zip(0..).collect();
+    let mut pins = avro::Pins::default();
+    for (position, file) in files.iter().enumerate() {
+        pins.versions.extend(texts.versions.get(file).map(|version| (position, *version)));
+        let direct = &texts.files[file].references;
+        if !direct.is_empty() {
+            let all = direct.iter().chain(texts.closure(*file).unwrap_or_default());
+            pins.references.insert(position, all.filter_map(|to| positions.get(&to.file).copied()).collect());
+        }
+    }
+    pins
+}
+
+/// Several files can have the same definition. A file uses its own, that of a reference, or else the first.
+fn uses(schemas: &avro::Schemas, files: &[FileId], pins: &avro::Pins) -> BTreeMap<FileId, BTreeSet<FileId>> {
+    let mut work: Vec<(usize, &Type)> = (0..files.len()).filter_map(|file| Some((file, schemas.root(file)?))).collect();
+    for (file, id) in schemas.definitions() {
+        if let NamedKind::Record(fields) = &schemas.get(id).kind {
+            work.extend(fields.iter().map(|field| (file, &field.schema)));
+        }
+    }
     let mut uses: BTreeMap<FileId, BTreeSet<FileId>> = BTreeMap::new();
-    for (_, named) in schemas.iter() {
-        let NamedKind::Record(fields) = &named.kind else { continue };
-        let Some(own) = files.get(named.place.file) else { continue };
-        let mut work: Vec<&Type> = fields.iter().map(|field| &field.schema).collect();
-        while let Some(schema) = work.pop() {
-            match schema {
-                Type::Named(id) => {
-                    let other = files.get(schemas.get(*id).place.file).filter(|other| *other != own);
-                    uses.entry(*own).or_default().extend(other);
-                }
-                Type::Array(inner) | Type::Map(inner) => work.push(inner),
-                Type::Union(branches) => work.extend(branches),
-                _ => {}
+    while let Some((file, schema)) = work.pop() {
+        match schema {
+            Type::Named(id) if !schemas.is_defined_in(*id, file) => {
+                let mut references = pins.references.get(&file).into_iter().flatten().copied();
+                let other = references.find(|other| schemas.is_defined_in(*id, *other));
+                uses.entry(files[file]).or_default().insert(files[other.unwrap_or(schemas.get(*id).place.file)]);
             }
+            Type::Array(inner) | Type::Map(inner) => work.push((file, inner.as_ref())),
+            Type::Union(branches) => work.extend(branches.iter().map(|branch| (file, branch))),
+            _ => {}
         }
     }
     uses
@@ -124,8 +145,8 @@ impl Avro {
     /// The types that a file defines, by full name. `listed` has the types of the file's top-level list. They are
     /// always included, even those that duplicate a type of another file.
     fn defined(&self, file: FileId, listed: &[Type]) -> BTreeMap<String, TypeId> {
-        let is_in_file = |id: &TypeId| self.files.get(self.schemas.get(*id).place.file) == Some(&file);
-        let found = self.schemas.iter().map(|(id, _)| id).filter(is_in_file).chain(listed.iter().filter_map(named));
+        let own = self.schemas.definitions().filter(|(position, _)| self.files[*position] == file);
+        let found = own.map(|(_, id)| id).chain(listed.iter().filter_map(named));
         found.map(|id| (self.schemas.get(id).name.to_string(), id)).collect()
     }
 
@@ -163,13 +184,16 @@ impl Avro {
     /// For each entry with explicit `references`, reports used types that are not listed, and listed names that their
     /// files do not define.
     pub(super) fn check_listed(&self, drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings) {
+        let defined = LazyCell::new(|| {
+            let definitions = self.schemas.definitions().filter(|(_, id)| self.schemas.wrapped(*id).is_none());
+            definitions
+                .map(|(file, id)| (self.files[file], self.schemas.get(id).name.to_string()))
+                .collect::<BTreeSet<_>>()
+        });
         for draft in drafts.iter().filter(|draft| draft.format == Format::Avro && !draft.references.is_empty()) {
             let listed = &texts.files[&draft.source].references;
             for reference in listed {
-                let defines = self.schemas.iter().any(|(_, named)| {
-                    named.name.to_string() == reference.name
-                        && self.files.get(named.place.file) == Some(&reference.file)
-                });
+                let defines = defined.contains(&(reference.file, reference.name.clone()));
                 if !defines && self.roots.contains_key(&reference.file) {
                     let path = &texts.files[&reference.file].path;
                     findings.push(

@@ -14,7 +14,7 @@ use super::file::{self, Files};
 use super::self_reference;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Reference, SchemaFile};
+use crate::ir::{Reference, SchemaFile, pinned_files};
 use crate::source::{FileId, Location};
 
 /// The maximum total number of files that a manifest's schemas may import.
@@ -24,6 +24,8 @@ const MAX_IMPORTED_FILES: usize = 10_000;
 pub(super) struct Texts {
     pub(super) files: BTreeMap<FileId, SchemaFile>,
     pub(super) incomplete: BTreeSet<FileId>,
+    /// The files that only entries with a `version` name.
+    pub(super) versions: BTreeMap<FileId, u32>,
 }
 
 /// Resolves the references of every file, and reads the imported files that no entry names.
@@ -33,9 +35,10 @@ pub(super) fn link<'t>(
     files: &mut Files<'_, '_>,
     findings: &mut Findings,
 ) -> Texts {
+    let versions = pinned_files(drafts.iter().map(|draft| (draft.source, &draft.extension)));
     let mut linker = Linker {
         drafts,
-        texts: Texts { files: BTreeMap::new(), incomplete: BTreeSet::new() },
+        texts: Texts { files: BTreeMap::new(), incomplete: BTreeSet::new(), versions },
         by_id: BTreeMap::new(),
         queue: Vec::new(),
         imported: 0,
@@ -74,7 +77,10 @@ impl<'t> Linker<'_, 't> {
         if format == Format::Json
             && let Some(id) = json_id(text)
         {
-            self.by_id.entry(id).or_insert(source);
+            let first = self.by_id.entry(id).or_insert(source);
+            if self.texts.versions.contains_key(&*first) && !self.texts.versions.contains_key(&source) {
+                *first = source;
+            }
         }
         let file = SchemaFile { path: path.to_owned(), format, text: text.into(), references: Vec::new() };
         self.texts.files.insert(source, file);
@@ -101,6 +107,11 @@ impl<'t> Linker<'_, 't> {
                 continue;
             }
             let reference = Reference { name: name.to_owned(), file: target.source, location: field.key.location() };
+            let files = &self.texts.files;
+            let first = files[&draft.source].references.iter().find(|known| known.name == name);
+            if let Some(first) = first.filter(|first| files[&first.file].text != files[&target.source].text) {
+                findings.push(listed_twice(draft, first, &reference));
+            }
             self.refer(draft.source, reference);
         }
     }
@@ -274,6 +285,15 @@ fn other_format(name: &str, draft: &Draft<'_>, target: &Draft<'_>, location: Loc
         .label(target.key.location(), "declared here")
         .note("A schema and its references are parsed together, so they must have the same format.")
         .help(format!("name a schema that is {}", draft.format))
+}
+
+fn listed_twice(draft: &Draft<'_>, first: &Reference, second: &Reference) -> Diagnostic {
+    let message = format!("`{}` in `{}` resolves to two different files", Shortened(&second.name), draft.file);
+    Diagnostic::error("schema::ambiguous-import", message)
+        .label(second.location, "it resolves to one file here")
+        .label(first.location, "and to another file here")
+        .note("The schemas that share a file also share its references.")
+        .help(format!("give schema `{}` its own copy of the file", draft.name))
 }
 
 fn unused(name: &str, draft: &Draft<'_>, location: Location) -> Diagnostic {
