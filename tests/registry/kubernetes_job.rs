@@ -1,4 +1,4 @@
-//! Runs the schema registration of the Kubernetes export against an existing registry, with the Job's files and variables.
+//! Runs the schema registration of the exports against an existing registry, with the Job's files and variables.
 
 use std::fs;
 use std::process::Command;
@@ -44,4 +44,36 @@ fn the_exported_job_registers_the_same_schemas_as_apply() {
     };
     assert!(!succeeds("wrong") && plans_subject());
     assert!(succeeds("nna") && !plans_subject());
+}
+
+#[test]
+fn the_exported_script_registers_pinned_references_and_stand_ins() {
+    let folder = project::manifest(
+        "topology: shop\nversion: 1\nschemas:
+  Money: { file: money.json, subject: common/money, external: true }
+  Old: { file: old.json, subject: common/money, version: 5, external: true }
+  Credit: { file: credit.json, subject: credit, references: { money.json: Old } }\n",
+    );
+    let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).expect("the file is writable");
+    write("old.json", r#"{"type":"integer"}"#);
+    write("money.json", r#"{"type":"number"}"#);
+    write("credit.json", r#"{"type":"object","properties":{"sum":{"$ref":"money.json"}}}"#);
+    binary::run(folder.path(), &["export", "compose", "-o", "."]).expect_code(0);
+    let exported = fs::read_to_string(folder.path().join("compose.yaml")).expect("part of the export");
+    let compose: Value = serde_yaml::from_str(&exported).expect("valid YAML");
+    let services = compose["services"].as_object().expect("a mapping").values();
+    for mount in services.filter_map(|service| service["configs"].as_array()).flatten() {
+        let name = mount["target"].as_str().and_then(|path| path.rsplit('/').next()).expect("a path");
+        let content = &compose["configs"][mount["source"].as_str().expect("a name")]["content"];
+        write(name, &content.as_str().expect("a string").replace("$$", "$"));
+    }
+
+    let registry = Standalone::start(&[]);
+    let url = format!("http://{}", registry.address);
+    for _ in 0..2 {
+        let job = Command::new("sh").arg(folder.path().join("register.sh")).env("REGISTRY", &url).output();
+        assert!(job.as_ref().is_ok_and(|job| job.status.success()), "{job:?}");
+    }
+    let args = ["plan", "--detailed-exitcode", "--bootstrap-servers", registry.servers(), "--registry-url", &url];
+    binary::run(folder.path(), &args).expect_code(0);
 }

@@ -15,6 +15,10 @@ pub(crate) struct Deletion {
     /// Allow deleting these topics, including their records and committed offsets.
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',', requires = "deletes")]
     pub(crate) accept_loss: Vec<String>,
+    /// Delete subjects permanently: all that are deleted, or only these, which may have been soft-deleted before.
+    #[arg(long, value_name = "SUBJECT,...", value_delimiter = ',', num_args = 0..=1, require_equals = true)]
+    #[arg(requires = "deletes")]
+    pub(crate) purge: Option<Vec<String>>,
 }
 
 /// The replication throttle.
@@ -110,6 +114,9 @@ pub(crate) struct DestroyArgs {
     /// Allow deleting these topics, including their records and committed offsets.
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     pub(crate) accept_loss: Vec<String>,
+    /// Delete subjects permanently: all that are deleted, or only these, which may have been soft-deleted before.
+    #[arg(long, value_name = "SUBJECT,...", value_delimiter = ',', num_args = 0..=1, require_equals = true)]
+    pub(crate) purge: Option<Vec<String>>,
     /// Delete everything except connectors, without contacting Kafka Connect.
     #[arg(long)]
     pub(crate) skip_connectors: bool,

@@ -33,6 +33,10 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let connection = if args.skip_connectors { planning::without_connectors(connection, terminal) } else { connection };
     let mut request = planning::request(&project, topology, environment);
     // Deletions in a saved plan are recomputed with the options that it was saved with.
+    request.purge = match &saved {
+        Some(saved) => Some(saved.purged_subjects()).filter(|subjects| !subjects.is_empty()),
+        None => args.deletion.purge.clone().map(FromIterator::from_iter),
+    };
     request.deletion = match &saved {
         Some(saved) => saved.deletion(),
         None => args

@@ -21,6 +21,7 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let connection =
         if args.skip_connectors { planning::without_connectors(connection, scope.terminal) } else { connection };
     let mut request = planning::request(&project, topology, environment);
+    request.purge = args.purge.clone().map(FromIterator::from_iter);
     request.deletion = Some(Deletion { accepted: args.accept_loss.iter().cloned().collect(), everything: true });
     let PlanReport { plan, desired, .. } =
         unresponsive::block_on(&connection, scope.terminal, request.plan(&connection))?;

@@ -29,6 +29,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let connection =
         if args.skip_connectors { planning::without_connectors(connection, scope.terminal) } else { connection };
     let mut request = planning::request(&project, topology, environment);
+    request.purge = args.deletion.purge.clone().map(FromIterator::from_iter);
     request.deletion = (args.destroy || args.deletion.delete)
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });
     let PlanReport { plan, desired, observed, .. } =

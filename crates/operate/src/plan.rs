@@ -41,6 +41,7 @@ mod origin;
 pub(crate) mod inputs;
 pub(crate) mod saved;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use provision::claims::Deletion;
@@ -65,6 +66,8 @@ pub struct PlanRequest<'a> {
     pub root: &'a Path,
     /// The deletions that are allowed, as with `--delete` or `--destroy`. Default: none.
     pub deletion: Option<Deletion>,
+    /// The subjects whose deletion is permanent, as with `--purge`; empty for all. Default: `None`.
+    pub purge: Option<BTreeSet<String>>,
 }
 
 /// A plan, and the two states that it compares.
@@ -83,7 +86,7 @@ pub struct PlanReport {
 impl<'a> PlanRequest<'a> {
     /// A request that deletes nothing.
     pub fn new(topology: &'a Topology, environment: &'a Environment, sources: &'a Sources, root: &'a Path) -> Self {
-        Self { topology, environment, sources, root, deletion: None }
+        Self { topology, environment, sources, root, deletion: None, purge: None }
     }
 
     /// Observes the cluster, plans, and runs every check. It changes no resource.

@@ -45,7 +45,7 @@ pub(crate) fn subjects(
     let declared: BTreeMap<&str, String> = registry
         .iter()
         .flat_map(|registry| {
-            let subjects = registry.subjects.iter();
+            let subjects = registry.subjects.iter().filter(|(name, _)| name.pin().is_none());
             subjects.map(|(name, subject)| {
                 (name.as_str(), subject.compatibility.unwrap_or(registry.compatibility).to_string())
             })

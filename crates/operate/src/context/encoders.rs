@@ -304,7 +304,7 @@ fn registered(
     let Some(endpoint) = &context.connection.registry else { return Ok(None) };
     let client = Client::of(endpoint, &context.connection)?;
     let refused = |refusal: Refusal| Failure::from(client.error(&format!("return subject `{subject}`"), refusal));
-    let declared = client.declared(&desired.subjects, subject).map_err(refused)?;
+    let declared = client.declared_in(desired, subject).map_err(refused)?;
     let is_declared = declared.is_some();
     let version = if is_declared { declared } else { client.latest(subject).map_err(refused)? };
     let Some(version) = version else { return Ok(None) };

@@ -30,6 +30,7 @@ pub fn goal(request: &PlanRequest<'_>) -> Desired {
             (Desired::nothing_of(topology, accepted), origin.destroying(owned()))
         }
     };
+    let goal = if let Some(subjects) = &request.purge { goal.purging(subjects.clone()) } else { goal };
     Desired { origin: Some(origin), environment: Some(DesiredEnvironment::of(topology, environment)), ..goal }
 }
 

@@ -155,6 +155,13 @@ impl Client {
         self.transport.send("DELETE", &format!("/subjects/{}", encode(subject)), None, Retry::Never)
     }
 
+    /// Deletes a subject permanently, whether or not it was soft-deleted before.
+    pub(crate) fn purge_subject(&self, subject: &str) -> Result<(), Refusal> {
+        absent(self.delete_subject(subject))?;
+        let path = format!("/subjects/{}?permanent=true", encode(subject));
+        self.transport.send("DELETE", &path, None, Retry::Never).map(drop::<Value>)
+    }
+
     /// Deletes a version and returns its number. A permanent deletion requires an earlier soft deletion.
     pub fn delete_version(&self, subject: &str, version: u32, permanent: bool) -> Result<u32, Refusal> {
         let path = format!("/subjects/{}/versions/{version}?permanent={permanent}", encode(subject));

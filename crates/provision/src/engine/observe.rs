@@ -58,7 +58,7 @@ fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observat
         if let Some(endpoint) = connection.registry.as_ref().filter(|_| !observed.renames.is_empty()) {
             Client::of(endpoint, connection)?.inherit_versions(desired, &mut observed).await?;
         }
-        observe_removed_subjects(connection, desired, &mut claims).await?;
+        observe_removed_subjects(connection, desired, &mut observed, &mut claims).await?;
         order::observe_servers(connection, desired, (&mut observed, &mut claims)).await?;
         Ok((observed, claims))
     })
@@ -210,10 +210,14 @@ async fn observe_removed(
 async fn observe_removed_subjects(
     connection: &Connection,
     desired: &Desired,
+    observed: &mut Observed,
     claims: &mut Claims,
 ) -> Result<(), Error> {
-    let is_subject = |(claimed, _): (&Claimed, _)| matches!(claimed, Claimed::Subject(_));
-    let Some(endpoint) = connection.registry.as_ref().filter(|_| claims.log.removed(desired).any(is_subject)) else {
+    let subject =
+        |(claimed, _): (&Claimed, _)| if let Claimed::Subject(name) = claimed { Some(name.clone()) } else { None };
+    let removed: Vec<String> = claims.log.removed(desired).filter_map(subject).collect();
+    let purges = desired.extension().purge.is_some();
+    let Some(endpoint) = connection.registry.as_ref().filter(|_| purges || !removed.is_empty()) else {
         return Ok(());
     };
     let client = Client::of(endpoint, connection)?;
@@ -221,6 +225,13 @@ async fn observe_removed_subjects(
         Ok(subjects) => (claims.subjects, claims.registry) = (subjects, Some(client.url().to_owned())),
         Err(Error::Registry { reason: Reason::Authorization(why), .. }) => claims.subjects_withheld = Some(why),
         Err(error) => return Err(error),
+    }
+    if claims.registry.is_some() && desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some()) {
+        let mut deletable = client.deletable(removed).await?;
+        if purges {
+            client.add_soft_deleted(&claims.subjects, &mut deletable).await?;
+        }
+        observed.extension_mut().deletable = deletable;
     }
     Ok(())
 }

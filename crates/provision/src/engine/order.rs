@@ -115,10 +115,10 @@ async fn observe_clients(cluster: &Cluster, observed: &mut Observed) -> Result<(
 pub(crate) fn diff(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
     topic::diff::compare(desired, observed, findings);
     topic::rename::diff::compare(desired, observed, findings);
-    subject::diff::compare(desired, observed, findings);
+    subject::diff::compare(desired, observed, claims, findings);
     topic::external::compare(desired, observed, findings);
-    subject::external::compare(desired, observed, findings);
-    subject::partitioning::compare(desired, observed, findings);
+    subject::external::compare(desired, observed, claims, findings);
+    subject::partitioning::compare(desired, observed, claims, findings);
     acl::diff::compare(desired, observed, &claims.log, findings);
     user::diff::compare(desired, observed, claims, findings);
     quota::diff::compare(desired, observed, findings);
@@ -290,6 +290,9 @@ impl<'a> Work<'a> {
                 Change::SetQuota(change) => work.quotas.push((step, change)),
                 Change::SetConnector(change) => work.connectors.push((step, change)),
                 Change::DeleteTopic(change) => work.deletions.topics.push((step, change)),
+                Change::DeleteSubject(change) if step.purges() => {
+                    work.deletions.subjects.push((step, SubjectDeletion::Permanent(&change.subject)));
+                }
                 Change::DeleteSubject(change) => {
                     work.deletions.subjects.push((step, SubjectDeletion::Subject(&change.subject)));
                 }

@@ -5,6 +5,7 @@
 
 mod conflicts;
 mod removal;
+mod purge;
 mod records;
 pub(crate) mod handover;
 mod sharing;
@@ -27,6 +28,7 @@ use crate::resource::notice::Notice;
 use crate::resource::ownership::{Claim, ClaimLog, Claimant, Claims, PlannedClaim};
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::Findings;
+use crate::resource::subject::deletion::keep_referenced;
 
 const DESTROYED: &str = "this manifest owns it";
 
@@ -64,6 +66,8 @@ pub(crate) fn compare(
         findings.steps.iter_mut().for_each(|step| DESTROYED.clone_into(&mut step.reason));
     }
     view.transfer_shared(findings);
+    view.purge(findings);
+    keep_referenced(observed, findings);
     view.release_external(findings);
     view.warn_of_name_conflict(findings);
     view.warn_of_environments(findings);

@@ -17,7 +17,7 @@ use crate::resource::revert::{RevertState, compared};
 use crate::resource::run::{Owner, Run, RunStep};
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::{Findings, Step};
-use crate::resource::{Claimed, replica};
+use crate::resource::{Claimed, replica, subject};
 
 /// Plans the steps that revert a run. Topics that the run created are deleted under the usual rules.
 pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
@@ -53,11 +53,13 @@ impl Undo<'_> {
             return self.findings.problems.push(conflict);
         }
         // The last change is reverted first.
-        let steps = replica::revert::split_min_isr(&self.run.steps);
+        let steps = subject::revert::merge_creations(replica::revert::split_min_isr(&self.run.steps));
         for done in steps.iter().rev().filter(|step| step.may_have_changed()) {
             self.undo(done);
         }
         replica::revert::defer_min_isr(&mut self.findings.steps, self.view.observed);
+        let kept = subject::deletion::keep_referenced(self.view.observed, self.findings);
+        self.planned.retain(|claim| !kept.contains(&claim.step));
         self.view.warn_of_name_conflict(self.findings);
         self.view.keep_declared_subjects(self.findings);
         if !self.not_reverted.is_empty() {

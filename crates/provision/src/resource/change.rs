@@ -71,7 +71,8 @@ pub enum Change {
     HandOver(HandOver),
     /// Deletes a topic that was removed from the manifest, with all its records.
     DeleteTopic(DeleteTopic),
-    /// Deletes a subject that was removed from the manifest. Its schemas stay readable by their ids.
+    /// Deletes a subject that was removed from the manifest. Its schemas stay readable by their ids, unless the step
+    /// is [irreversible](Step::irreversible), which deletes them permanently.
     DeleteSubject(DeleteSubject),
     /// Deletes the newest version of a subject. Its schema stays readable by its id.
     DeleteVersion(DeleteVersion),

@@ -4,20 +4,35 @@
 //! is `#[non_exhaustive]`. A wrapper would not do: a program that calls the released `Desired::of`, `observe` and `plan`
 //! would lose the extension, and get a wrong plan for a manifest that uses newer keys.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 
 use super::acl::model::ObservedAuthorizer;
 use super::state::{Desired, Observed};
+use super::subject::deletion::DeletableSubjects;
+use super::subject::model::{DesiredSubject, Subject};
 
 /// Extends [`Desired`]. Its serialized form is part of the digest, so each field is skipped while it has its default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct DesiredExtension {}
+pub(crate) struct DesiredExtension {
+    /// The earlier versions of managed subjects, by pinned subject.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) earlier_versions: BTreeMap<Subject, DesiredSubject>,
+    /// The subjects to delete permanently; empty for all that are deleted. It is an option of the command.
+    #[serde(skip)]
+    pub(crate) purge: Option<BTreeSet<String>>,
+}
 
 /// Extends [`Observed`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct ObservedExtension {}
+pub(crate) struct ObservedExtension {
+    /// The state of the subjects that the plan may delete.
+    #[serde(skip)]
+    pub(crate) deletable: DeletableSubjects,
+}
 
 impl Desired {
     pub(crate) fn extension(&self) -> &DesiredExtension {

@@ -15,7 +15,8 @@ use super::subject::model::{DesiredSubject, Subject};
 pub struct External {
     /// The topics that are declared with `external: true`.
     pub topics: BTreeMap<TopicName, ExternalTopic>,
-    /// Their subjects, and the subjects that those reference.
+    /// Their subjects, those that are declared as external, and the subjects that these reference. A type that the
+    /// manifest's own topics use too is also in [`Desired::subjects`], and is changed only if the manifest owns it.
     pub subjects: BTreeMap<Subject, ExternalSubject>,
 }
 
@@ -53,11 +54,11 @@ pub struct ExternalSubject {
 impl External {
     pub(crate) fn of(topology: &Topology) -> Self {
         let mut external = Self::default();
-        for subject in topology.external_subjects() {
-            let DesiredSubject { format, schema, references, .. } = DesiredSubject::of(topology, &subject);
+        for found in topology.external_subject_versions() {
+            let DesiredSubject { format, schema, references, .. } = DesiredSubject::of(topology, &found);
             let schema = DesiredSubject { references, ..DesiredSubject::new(format, schema) };
             let unused = ExternalSubject { schema, is_read: false, needs_id: None };
-            external.subjects.insert(Subject(subject.name.into()), unused);
+            external.subjects.insert(Subject::pinned(&found.subject.name, found.version), unused);
         }
         let read: BTreeSet<_> = topology.services.iter().flat_map(Service::reads).map(|topic| topic.value).collect();
         let writes =
@@ -113,14 +114,25 @@ impl ExternalTopic {
 }
 
 impl Desired {
-    /// Stops managing the subjects that external topics use too, and notes which of their schema ids are needed.
-    pub(super) fn leave_external_subjects(&mut self) {
-        for (name, subject) in &mut self.external.subjects {
-            if self.subjects.remove(name).is_some() {
-                let why = "A topic of this manifest uses the subject too, but it belongs to an external topic.";
-                subject.needs_id.get_or_insert_with(|| why.to_owned());
+    /// Notes the external subjects that must have exactly the declared schema for the manifest's own resources.
+    pub(super) fn require_external_ids(&mut self, topology: &Topology) {
+        if self.external.subjects.is_empty() {
+            return;
+        }
+        let mut external = std::mem::take(&mut self.external.subjects);
+        for topic in topology.managed_topics() {
+            for name in subject_names(topology, topic) {
+                let Some(subject) = external.get_mut(name.as_str()) else { continue };
+                subject.needs_id.get_or_insert_with(|| format!("Topic `{}` of this manifest uses it.", topic.name));
             }
         }
+        for (name, wanted) in self.subjects.iter().chain(&self.extension().earlier_versions) {
+            for to in &wanted.references {
+                let Some(subject) = external.get_mut(&to.subject) else { continue };
+                subject.needs_id.get_or_insert_with(|| format!("Subject `{name}` of this manifest references it."));
+            }
+        }
+        self.external.subjects = external;
         for ((service, topic), source) in &self.partitioning.sources {
             for name in &source.subjects {
                 let Some(subject) = self.external.subjects.get_mut(name) else { continue };
@@ -140,15 +152,16 @@ impl Desired {
             // The manifest may declare the topic without its schemas, so the name counts too.
             Claimed::Subject(name) => {
                 let is_named_after = name.rsplit_once('-').is_some_and(|(topic, _)| self.external.has_topic(topic));
-                self.external.subjects.contains_key(name.as_str()) || (is_named_after && !claimed.is_declared(self))
+                (self.external.subjects.contains_key(name.as_str()) || is_named_after) && !claimed.is_declared(self)
             }
             _ => false,
         }
     }
 
-    /// The schema of a subject, managed or external.
+    /// The schema of a subject, managed or external, current or pinned.
     pub(crate) fn schema(&self, name: &Subject) -> Option<&DesiredSubject> {
-        self.subjects.get(name).or_else(|| Some(&self.external.subjects.get(name)?.schema))
+        let managed = self.subjects.get(name).or_else(|| self.extension().earlier_versions.get(name));
+        managed.or_else(|| Some(&self.external.subjects.get(name)?.schema))
     }
 }
 

@@ -382,6 +382,23 @@ pub enum Notice {
         /// The topic.
         topic: String,
     },
+    /// A subject, or a version of it, is not deleted because other schemas reference it.
+    SubjectReferenced {
+        /// The subject.
+        subject: String,
+        /// The versions that reference it.
+        by: Vec<String>,
+    },
+    /// Soft-deleted subjects without an owner, which are deleted permanently only by name.
+    SubjectsSoftDeleted {
+        /// The subjects.
+        subjects: Vec<String>,
+    },
+    /// Subjects that were named for permanent deletion, and that the registry does not have.
+    NothingToPurge {
+        /// The subjects.
+        subjects: Vec<String>,
+    },
     /// The declared schema reads the latest version of an external subject, but not all older ones.
     ExternalVersionsUnreadable {
         /// The subject.

@@ -174,11 +174,10 @@ impl Desired {
         for name in topology.topics_with_default_replicas() {
             desired.topics.entry(name).and_modify(|topic| topic.replication_factor = DEFAULT_REPLICAS);
         }
-        for subject in topology.subjects() {
-            let declared = DesiredSubject::of(topology, &subject);
-            desired.subjects.insert(Subject(subject.name.into()), declared);
+        for found in topology.subject_versions().into_iter().filter(|found| found.is_managed) {
+            desired.add_version(topology, &found);
         }
-        desired.leave_external_subjects();
+        desired.require_external_ids(topology);
         for (service, _) in topology.processors().filter(|(service, _)| service.is_aggregate()) {
             let topics = service.reads().chain(service.writes());
             let topics = topics.map(|topic| (topology[topic.value].name.clone(), service.name.to_string()));

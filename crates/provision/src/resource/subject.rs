@@ -1,6 +1,9 @@
 //! The subjects of a schema registry: their schemas, compatibility levels, modes and other settings.
 
 pub(crate) mod model;
+mod pinned;
+mod sharing;
+pub(crate) mod deletion;
 mod observe;
 pub(crate) mod diff;
 pub(crate) mod contracts;
@@ -9,5 +12,5 @@ pub(crate) mod partitioning;
 pub(crate) mod external;
 pub(super) mod risk;
 pub(crate) mod apply;
-pub(super) mod revert;
+pub(crate) mod revert;
 pub(super) mod render;

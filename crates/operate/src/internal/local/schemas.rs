@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use topology::Topology;
-use topology::ir::{Service, Side};
+use topology::ir::{Service, Side, SubjectVersion};
 
 /// The digest of each subject, which also covers the subjects that it references.
 pub(super) struct SchemaDigests<'t> {
@@ -17,9 +17,10 @@ impl<'t> SchemaDigests<'t> {
     pub(super) fn new(topology: &'t Topology) -> Self {
         let mut subjects = BTreeMap::new();
         // Subjects come in dependency order, so the digests of their references are already known.
-        for subject in topology.subjects().into_iter().chain(topology.external_subjects()) {
+        for SubjectVersion { subject, pins, .. } in topology.subject_versions() {
             let mut hasher = DefaultHasher::new();
             subject.text.hash(&mut hasher);
+            pins.iter().flatten().for_each(|version| version.hash(&mut hasher));
             for (_, referenced) in &subject.references {
                 subjects.get(referenced).hash(&mut hasher);
             }

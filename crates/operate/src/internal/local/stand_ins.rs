@@ -1,4 +1,4 @@
-//! Plans stand-ins for external topics. On a cluster that `up` runs, no other team would create these topics.
+//! Plans stand-ins for external topics and subjects. On a cluster that `up` runs, no other team would create them.
 //!
 //! Only missing topics and subjects are created, and the manifest does not own them.
 
@@ -11,15 +11,14 @@ use crate::failure::Failure;
 /// The plan that creates the missing stand-ins; `None` if there are none.
 pub async fn plan(topology: &Topology, connection: &Connection) -> Result<Option<Plan>, Failure> {
     let external = Desired::of(topology).external;
-    if external.topics.is_empty() {
+    if external.topics.is_empty() && external.subjects.is_empty() {
         return Ok(None);
     }
     let mut owned = topology.clone();
     owned.topics.iter_mut().for_each(|topic| topic.external = None);
-    let Desired { mut topics, mut subjects, .. } = Desired::of(&owned);
+    let mut topics = Desired::of(&owned).topics;
     topics.retain(|name, _| external.topics.contains_key(name));
-    subjects.retain(|subject, _| external.subjects.contains_key(subject));
-    let mut desired = Desired { topics, subjects, ..Desired::default() };
+    let mut desired = Desired { topics, ..Desired::subject_stand_ins(topology) };
 
     let observed = provision::observe(connection, &desired).await?;
     desired.topics.retain(|name, _| !observed.topics.contains_key(name.as_str()));

@@ -67,7 +67,12 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
     });
     let subjects: BTreeSet<Subject> = subjects.collect();
     if !subjects.is_empty() {
-        observed.registry = Some(registry(connection, run)?.present(subjects).await?);
+        let client = registry(connection, run)?;
+        let names = subjects.iter().map(Subject::to_string).collect();
+        let mut registry = client.present(subjects).await?;
+        client.add_latest_references(&mut registry).await?;
+        observed.registry = Some(registry);
+        observed.extension_mut().deletable = client.deletable(names).await?;
     }
     order::observe_servers_of_run(connection, run, (&mut observed, &mut claims)).await?;
     Ok((observed, claims))

@@ -33,7 +33,7 @@ impl Ownership<'_> {
             findings.steps.iter().filter(|step| !step.change.adds()).map(|step| step.change.resource()).collect();
         for claimed in &changed {
             if let Some(manifest) = self.other_owner(claimed) {
-                let problem = owned_by_other(claimed, manifest);
+                let problem = owned_by_other(claimed, manifest, self.external_declaration(claimed));
                 let help = self.help_for_shared(claimed).unwrap_or(problem.help);
                 findings.problems.push(Problem { help, ..problem });
             }
@@ -53,6 +53,19 @@ impl Ownership<'_> {
             .extend(shared.map(|(manifest, things)| Notice::MadeByOther { manifest: manifest.to_owned(), things }));
     }
 
+    /// How a resource is declared as external, if it can be.
+    pub(super) fn external_declaration(&self, claimed: &Claimed) -> Option<&'static str> {
+        match claimed {
+            Claimed::Subject(name)
+                if name.rsplit_once('-').is_none_or(|(topic, _)| self.desired.topic(topic).is_none()) =>
+            {
+                Some("declare the schema with its `subject` and `external: true`")
+            }
+            Claimed::Topic(_) | Claimed::Subject(_) => Some("declare the topic with `external: true`"),
+            _ => None,
+        }
+    }
+
     /// Adds notices for changed topics that have no owner, and for damaged ownership records.
     pub(super) fn report_unowned(&self, findings: &mut Findings) {
         let changed = findings.steps.iter().filter(|step| step.change.alters_topic());
@@ -64,12 +77,8 @@ impl Ownership<'_> {
     }
 }
 
-fn owned_by_other(claimed: &Claimed, manifest: &str) -> Problem {
-    let external = if matches!(claimed, Claimed::Topic(_) | Claimed::Subject(_)) {
-        "declare the topic with `external: true` to only use it, "
-    } else {
-        ""
-    };
+fn owned_by_other(claimed: &Claimed, manifest: &str, external: Option<&str>) -> Problem {
+    let external = external.map(|how| format!("{how} to only use it, ")).unwrap_or_default();
     Problem {
         about: about(claimed),
         what: format!("{} is owned by manifest `{manifest}`, and this manifest would change it", quoted(claimed)),

@@ -27,7 +27,13 @@ pub struct Adoption {
 pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: &Adoption) -> Plan {
     plan(desired, observed, claims, |view, findings| {
         let is_named = |claimed: &Claimed| adoption.names.is_empty() || is_named(claimed, &adoption.names);
-        let present: Vec<Claimed> = present(view).into_iter().filter(is_named).collect();
+        let mut present: Vec<Claimed> = present(view).into_iter().filter(is_named).collect();
+        if adoption.names.is_empty() {
+            // A type that an external topic uses too is probably that team's, so it is adopted only by name.
+            present.retain(
+                |it| !matches!(it, Claimed::Subject(name) if desired.external.subjects.contains_key(name.as_str())),
+            );
+        }
         for name in &adoption.names {
             if present.iter().all(|claimed| claimed.name() != Some(name)) {
                 findings.problems.push(unknown(name, "must be declared in this manifest and exist on the cluster"));

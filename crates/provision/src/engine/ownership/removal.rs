@@ -158,7 +158,7 @@ fn delete_topic(name: &str, records: u64, loss: Option<&String>) -> Step {
     }
 }
 
-fn delete_subject(subject: Subject) -> Step {
+pub(super) fn delete_subject(subject: Subject) -> Step {
     Step::new(format!("subject/{subject}/delete"), REMOVED, Change::DeleteSubject(DeleteSubject { subject }))
 }
 

@@ -196,8 +196,8 @@ impl Ownership<'_> {
             let claimed = step.change.resource();
             if self.is_unowned(&claimed) {
                 step.risks.push(format!(
-                    "This manifest does not own {claimed}. If another team manages it, declare the topic with \
-                     `external: true`, and it is left unchanged."
+                    "This manifest does not own {claimed}. If another team manages it, {}, and it is left unchanged.",
+                    self.external_declaration(&claimed).unwrap_or_default()
                 ));
                 findings.problems.extend(self.implicit_loss(&step.change));
             }

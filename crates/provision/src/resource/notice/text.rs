@@ -196,6 +196,14 @@ impl Display for Notice {
         Notice::ExternalNotCompacted { topic } => format!(
             "External topic {topic} is declared as compacted, but is not: retention can delete the latest record of a key"
         ),
+        Notice::SubjectReferenced { subject, by } => {
+            format!("Subject {subject} is not deleted, because it is referenced by {}", in_line(by))
+        }
+        Notice::SubjectsSoftDeleted { subjects } => format!(
+            "Soft-deleted and without an owner, so deleted permanently only with `--purge=SUBJECT,...`: {}",
+            in_line(subjects)
+        ),
+        Notice::NothingToPurge { subjects } => format!("Named in `--purge`, but not in the registry: {}", in_line(subjects)),
         Notice::ExternalVersionsUnreadable { subject, versions } => format!(
             "External subject {subject}: the declared schema cannot read older versions ({}). Consumers fail on any \
              record of them that the topic still has",

@@ -44,10 +44,12 @@ pub(crate) async fn apply<'a>(
 ) {
     let mut is_reachable = true;
     let mut failed: HashSet<&'a Subject> = HashSet::new();
-    let mut versions = Versions::new();
+    let references = steps.iter().flat_map(|(_, change)| change.references());
+    let mut versions: Versions =
+        references.filter_map(|(to, version)| Some(((to.clone(), version), version?))).collect();
     for wave in waves(steps) {
         let needs_failed = |change: SubjectChange<'a>| {
-            failed.contains(change.subject()) || change.references().any(|subject| failed.contains(subject))
+            failed.contains(change.subject()) || change.references().any(|(subject, _)| failed.contains(subject))
         };
         let (blocked, ready): (Vec<_>, Vec<_>) = wave.into_iter().partition(|(_, change)| needs_failed(*change));
         failed.extend(blocked.iter().map(|(_, change)| change.subject()));
@@ -72,7 +74,10 @@ pub(crate) async fn apply<'a>(
                 }
                 Ok(SubjectResponse::Empty) => Outcome::Done { note: None },
                 Ok(SubjectResponse::Registered { id, version }) => {
-                    versions.extend(version.map(|version| (change.subject().clone(), version)));
+                    for key in [None, change.planned_version()].map(|planned| (change.subject().clone(), planned)) {
+                        versions.remove(&key);
+                        versions.extend(version.map(|version| (key, version)));
+                    }
                     Outcome::Done { note: Some(format!("schema id {id}")) }
                 }
             };
@@ -89,8 +94,8 @@ pub(crate) enum SubjectChange<'a> {
     Schema(&'a RegisterSchema),
 }
 
-/// The versions that this run has registered.
-pub(super) type Versions = HashMap<Subject, u32>;
+/// The version in the registry for each subject and version of a planned reference.
+pub(super) type Versions = HashMap<(Subject, Option<u32>), u32>;
 
 /// The data that a successful registry request returns.
 pub(super) enum SubjectResponse {
@@ -111,13 +116,17 @@ impl<'a> SubjectChange<'a> {
         }
     }
 
-    /// The subjects that must be registered first: the schema's references, and the subject that pins its id.
-    fn references(self) -> impl Iterator<Item = &'a Subject> {
+    fn planned_version(self) -> Option<u32> {
+        if let Self::Schema(change) = self { Some(change.planned_version()) } else { None }
+    }
+
+    /// The versions that must be registered first: the schema's references, and the subject that pins its id.
+    fn references(self) -> impl Iterator<Item = (&'a Subject, Option<u32>)> {
         let (references, pin) = match self {
             Self::Schema(change) => (change.contract.references.as_slice(), change.pinned_by.as_ref()),
             Self::Compatibility(_) | Self::Config(_) | Self::Mode(_) => (&[][..], None),
         };
-        references.iter().map(|to| &to.subject).chain(pin)
+        references.iter().map(|to| (&to.subject, to.version)).chain(pin.map(|pin| (pin, None)))
     }
 
     fn request(self, known: &Versions) -> Request {
@@ -132,7 +141,8 @@ impl<'a> SubjectChange<'a> {
 
 type Wave<'a> = Vec<(&'a Step, SubjectChange<'a>)>;
 
-/// Groups steps into waves that can run concurrently: by phase, with each schema after its references.
+/// Groups steps into waves that can run concurrently: by phase, with each schema after its references and
+/// the previous version of its subject.
 fn waves(mut steps: Wave<'_>) -> Vec<Wave<'_>> {
     steps.sort_by_key(|(step, _)| step.change.phase());
     let phases = steps.chunk_by(|(one, _), (other, _)| one.change.phase() == other.change.phase());
@@ -142,9 +152,13 @@ fn waves(mut steps: Wave<'_>) -> Vec<Wave<'_>> {
 fn by_reference(mut remaining: Wave<'_>) -> Vec<Wave<'_>> {
     let mut waves = Vec::new();
     while !remaining.is_empty() {
-        let open: HashSet<&Subject> = remaining.iter().map(|(_, change)| change.subject()).collect();
-        let (waiting, ready): (Vec<_>, Vec<_>) =
-            remaining.into_iter().partition(|(_, change)| change.references().any(|subject| open.contains(subject)));
+        let open =
+            remaining.iter().flat_map(|(_, change)| [None, change.planned_version()].map(|it| (change.subject(), it)));
+        let open: HashSet<(&Subject, Option<u32>)> = open.collect();
+        let (waiting, ready): (Vec<_>, Vec<_>) = remaining.into_iter().partition(|(_, change)| {
+            let previous = change.planned_version().map(|version| (change.subject(), Some(version - 1)));
+            change.references().chain(previous).any(|needed| open.contains(&needed))
+        });
         if ready.is_empty() {
             // The references form a cycle. The registry rejects these steps with its own message.
             waves.push(waiting);
@@ -163,7 +177,10 @@ pub(crate) fn failure(refusal: &Refusal) -> Outcome {
             "the subject's mode does not allow this change: `GET /mode/SUBJECT?defaultToGlobal=true` shows the mode, \
              and `mode: readwrite` in the manifest makes the subject writable"
         }
-        (422, _) if refusal.code == REFERENCE_EXISTS => "first delete the schemas that reference it, or keep it",
+        (422, _) if refusal.code == REFERENCE_EXISTS => {
+            "first delete the schemas that reference it, with `--purge` if the registry counts soft-deleted ones, or \
+             keep it with `topology release`"
+        }
         (422, _) => "correct the schema: the registry does not accept it",
         (_, Reason::Timeout) => "run `apply` again: registering the same schema twice yields the same id",
         (_, reason) => reason.help(Server::Registry),
@@ -174,6 +191,7 @@ pub(crate) fn failure(refusal: &Refusal) -> Outcome {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum SubjectDeletion<'a> {
     Subject(&'a Subject),
+    Permanent(&'a Subject),
     Version(&'a Subject, u32),
 }
 
@@ -186,11 +204,13 @@ pub(crate) async fn delete<'a>(
     journal.start(pending.iter().map(|(step, _)| *step)).await;
     while !pending.is_empty() {
         let requests = pending.iter().map(|(_, deletion)| {
+            let is_permanent = matches!(deletion, SubjectDeletion::Permanent(_));
             let (subject, version) = match deletion {
-                SubjectDeletion::Subject(subject) => ((*subject).clone(), None),
+                SubjectDeletion::Subject(subject) | SubjectDeletion::Permanent(subject) => ((*subject).clone(), None),
                 SubjectDeletion::Version(subject, version) => ((*subject).clone(), Some(*version)),
             };
             move |client: &Client| match version {
+                None if is_permanent => client.purge_subject(subject.as_str()),
                 None => client.delete_subject(subject.as_str()).map(drop),
                 Some(version) => client.delete_version(subject.as_str(), version, false).map(drop),
             }

@@ -1,25 +1,27 @@
 //! Compares subjects: first their schemas, then their mode, compatibility level and other settings.
 
 mod schemas;
+mod earlier;
 
 use std::collections::BTreeMap;
 
 use schema::compatibility::{Level, Policy};
 use topology::ir::Mode;
 
-use super::contracts;
 use super::model::{
     CompatibilityOrder, ConfigureSubject, DesiredSubject, ObservedRegistry, ObservedSubject, SetCompatibility, SetMode,
     Subject,
 };
+use super::{contracts, sharing};
 use crate::model::config::Override;
 use crate::model::problem::Problem;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
+use crate::resource::ownership::Claims;
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::{Findings, Step};
 
-pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
+pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
     let Some(registry) = &observed.registry else {
         if !desired.subjects.is_empty() {
             findings.problems.push(no_registry(desired.subjects.len()));
@@ -33,6 +35,9 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
         findings.notices.push(Notice::SubjectsNotCompared { subjects: subjects.collect(), why: why.clone() });
     }
     for (name, wanted) in desired.subjects.iter().filter(|(name, _)| withheld(name).is_none()) {
+        if sharing::is_left_to_others(name, desired, claims) {
+            continue;
+        }
         findings.notices.extend(alias(name, registry.subjects.get(name)));
         findings.count_unchanged(|findings| {
             let (seen, known) = (registry.subjects.get(name), findings.problems.len());
@@ -41,7 +46,15 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
             for problem in &mut findings.problems[known..] {
                 problem.details.extend(inherited_versions(name, desired, seen));
             }
-            compare_settings(name, wanted, registry, findings);
+            // The settings that this manifest omits are those of the subject's owner, and are not reset.
+            let may_reset = sharing::is_own(name, desired, claims) != Some(false);
+            mode(name, wanted, seen, findings);
+            if may_reset || wanted.compatibility.is_some() {
+                compatibility(name, wanted, registry, findings);
+            }
+            if may_reset || wanted.has_settings() {
+                other_settings(name, wanted, seen, findings);
+            }
         });
     }
 }
@@ -66,13 +79,6 @@ fn no_registry(subjects: usize) -> Problem {
 fn alias(name: &Subject, seen: Option<&ObservedSubject>) -> Option<Notice> {
     let target = seen?.alias.clone()?;
     Some(Notice::Alias { subject: name.clone(), target })
-}
-
-fn compare_settings(name: &Subject, desired: &DesiredSubject, registry: &ObservedRegistry, findings: &mut Findings) {
-    let seen = registry.subjects.get(name);
-    mode(name, desired, seen, findings);
-    compatibility(name, desired, registry, findings);
-    other_settings(name, desired, seen, findings);
 }
 
 /// Compares the settings other than the compatibility level and the mode.

@@ -4,17 +4,20 @@ use schema::compatibility::{self, Level, Older, Policy};
 
 use super::contracts;
 use super::model::{ObservedRegistry, ObservedSubject, Subject};
+use super::sharing::is_left_to_others;
 use crate::model::problem::Problem;
 use crate::resource::external::ExternalSubject;
 use crate::resource::notice::Notice;
+use crate::resource::ownership::Claims;
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::Findings;
 
 const COPY: &str = "update the schema file from the owner's latest version";
 
-pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
+pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
     if !desired.destroys() {
-        let (problems, notices) = check_external_schemas(desired, observed.registry.as_ref());
+        let (problems, notices) =
+            check(desired, observed.registry.as_ref(), |name| is_left_to_others(name, desired, claims));
         findings.problems.extend(problems);
         findings.notices.extend(notices);
     }
@@ -25,10 +28,19 @@ type Found = (Vec<Problem>, Vec<Notice>);
 /// Checks that services can read the registered versions of external subjects, that the schemas which they write are
 /// registered, and that no primitive type is declared in place of a schema.
 pub fn check_external_schemas(desired: &Desired, registry: Option<&ObservedRegistry>) -> (Vec<Problem>, Vec<Notice>) {
+    check(desired, registry, |_| false)
+}
+
+/// `is_foreign` says whether a subject that is also among the managed ones counts as external.
+fn check(desired: &Desired, registry: Option<&ObservedRegistry>, is_foreign: impl Fn(&Subject) -> bool) -> Found {
     let mut found = Found::default();
     let absent = ObservedSubject::default();
     let used = desired.external.subjects.iter().filter(|(_, subject)| subject.is_read || subject.needs_id.is_some());
     for (name, subject) in used {
+        let is_shared = desired.subjects.contains_key(&name.unpinned());
+        if is_shared && !is_foreign(&name.unpinned()) {
+            continue;
+        }
         let Some(registry) = registry else {
             let why = "Its records carry a schema id, which only a registry can resolve.";
             let help = "add a `registry` with a `url` to the environment";
@@ -38,7 +50,10 @@ pub fn check_external_schemas(desired: &Desired, registry: Option<&ObservedRegis
         let seen = registry.subjects.get(name).unwrap_or(&absent);
         if let Some(why) = &seen.withheld {
             found.1.push(not_verified(format!("subject {name}"), format!("the registry returned: {why}")));
-        } else if let Some(problem) = unusable(name, subject, seen) {
+        } else if let Some(mut problem) = unusable(name, subject, seen) {
+            if is_shared {
+                problem.help += "; if the type is yours, name its `subject` under `schemas`";
+            }
             found.0.push(problem);
         } else if subject.is_read {
             check_versions((name, subject), desired, (seen, registry.policy), &mut found);
@@ -76,9 +91,11 @@ impl Problem {
 
 fn unusable(name: &Subject, subject: &ExternalSubject, seen: &ObservedSubject) -> Option<Problem> {
     if seen.latest.is_none() {
-        let why = "The owner of an external topic registers its schemas, never this manifest.";
-        let help = "check the subject name strategy and the registry, or have the owner register the schema";
-        return Some(problem(name, "has no registered schema", why, help));
+        let why = "It was deleted or never registered. Only the owner of an external subject registers it.";
+        let help =
+            "check `subject` or the subject name strategy, and the registry, or have the owner register the schema";
+        let details = Vec::from_iter(subject.needs_id.clone());
+        return Some(Problem { details, ..problem(name, "has no registered schema", why, help) });
     }
     if let Some(format) = &seen.other_format {
         let what = format!("has format {format}, but its declared schema has format {}", subject.schema.format);
@@ -87,7 +104,8 @@ fn unusable(name: &Subject, subject: &ExternalSubject, seen: &ObservedSubject) -
     let why = subject.needs_id.as_ref().filter(|_| seen.declared_version.is_none())?;
     let why = format!("{why} That needs the id of exactly this schema, which only the owner registers.");
     let help = "use a copy of a registered version, or have the owner register this one";
-    Some(problem(name, "does not have the declared schema", &why, help))
+    let version = name.pin().map(|version| format!(" of version {version}")).unwrap_or_default();
+    Some(problem(name, &format!("does not have the declared schema{version}"), &why, help))
 }
 
 /// Checks that the declared schema can read each registered version. Failing on the latest version is a problem, and on

@@ -13,9 +13,13 @@ use topology::ir::{self, Metadata, Mode, RuleSet, Settings};
 use crate::client::registry::wire::Verdict;
 use crate::model::config::Override;
 
+/// Precedes the version in a pinned [`Subject`]. No subject name contains it.
+const PIN_SEPARATOR: char = '\t';
+
 /// The name of a registry subject: not empty, and without control characters.
 ///
-/// Declared subjects follow the topic's subject name strategy, by default `<topic>-key` and `<topic>-value`.
+/// Declared subjects follow the topic's subject name strategy, by default `<topic>-key` and `<topic>-value`. A
+/// subject can be [pinned](Self::pin) to an earlier version, and is then a different map key with the same name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Subject(pub(crate) Box<str>);
@@ -58,7 +62,7 @@ pub struct DesiredSubject {
 pub struct DesiredReference {
     /// The name that the referencing schema uses.
     pub name: String,
-    /// The subject, which is declared too.
+    /// The subject, which is declared too. It is pinned if the reference is to an earlier version.
     pub subject: Subject,
 }
 
@@ -219,7 +223,7 @@ pub struct SetMode {
 pub struct RegisterSchema {
     /// The subject.
     pub subject: Subject,
-    /// The current latest version.
+    /// The current latest version. Its id is 0 if an earlier step of the plan registers it.
     pub before: Option<Registered>,
     /// The schema to register.
     pub schema: String,
@@ -316,14 +320,15 @@ impl DesiredSubject {
         self.policy.is_some() || self.group.is_some() || self.normalize.is_some()
     }
 
-    pub(crate) fn of(topology: &Topology, subject: &ir::Subject) -> Self {
+    pub(crate) fn of(topology: &Topology, ir::SubjectVersion { subject, pins, .. }: &ir::SubjectVersion) -> Self {
         let bare = Self {
             references: subject
                 .references
                 .iter()
-                .map(|(name, subject)| DesiredReference {
+                .zip(pins)
+                .map(|((name, subject), pin)| DesiredReference {
                     name: name.clone(),
-                    subject: Subject(subject.as_str().into()),
+                    subject: Subject::pinned(subject, *pin),
                 })
                 .collect(),
             ..Self::new(subject.format, &*subject.text)
@@ -347,7 +352,29 @@ impl DesiredSubject {
 impl Subject {
     /// The name as a string.
     pub fn as_str(&self) -> &str {
-        &self.0
+        self.0.split_once(PIN_SEPARATOR).map_or(&*self.0, |(name, _)| name)
+    }
+
+    /// The `version` under which the manifest declares the earlier version that this stands for.
+    pub fn pin(&self) -> Option<u32> {
+        self.0.split_once(PIN_SEPARATOR)?.1.parse().ok()
+    }
+
+    pub(crate) fn pinned(name: &str, version: Option<u32>) -> Self {
+        // The padding sorts the versions of a subject numerically.
+        Self(version.map_or_else(|| name.into(), |version| format!("{name}{PIN_SEPARATOR}{version:010}").into()))
+    }
+
+    pub(crate) fn unpinned(&self) -> Self {
+        Self(self.as_str().into())
+    }
+}
+
+impl RegisterSchema {
+    /// The number by which other steps of the plan refer to the new version. The registry assigns a higher one if
+    /// versions were deleted.
+    pub(crate) fn planned_version(&self) -> u32 {
+        self.before.as_ref().map_or(1, |before| before.version + 1)
     }
 }
 
@@ -359,7 +386,7 @@ impl Borrow<str> for Subject {
 
 impl fmt::Display for Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(self.as_str())
     }
 }
 
@@ -367,7 +394,9 @@ impl TryFrom<String> for Subject {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        if text.is_empty() || text.chars().any(char::is_control) {
+        let pinned = text.split_once(PIN_SEPARATOR).filter(|(_, version)| version.parse::<u32>().is_ok());
+        let name = pinned.map_or(text.as_str(), |(name, _)| name);
+        if name.is_empty() || name.chars().any(char::is_control) {
             return Err(format!("{text:?} is not a subject name: it is empty or contains control characters"));
         }
         Ok(Self(text.into()))

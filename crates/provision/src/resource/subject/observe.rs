@@ -6,12 +6,15 @@
 mod versions;
 mod declared;
 mod external;
+mod deletable;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use schema::compatibility::{Level, Policy};
+use topology::ir::{subject_context, subject_relative_to};
 
+use self::external::Copies;
 use super::model::{DesiredSubject, ObservedRegistry, ObservedSubject, Registered, Subject};
 use crate::client::poll::Polling;
 use crate::client::registry::Client;
@@ -41,6 +44,8 @@ struct Overview {
     defaults: GlobalSettings,
     existing: BTreeSet<String>,
     latest: BTreeMap<String, SchemaVersion>,
+    /// Why this principal may not read it. Managed subjects cannot be compared then.
+    refused: Option<String>,
 }
 
 struct SubjectQuery {
@@ -60,7 +65,7 @@ impl Client {
     ///
     /// If the registry cannot be reached or refuses a request.
     pub async fn observe(&self, desired: &BTreeMap<Subject, DesiredSubject>) -> Result<ObservedRegistry, Error> {
-        let observed = self.observe_after(desired, BTreeMap::new()).await?;
+        let observed = self.observe_with(desired, &Copies::new()).await?;
         self.require_readable(&observed, desired)?;
         Ok(observed)
     }
@@ -87,8 +92,11 @@ impl Client {
     ///
     /// If the registry cannot be reached or refuses a request for another reason than authorization.
     pub async fn observe_declared(&self, desired: &Desired) -> Result<ObservedRegistry, Error> {
-        // Managed subjects can reference external ones, so those are read first.
-        self.observe_after(&desired.subjects, self.external_subjects(&desired.external).await?).await
+        let mut observed = self.observe_with(&desired.subjects, &external::copies(desired)).await?;
+        for (subject, seen) in self.primitive_subjects(&desired.external).await? {
+            observed.subjects.entry(subject).or_insert(seen);
+        }
+        Ok(observed)
     }
 
     /// Reads only the global settings. `None` if the registry responds, but withholds them from this principal.
@@ -115,7 +123,7 @@ impl Client {
             if has_versions || !observed.renames.contains_key(topic.as_str()) {
                 continue;
             }
-            let mut found = self.observe_after(&BTreeMap::from([(old, wanted.clone())]), BTreeMap::new()).await?;
+            let mut found = self.observe_with(&BTreeMap::from([(old, wanted.clone())]), &Copies::new()).await?;
             if let Some((_, old)) = found.subjects.pop_first() {
                 let seen = registry.subjects.entry(name.clone()).or_default();
                 (seen.earlier, seen.other_format) = (old.earlier, old.other_format);
@@ -124,22 +132,23 @@ impl Client {
         Ok(())
     }
 
-    async fn observe_after(
+    async fn observe_with(
         &self,
         desired: &BTreeMap<Subject, DesiredSubject>,
-        mut found: BTreeMap<Subject, ObservedSubject>,
+        copies: &Copies<'_>,
     ) -> Result<ObservedRegistry, Error> {
         let wanted = desired.len();
         let overview = self.blocking(move |client| client.overview(wanted)).await;
-        let (defaults, subjects) = match overview {
-            Ok(overview) => (overview.defaults, self.each_subject(desired, overview, found).await?),
+        let overview = match overview {
+            Ok(overview) => overview,
             Err(Refusal { reason: Reason::Authorization(why), .. }) => {
-                let unknown = GlobalSettings { level: Level::Backward, policy: Policy::default() };
-                found.extend(desired.keys().map(|subject| (subject.clone(), withheld(why.clone()))));
-                (unknown, found)
+                let defaults = GlobalSettings { level: Level::Backward, policy: Policy::default() };
+                Overview { defaults, existing: BTreeSet::new(), latest: BTreeMap::new(), refused: Some(why) }
             }
             Err(refusal) => return Err(self.error("list its subjects", refusal)),
         };
+        let defaults = overview.defaults;
+        let subjects = self.each_subject(desired, overview, copies).await?;
         let url = self.url().to_owned();
         Ok(ObservedRegistry { url, compatibility: defaults.level, policy: defaults.policy, subjects })
     }
@@ -147,30 +156,41 @@ impl Client {
     fn overview(&self, wanted: usize) -> Result<Overview, Refusal> {
         let defaults = self.defaults()?;
         let existing = self.subject_names()?;
-        Ok(Overview { defaults, latest: self.bulk(existing.len(), wanted), existing })
+        Ok(Overview { defaults, latest: self.bulk(existing.len(), wanted), existing, refused: None })
     }
 
     async fn each_subject(
         &self,
         desired: &BTreeMap<Subject, DesiredSubject>,
-        Overview { defaults, existing, mut latest }: Overview,
-        mut found: BTreeMap<Subject, ObservedSubject>,
+        Overview { defaults, existing, mut latest, refused }: Overview,
+        copies: &Copies<'_>,
     ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
-        let waves = waves(desired);
+        let mut found: BTreeMap<Subject, ObservedSubject> = BTreeMap::new();
+        let only_copied = copies.iter().filter(|(subject, _)| !desired.contains_key(**subject));
+        let waves =
+            waves(desired.iter().chain(only_copied.map(|(subject, (wanted, _))| (*subject, *wanted))).collect());
         let batches: Vec<&[_]> = waves.iter().flat_map(|wave| wave.chunks(BATCH_SUBJECTS)).collect();
         for batch in batches {
             let pending = batch.iter().map(|&(subject, wanted)| {
                 let query = SubjectQuery {
                     subject: subject.clone(),
                     wanted: wanted.clone(),
-                    exists: existing.contains(subject.as_str()),
-                    latest: latest.remove(subject.as_str()),
-                    references: registered_references(wanted, &found),
+                    exists: existing.contains(subject.as_str()) || !subject_context(subject.as_str()).0.is_empty(),
+                    latest: latest.remove(&*subject.0),
+                    references: registered_references(subject, wanted, &found),
                     defaults,
                 };
                 let hidden = wanted.references.iter().find_map(|to| found.get(&to.subject)?.withheld.clone());
+                let copy = copies.get(subject).map(|(_, versions)| *versions);
+                let hidden = hidden.or_else(|| refused.clone().filter(|_| copy.is_none()));
+                let is_managed = refused.is_none() && desired.contains_key(subject);
                 move |client: &Self| {
-                    let observed = hidden.map_or_else(|| client.subject(&query), |why| Ok(withheld(why)));
+                    let observed = match (hidden, copy) {
+                        (Some(why), _) => Ok(withheld(why)),
+                        (None, None) => client.subject(&query),
+                        (None, Some(versions)) if is_managed => client.shared_subject(&query, versions),
+                        (None, Some(versions)) => client.copied_subject(&query, versions),
+                    };
                     (query.subject, observed)
                 }
             });
@@ -302,21 +322,17 @@ fn withheld(why: String) -> ObservedSubject {
 }
 
 /// Groups subjects into waves, each subject after its references.
-fn waves(desired: &BTreeMap<Subject, DesiredSubject>) -> Vec<Vec<(&Subject, &DesiredSubject)>> {
+fn waves<'d>(mut remaining: Vec<(&'d Subject, &'d DesiredSubject)>) -> Vec<Vec<(&'d Subject, &'d DesiredSubject)>> {
     let mut waves = Vec::new();
-    let mut done: BTreeSet<&Subject> = BTreeSet::new();
-    let mut remaining: Vec<_> = desired.iter().collect();
     while !remaining.is_empty() {
-        let is_ready = |wanted: &DesiredSubject| {
-            wanted.references.iter().all(|to| done.contains(&to.subject) || !desired.contains_key(&to.subject))
-        };
+        let open: BTreeSet<&Subject> = remaining.iter().map(|(subject, _)| *subject).collect();
+        let is_ready = |wanted: &DesiredSubject| wanted.references.iter().all(|to| !open.contains(&to.subject));
         let (ready, waiting): (Vec<_>, Vec<_>) = remaining.into_iter().partition(|(_, wanted)| is_ready(wanted));
         if ready.is_empty() {
             // The references form a cycle. Manifest resolution rejects cycles, so no saved plan has one.
             waves.push(waiting);
             return waves;
         }
-        done.extend(ready.iter().map(|(subject, _)| *subject));
         waves.push(ready);
         remaining = waiting;
     }
@@ -324,13 +340,18 @@ fn waves(desired: &BTreeMap<Subject, DesiredSubject>) -> Vec<Vec<(&Subject, &Des
 }
 
 fn registered_references(
+    referrer: &Subject,
     wanted: &DesiredSubject,
     found: &BTreeMap<Subject, ObservedSubject>,
 ) -> Option<Vec<SchemaReference>> {
     let references = wanted.references.iter().map(|to| {
         let version = found.get(&to.subject)?.declared_version?;
         let version = i32::try_from(version).ok()?;
-        Some(SchemaReference { name: to.name.clone(), subject: to.subject.as_str().to_owned(), version })
+        Some(SchemaReference {
+            name: to.name.clone(),
+            subject: subject_relative_to(to.subject.as_str(), referrer.as_str()),
+            version,
+        })
     });
     references.collect()
 }

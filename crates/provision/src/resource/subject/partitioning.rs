@@ -14,8 +14,10 @@ use topology::ir::{FlowRole, FlowTopic, Service, Side, Topic};
 use topology::name::TopicName;
 
 use super::model::{Contract, RegisterSchema, Subject};
+use super::sharing::is_left_to_others;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
+use crate::resource::ownership::Claims;
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::{Findings, Step};
 
@@ -79,10 +81,14 @@ impl Partitioning {
 }
 
 /// Adds the pins and notices that changed key schemas need. Runs after the subjects have been compared.
-pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
+pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
     let Some(registry) = &observed.registry else { return };
     let outgoing = |subject: &Subject| {
-        registry.subjects.get(subject).filter(|_| !desired.external.subjects.contains_key(subject))?.outgoing()
+        registry
+            .subjects
+            .get(subject)
+            .filter(|_| desired.subjects.contains_key(subject) && !is_left_to_others(subject, desired, claims))?
+            .outgoing()
     };
     for (pin, subjects) in &desired.partitioning.pins {
         let is_pinned = registry.subjects.get(pin).is_some_and(|seen| seen.latest.is_some());

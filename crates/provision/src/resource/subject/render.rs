@@ -33,7 +33,8 @@ pub(crate) fn registration(text: &mut String, step: &Step, change: &RegisterSche
     let title = title(schema, contract.format);
     line(text, 0, format!("{} subject {subject}", sign(before.is_none(), false, paint)));
     if let Some(before) = before {
-        line(text, 4, format!("schema {title}, after version {} (id {})", before.version, before.id));
+        let id = if before.id == 0 { "of this plan".to_owned() } else { format!("id {}", before.id) };
+        line(text, 4, format!("schema {title}, after version {} ({id})", before.version));
         write_differences(text, &step.differences, paint);
     } else {
         line(text, 4, format!("schema {title}"));

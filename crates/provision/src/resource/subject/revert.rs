@@ -1,16 +1,19 @@
 //! The inverse of each change to a subject.
 
+use std::collections::BTreeMap;
+
 use schema::{Document, Source, Strictness};
 use topology::ir::Mode;
 
-use super::diff;
 use super::model::{
-    CompatibilityOrder, ConfigureSubject, DeleteSubject, DeleteVersion, ObservedSubject, RegisterSchema,
+    CompatibilityOrder, ConfigureSubject, DeleteSubject, DeleteVersion, Earlier, ObservedSubject, RegisterSchema,
     SetCompatibility, SetMode, Subject,
 };
+use super::{contracts, diff};
 use crate::model::config::swapped;
 use crate::resource::change::Change;
 use crate::resource::revert::{Reversal, RevertState, compared, compared_settings, missing};
+use crate::resource::run::RunStep;
 use crate::resource::state::Observed;
 
 pub(crate) fn compatibility(SetCompatibility { subject, before, after, order }: &SetCompatibility) -> Reversal {
@@ -42,6 +45,25 @@ pub(crate) fn registration(change: &RegisterSchema) -> Reversal {
     })
 }
 
+/// Treats all versions that a run gave to a new subject as one registration, which deleting the subject reverts.
+pub(crate) fn merge_creations(steps: Vec<RunStep>) -> Vec<RunStep> {
+    let mut created: BTreeMap<Subject, usize> = BTreeMap::new();
+    let mut merged: Vec<RunStep> = Vec::with_capacity(steps.len());
+    for step in steps {
+        if let Change::RegisterSchema(change) = &step.change
+            && step.may_have_changed()
+        {
+            if let Some(first) = created.get(&change.subject) {
+                merged[*first].change = Change::RegisterSchema(RegisterSchema { before: None, ..change.clone() });
+                continue;
+            }
+            created.extend(change.before.is_none().then(|| (change.subject.clone(), merged.len())));
+        }
+        merged.push(step);
+    }
+    merged
+}
+
 pub(crate) fn deletion() -> Reversal {
     Reversal::never("Deleted versions cannot be restored: a schema that is registered again gets a new version.")
 }
@@ -66,10 +88,11 @@ pub(crate) fn check_mode(change: &SetMode, observed: &Observed) -> RevertState {
 pub(crate) fn check_deletion(subject: Subject, done: &Change, observed: &Observed) -> RevertState {
     let Change::RegisterSchema(done) = done else { return RevertState::Reverted };
     let before = done.before.as_ref().map_or(0, |before| before.version);
+    let stored = find(&subject, observed).and_then(|seen| seen.earlier.last());
     let latest = find(&subject, observed).and_then(|seen| seen.latest.as_ref());
     match latest.filter(|latest| latest.version > before) {
         None => RevertState::Reverted,
-        Some(latest) if is_same(&latest.schema, done) => RevertState::Pending(match done.before {
+        Some(latest) if is_same(&latest.schema, done, stored) => RevertState::Pending(match done.before {
             None => Change::DeleteSubject(DeleteSubject { subject }),
             Some(_) => Change::DeleteVersion(DeleteVersion { subject, version: latest.version }),
         }),
@@ -94,8 +117,14 @@ impl ObservedSubject {
 }
 
 /// Whether a registered schema is the one that was sent. Registries reformat schemas, so canonical forms are compared.
-fn is_same(registered: &str, sent: &RegisterSchema) -> bool {
+/// `stored` supplies the references of both.
+fn is_same(registered: &str, sent: &RegisterSchema, stored: Option<&Earlier>) -> bool {
     let canonical = |text: &str| {
+        if let Some(stored) = stored {
+            return Some(
+                contracts::registered(&Earlier { schema: text.to_owned(), ..stored.clone() }).ok()?.canonical(),
+            );
+        }
         let source = Source { format: sent.contract.format, text: text.into(), references: Vec::new() };
         Document::parse(&source, Strictness::Lenient).document.map(|document| document.canonical())
     };

@@ -1,7 +1,7 @@
 //! Builds the registry request for each change to a subject.
 
 use serde_json::{Map, Value};
-use topology::ir::Mode;
+use topology::ir::{Mode, subject_relative_to};
 
 use super::{SubjectResponse, Versions};
 use crate::client::registry::Client;
@@ -17,7 +17,8 @@ pub(crate) fn register(
     change: RegisterSchema,
     known: &Versions,
 ) -> impl FnOnce(&Client) -> Result<SubjectResponse, Refusal> + use<> {
-    let version = |to: &PlannedReference| to.version.or_else(|| known.get(&to.subject).copied());
+    let version = |to: &PlannedReference| known.get(&(to.subject.clone(), to.version)).copied().or(to.version);
+    let is_pinned = known.contains_key(&(change.subject.clone(), Some(change.planned_version())));
     let versions: Vec<Option<u32>> = change.contract.references.iter().map(version).collect();
     move |client| {
         let RegisterSchema { subject, schema, contract, .. } = change;
@@ -29,7 +30,11 @@ pub(crate) fn register(
                 None => client.latest(to.subject.as_str())?.map(|latest| latest.version),
             };
             let version = version.and_then(|version| i32::try_from(version).ok()).unwrap_or(-1);
-            references.push(SchemaReference { name: to.name, subject: to.subject.into(), version });
+            references.push(SchemaReference {
+                name: to.name,
+                subject: subject_relative_to(to.subject.as_str(), subject.as_str()),
+                version,
+            });
         }
         let wanted = DesiredSubject {
             metadata: contract.metadata,
@@ -37,7 +42,11 @@ pub(crate) fn register(
             ..DesiredSubject::new(contract.format, schema)
         };
         let normalize = contract.normalize.unwrap_or(false);
-        let registered = client.register(subject.as_str(), &request(&wanted, references), normalize)?;
+        let request = request(&wanted, references);
+        let mut registered = client.register(subject.as_str(), &request, normalize)?;
+        if is_pinned && registered.version.is_none() {
+            registered.version = client.look_up(subject.as_str(), &request, normalize)?.map(|found| found.version);
+        }
         Ok(SubjectResponse::Registered { id: registered.id, version: registered.version })
     }
 }

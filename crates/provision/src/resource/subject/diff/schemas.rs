@@ -3,6 +3,7 @@
 use schema::compatibility::{self, Direction, Failure, Level, Report};
 use topology::ir::Mode;
 
+use super::earlier;
 use crate::model::problem::Problem;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
@@ -27,6 +28,7 @@ pub(crate) fn compare(name: &Subject, desired: &Desired, registry: &ObservedRegi
         findings.problems.push(other_format(name, other, wanted));
         return;
     }
+    let planned = earlier::compare(name, desired, registry, findings);
     match (declared, latest) {
         (Some(declared), Some(latest)) if declared < latest.version => {
             findings.notices.push(Notice::NewerVersion { subject: name.clone(), declared, latest: latest.version });
@@ -37,7 +39,9 @@ pub(crate) fn compare(name: &Subject, desired: &Desired, registry: &ObservedRegi
         (Some(_), _) => {}
         (None, latest) => {
             let differences = differences(wanted, desired, registry, seen);
-            findings.steps.push(Step { differences, ..register(name, wanted, latest, registry) });
+            findings
+                .steps
+                .push(Step { differences, ..register(name, wanted, planned.as_ref().or(latest), (desired, registry)) });
             findings.problems.extend(forbidden_by_mode(name, wanted, seen));
         }
     }
@@ -51,7 +55,7 @@ fn differences(
     seen: Option<&ObservedSubject>,
 ) -> Vec<Difference> {
     let Some(latest) = seen.and_then(|seen| seen.earlier.last()) else { return Vec::new() };
-    let references = wanted.references.iter().filter_map(|to| reference(to, latest, registry));
+    let references = wanted.references.iter().filter_map(|to| reference(to, latest, desired, registry));
     let texts = match (contracts::registered(latest), contracts::declared(desired, wanted)) {
         (Ok(old), Some(new)) => differences::between(&old, &new),
         _ => vec![Difference::Changed("the schema text".to_owned())],
@@ -60,10 +64,14 @@ fn differences(
 }
 
 /// The difference if a reference resolves to another version or subject than in the latest schema.
-fn reference(to: &DesiredReference, latest: &Earlier, registry: &ObservedRegistry) -> Option<Difference> {
-    let seen = registry.subjects.get(&to.subject);
-    let next = || seen.and_then(|seen| seen.latest.as_ref()).map_or(1, |latest| latest.version + 1);
-    let version = seen.and_then(|seen| seen.declared_version).unwrap_or_else(next);
+fn reference(
+    to: &DesiredReference,
+    latest: &Earlier,
+    desired: &Desired,
+    registry: &ObservedRegistry,
+) -> Option<Difference> {
+    let registered = registry.subjects.get(&to.subject).and_then(|seen| seen.declared_version);
+    let version = registered.unwrap_or_else(|| earlier::planned_version(&to.subject, desired, registry));
     let Some(old) = latest.references.iter().find(|old| old.name == to.name) else {
         return Some(Difference::Added(format!("refers to version {version} of {}", to.name)));
     };
@@ -123,16 +131,16 @@ fn other_format(name: &Subject, format: &str, desired: &DesiredSubject) -> Probl
     }
 }
 
-fn register(
+pub(super) fn register(
     name: &Subject,
     desired: &DesiredSubject,
     latest: Option<&Registered>,
-    registry: &ObservedRegistry,
+    (all, registry): (&Desired, &ObservedRegistry),
 ) -> Step {
     let references = desired.references.iter().map(|to| PlannedReference {
         name: to.name.clone(),
-        subject: to.subject.clone(),
-        version: registry.subjects.get(&to.subject).and_then(|seen| seen.declared_version),
+        subject: to.subject.unpinned(),
+        version: earlier::referenced_version(&to.subject, all, registry),
     });
     Step {
         irreversible: true,
@@ -204,7 +212,7 @@ pub(crate) fn contract(
     }
 }
 
-fn failure(failure: &Failure) -> Vec<String> {
+pub(super) fn failure(failure: &Failure) -> Vec<String> {
     let direction = match failure.direction {
         Direction::Backward => format!("new readers, data of version {}", failure.version),
         Direction::Forward => format!("readers of version {}, new data", failure.version),

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use schema::compatibility::{Level, Policy};
+use topology::ir::subject_relative_to;
 
 use super::{GlobalSettings, SubjectQuery};
 use crate::client::registry::Client;
 use crate::client::registry::wire::{Refusal, SchemaReference, SchemaVersion};
+use crate::resource::state::Desired;
 use crate::resource::subject::model::{DesiredSubject, Subject};
 
 impl Client {
@@ -16,28 +18,34 @@ impl Client {
         subjects: &BTreeMap<Subject, DesiredSubject>,
         subject: &str,
     ) -> Result<Option<SchemaVersion>, Refusal> {
-        self.declared_once(subjects, subject, &mut BTreeMap::new())
+        self.declared_once(&|name| subjects.get(name), &Subject(subject.into()), &mut BTreeMap::new())
+    }
+
+    /// Like [`Client::declared`], and also finds external subjects and follows pinned references.
+    pub fn declared_in(&self, desired: &Desired, subject: &str) -> Result<Option<SchemaVersion>, Refusal> {
+        self.declared_once(&|name| desired.schema(name), &Subject(subject.into()), &mut BTreeMap::new())
     }
 
     /// `known` caches earlier results, because many schemas can share a reference.
     fn declared_once<'s>(
         &self,
-        subjects: &'s BTreeMap<Subject, DesiredSubject>,
-        name: &'s str,
-        known: &mut BTreeMap<&'s str, SchemaVersion>,
+        subjects: &dyn Fn(&Subject) -> Option<&'s DesiredSubject>,
+        subject: &Subject,
+        known: &mut BTreeMap<Subject, SchemaVersion>,
     ) -> Result<Option<SchemaVersion>, Refusal> {
-        if let Some(version) = known.get(name) {
+        if let Some(version) = known.get(subject) {
             return Ok(Some(version.clone()));
         }
-        let Some((subject, wanted)) = subjects.get_key_value(name) else { return Ok(None) };
+        let name = subject.as_str();
+        let Some(wanted) = subjects(subject) else { return Ok(None) };
         let Some(latest) = self.latest(name)? else { return Ok(None) };
         let mut references = Vec::new();
         for to in &wanted.references {
-            let found = self.declared_once(subjects, to.subject.as_str(), known)?;
+            let found = self.declared_once(subjects, &to.subject, known)?;
             let Some(version) = found.and_then(|found| i32::try_from(found.version).ok()) else { return Ok(None) };
             references.push(SchemaReference {
                 name: to.name.clone(),
-                subject: to.subject.as_str().to_owned(),
+                subject: subject_relative_to(to.subject.as_str(), name),
                 version,
             });
         }
@@ -55,7 +63,7 @@ impl Client {
             Some(version) => self.version(name, version, false)?,
             None => None,
         };
-        known.extend(found.clone().map(|version| (name, version)));
+        known.extend(found.clone().map(|version| (subject.clone(), version)));
         Ok(found)
     }
 }

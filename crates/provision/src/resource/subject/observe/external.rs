@@ -1,59 +1,55 @@
-//! Reads the subjects of external topics. Only versions are requested, because the settings are the owner's concern.
+//! Finds the manifest's copies of registered schemas: external subjects, and earlier versions. Only versions are
+//! requested, because a copy declares no settings.
 
 use std::collections::BTreeMap;
 
-use schema::compatibility::{Level, Policy};
-
-use super::{CONCURRENCY, GlobalSettings, SubjectQuery, registered, registered_references, waves, withheld};
+use super::{CONCURRENCY, SubjectQuery, registered};
 use crate::client::registry::Client;
 use crate::client::registry::wire::Refusal;
 use crate::model::error::{Error, Reason};
 use crate::resource::external::External;
-use crate::resource::subject::model::{ObservedSubject, Subject};
+use crate::resource::state::Desired;
+use crate::resource::subject::model::{DesiredSubject, ObservedSubject, Subject};
+
+pub(super) type Copies<'d> = BTreeMap<&'d Subject, (&'d DesiredSubject, NeededVersions)>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum NeededVersions {
+    Declared,
+    /// A service reads the topic, which can hold records of any version.
+    All,
+}
+
+pub(super) fn copies(desired: &Desired) -> Copies<'_> {
+    let earlier = desired.extension().earlier_versions.iter();
+    let external = desired.external.subjects.iter().map(|(name, subject)| {
+        (name, (&subject.schema, if subject.is_read { NeededVersions::All } else { NeededVersions::Declared }))
+    });
+    earlier.map(|(name, wanted)| (name, (wanted, NeededVersions::Declared))).chain(external).collect()
+}
 
 impl Client {
-    pub(crate) async fn external_subjects(
+    /// Reads a subject that is managed or external, depending on its owner, which is not known yet.
+    pub(super) fn shared_subject(
         &self,
-        external: &External,
-    ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
-        let mut found: BTreeMap<Subject, ObservedSubject> = BTreeMap::new();
-        let schemas = external.subjects.iter().map(|(name, subject)| (name.clone(), subject.schema.clone())).collect();
-        for wave in waves(&schemas) {
-            let pending = wave.into_iter().map(|(subject, wanted)| {
-                let query = SubjectQuery {
-                    subject: subject.clone(),
-                    wanted: wanted.clone(),
-                    exists: true,
-                    latest: None,
-                    references: registered_references(wanted, &found),
-                    defaults: GlobalSettings { level: Level::None, policy: Policy::default() },
-                };
-                let is_read = external.subjects[subject].is_read;
-                let hidden = wanted.references.iter().find_map(|to| found.get(&to.subject)?.withheld.clone());
-                move |client: &Self| {
-                    let observed = hidden.map_or_else(
-                        || if is_read { client.with_all_versions(&query) } else { client.external_subject(&query) },
-                        |why| Ok(withheld(why)),
-                    );
-                    (query.subject, observed)
-                }
-            });
-            for (subject, observed) in self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await {
-                let observed = match observed {
-                    Ok(observed) => observed,
-                    Err(Refusal { reason: Reason::Authorization(why), .. }) => withheld(why),
-                    Err(refusal) => return Err(self.error(&format!("describe subject `{subject}`"), refusal)),
-                };
-                found.insert(subject, observed);
+        query: &SubjectQuery,
+        versions: NeededVersions,
+    ) -> Result<ObservedSubject, Refusal> {
+        match self.subject(query) {
+            Err(Refusal { reason: Reason::Authorization(_), .. }) => self.copied_subject(query, versions),
+            Ok(seen) if seen.declared_version.is_some() && versions == NeededVersions::All => {
+                Ok(ObservedSubject { earlier: self.copied_subject(query, versions)?.earlier, ..seen })
             }
+            response => response,
         }
-        found.extend(self.primitive_subjects(external).await?);
-        Ok(found)
     }
 
     /// The subjects that have a schema although a primitive type is declared. Most do not exist, and a registry may
     /// refuse to answer for those, so a refusal counts as no schema.
-    async fn primitive_subjects(&self, external: &External) -> Result<Vec<(Subject, ObservedSubject)>, Error> {
+    pub(super) async fn primitive_subjects(
+        &self,
+        external: &External,
+    ) -> Result<Vec<(Subject, ObservedSubject)>, Error> {
         let unread = external.primitive_subjects().filter(|subject| !external.subjects.contains_key(*subject));
         let pending = unread.cloned().map(|subject| move |client: &Self| (client.latest(subject.as_str()), subject));
         let mut found = Vec::new();
@@ -81,10 +77,13 @@ impl Client {
         })
     }
 
-    /// Adds every version but the declared one: the topic can hold records of any of them.
-    fn with_all_versions(&self, query: &SubjectQuery) -> Result<ObservedSubject, Refusal> {
+    pub(super) fn copied_subject(
+        &self,
+        query: &SubjectQuery,
+        versions: NeededVersions,
+    ) -> Result<ObservedSubject, Refusal> {
         let (name, mut observed) = (query.subject.as_str(), self.external_subject(query)?);
-        if observed.latest.is_none() {
+        if observed.latest.is_none() || versions == NeededVersions::Declared {
             return Ok(observed);
         }
         for number in self.versions(name, false)? {

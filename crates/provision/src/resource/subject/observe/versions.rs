@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use schema::compatibility::{Level, Policy};
 use schema::{Document, Referenced, Source, Strictness};
-use topology::ir::{Metadata, RuleSet};
+use topology::ir::{Metadata, RuleSet, subject_context};
 
 use super::{SubjectQuery, registered, request, typed};
 use crate::client::registry::Client;
@@ -64,7 +64,7 @@ impl Client {
         // A lookup by schema alone misses a version with metadata, although a registration would return that version.
         let has_more = latest.metadata.is_some() || latest.rule_set.is_some();
         if has_same_contract && has_more && latest.references == *references {
-            let texts = self.referenced(&latest.references)?;
+            let texts = self.referenced(&self.qualified_references(latest))?;
             let canonical = |text: &str| {
                 let source = Source { format: wanted.format, text: text.into(), references: texts.clone() };
                 Document::parse(&source, Strictness::Lenient).document.map(|document| document.canonical())
@@ -130,7 +130,7 @@ impl Client {
 
     pub(crate) fn earlier(&self, version: SchemaVersion) -> Result<Option<Earlier>, Refusal> {
         let Some(format) = version.format() else { return Ok(None) };
-        let references = self.referenced(&version.references)?;
+        let references = self.referenced(&self.qualified_references(&version))?;
         let properties = typed::<Metadata>(version.metadata.as_ref()).unwrap_or_default().properties;
         let references = references.into_iter().map(|text| EarlierReference {
             name: text.name.to_string(),
@@ -140,6 +140,17 @@ impl Client {
         });
         let references = references.collect();
         Ok(Some(Earlier { version: version.version, format, schema: version.schema, references, properties }))
+    }
+
+    /// The references of a version, with its context added to each subject that names none.
+    pub(super) fn qualified_references(&self, version: &SchemaVersion) -> Vec<SchemaReference> {
+        let referrer = self.unqualified(version.subject.clone());
+        let qualified = version.references.iter().map(|to| {
+            let to = to.seen_from(&referrer);
+            let (context, name) = subject_context(&to.subject);
+            SchemaReference { subject: format!("{context}{name}"), ..to }
+        });
+        qualified.collect()
     }
 
     /// Fetches the direct and transitive references, in dependency order.

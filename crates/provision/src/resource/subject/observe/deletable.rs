@@ -1,0 +1,116 @@
+//! Reads the schemas that reference the subjects which a plan may delete.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::CONCURRENCY;
+use crate::client::registry::wire::{Listing, Refusal, SchemaVersion};
+use crate::client::registry::{Client, encode};
+use crate::model::error::{Error, Reason};
+use crate::resource::subject::deletion::{DeletableSubjects, Referrer};
+use crate::resource::subject::model::ObservedRegistry;
+
+impl Client {
+    /// Asks for the referrers of every version of these subjects.
+    pub(crate) async fn deletable(&self, subjects: Vec<String>) -> Result<DeletableSubjects, Error> {
+        let pending = subjects.into_iter().map(|subject| move |client: &Self| (client.referrers(&subject), subject));
+        let mut referrers = BTreeMap::new();
+        for (found, subject) in self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await {
+            let found = found.map_err(|refusal| self.error(&format!("list the references to `{subject}`"), refusal))?;
+            referrers.insert(subject, found);
+        }
+        Ok(DeletableSubjects { referrers, ..DeletableSubjects::default() })
+    }
+
+    /// Adds what a permanent deletion also depends on: the soft-deleted subjects, and the references of soft-deleted
+    /// versions, whose records are still readable. `live` has all other subjects.
+    pub(crate) async fn add_soft_deleted(
+        &self,
+        live: &BTreeSet<String>,
+        found: &mut DeletableSubjects,
+    ) -> Result<(), Error> {
+        let listed = self.blocking(|client| {
+            let prefix = (!client.several_contexts()?.is_empty()).then_some(":*:");
+            let all = Listing { prefix, deleted: true, ..Listing::default() };
+            Ok::<_, Refusal>((client.subjects(all)?, unless_unavailable(client.schemas(all))?))
+        });
+        let (subjects, versions) = listed.await.map_err(|refusal| self.error("list its deleted subjects", refusal))?;
+        found.soft_deleted =
+            subjects.into_iter().map(|it| self.unqualified(it)).filter(|it| !live.contains(it)).collect();
+        for version in versions {
+            for to in self.qualified_references(&version) {
+                let referrer = self.referrer(&version, to.version.unsigned_abs());
+                found.stored_referrers.entry(to.subject).or_default().insert(referrer);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the references of each latest version, without which `undo` cannot recognize a reformatted schema.
+    pub(crate) async fn add_latest_references(&self, registry: &mut ObservedRegistry) -> Result<(), Error> {
+        let pending = registry.subjects.keys().cloned().map(|subject| {
+            move |client: &Self| client.latest(subject.as_str())?.map_or(Ok(None), |latest| client.earlier(latest))
+        });
+        let responses = self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await;
+        for ((subject, seen), latest) in registry.subjects.iter_mut().zip(responses) {
+            seen.earlier
+                .extend(latest.map_err(|refusal| self.error(&format!("describe subject `{subject}`"), refusal))?);
+        }
+        Ok(())
+    }
+
+    fn referrers(&self, subject: &str) -> Result<BTreeSet<Referrer>, Refusal> {
+        let mut found = BTreeSet::new();
+        for version in unless_unavailable(self.versions(subject, false))? {
+            let path = format!("/subjects/{}/versions/{version}/referencedby", encode(subject));
+            let ids: Vec<u32> = unless_unavailable(self.get(&path))?;
+            let contexts = if ids.is_empty() { Vec::new() } else { self.several_contexts()? };
+            for id in ids {
+                let mut users = if contexts.is_empty() { self.versions_with_id(id, "")? } else { Vec::new() };
+                // Each context has its own ids, and the registry does not say which one it means.
+                for context in &contexts {
+                    let candidates =
+                        self.versions_with_id(id, &format!("&subject={}", encode(&format!(":{context}:"))))?;
+                    let Some(first) = candidates.first() else { continue };
+                    let stored = self.version(&first.subject, first.version, true).map(Vec::from_iter);
+                    let stored = unless_unavailable(stored)?;
+                    if stored.iter().flat_map(|it| self.qualified_references(it)).any(|to| to.subject == subject) {
+                        users.extend(candidates);
+                    }
+                }
+                found.extend(users.iter().map(|user| self.referrer(user, version)));
+                found.extend(users.is_empty().then_some(Referrer { to: version, version: None }));
+            }
+        }
+        Ok(found)
+    }
+
+    /// The contexts of the registry; empty if it has only the default one, or if the base URL selects one.
+    fn several_contexts(&self) -> Result<Vec<String>, Refusal> {
+        let contexts =
+            if self.url().contains("/contexts/") { Vec::new() } else { unless_unavailable(self.contexts())? };
+        Ok(if contexts.iter().all(|context| context == ".") { Vec::new() } else { contexts })
+    }
+
+    /// The subjects and versions of a schema. Karapace counts a reference until its schema is deleted permanently, so
+    /// these are the soft-deleted ones if there are no others.
+    fn versions_with_id(&self, id: u32, query: &str) -> Result<Vec<SchemaVersion>, Refusal> {
+        let list = |deleted: bool| {
+            unless_unavailable(self.get(&format!("/schemas/ids/{id}/versions?deleted={deleted}{query}")))
+        };
+        let live: Vec<SchemaVersion> = list(false)?;
+        if live.is_empty() { list(true) } else { Ok(live) }
+    }
+
+    fn referrer(&self, user: &SchemaVersion, to: u32) -> Referrer {
+        Referrer { to, version: Some((self.unqualified(user.subject.clone()), user.version)) }
+    }
+}
+
+/// A list that the registry lacks or withholds is empty. The registry still refuses to delete what is referenced.
+fn unless_unavailable<T>(response: Result<Vec<T>, Refusal>) -> Result<Vec<T>, Refusal> {
+    match response {
+        Err(Refusal { reason: Reason::Authorization(_), .. }) => Ok(Vec::new()),
+        Err(refusal) if refusal.is_absent() || refusal.is_unknown_request() => Ok(Vec::new()),
+        response => response,
+    }
+}
