@@ -12,6 +12,7 @@
 //! * [`plain`]: `Encode` and `Decode` for standard Rust types.
 //! * [`same`]: equality and hashing of values that contain floating-point numbers.
 //! * [`contract`]: the schemas and the encoding of a key or value type, in any format.
+//! * [`bytes_root`]: the payload of a schema whose root is `bytes`.
 //! * [`convert`]: conversions to and from `chrono`, `rust_decimal` and `uuid`, each behind a feature of that name.
 //! * [`duration`]: the parser of durations such as `1h30m`.
 //! * [`offset_metadata`]: the description of its flow that a processor commits with each offset.
@@ -41,6 +42,7 @@ pub mod logical;
 pub mod plain;
 pub mod same;
 pub mod contract;
+pub mod bytes_root;
 pub mod convert;
 pub mod duration;
 pub mod offset_metadata;
@@ -101,9 +103,9 @@ impl<T: Decode> Decode for Box<T> {
     }
 }
 
-/// A generated Avro record, with its schema.
+/// The generated type of an Avro schema, usually a record.
 pub trait Record: Encode + Decode + Send + Sync + 'static {
-    /// The full name of the record in its schema.
+    /// The full name of the record in its schema; empty if the root of the schema has no name.
     const NAME: &'static str;
     /// The schema as JSON, with the definition of every type that it uses.
     const SCHEMA: &'static str;

@@ -8,6 +8,7 @@
 //! In reading order:
 //! * [`source`]: renders `lib.rs` and one file for each namespace.
 //! * `record`, `symbols`, `fixed`, `union`: one kind of type each.
+//! * `wrapper`: the conversions of a struct that stands for a root such as `"string"`.
 //! * [`companions`]: the names of views and other companion types.
 //! * `constructor`: the `new` of a record.
 //! * `equality`: `Eq` and `Hash` for types that contain floating-point numbers.
@@ -29,6 +30,7 @@ mod record;
 mod symbols;
 mod fixed;
 mod union;
+mod wrapper;
 pub mod companions;
 pub(crate) mod constructor;
 mod equality;

@@ -99,6 +99,11 @@ impl Arena {
         matches!(self.node(id), Node::Primitive { primitive: Primitive::Null, .. })
     }
 
+    /// Whether the type is `bytes`, with or without a logical type.
+    pub fn is_bytes(&self, id: NodeId) -> bool {
+        matches!(self.node(id), Node::Primitive { primitive: Primitive::Bytes, .. })
+    }
+
     /// Whether a union consists of `null` and one other type.
     pub(super) fn is_optional(&self, branches: &[NodeId]) -> bool {
         branches.len() == 2 && branches.iter().any(|branch| self.is_null(*branch))

@@ -1,14 +1,14 @@
 //! Generates the struct of an Avro record.
 
-use proc_macro2::{Ident, Literal, TokenStream};
+use proc_macro2::{Literal, TokenStream};
 use quote::quote;
-use schema::avro::{Field, Type, TypeId};
+use schema::avro::{Field, NamedKind, Type, TypeId};
 use topology::rust::{RustField, RustType};
 
 use super::fields::{self, Target};
 use super::source::{Scope, ident};
 use super::value::Place;
-use super::{attributes, constructor, doc, equality, view};
+use super::{attributes, constructor, doc, equality, view, wrapper};
 
 /// The struct and its implementations.
 pub(super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
@@ -18,37 +18,43 @@ pub(super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> Tok
     let rust_fields = scope.types().fields(id);
     let equality = equality::of_record(&name, rust_fields);
     let (derives, serde) = (scope.derives(&RustType::Named(id), equality.as_ref()), attributes::of_type());
-    let members = fields.iter().zip(rust_fields).map(|(field, rust_field)| member(scope, &name, field, rust_field));
+    let conversions = wrapper::of_avro(scope, id);
+    let transparent = conversions.is_some().then(|| quote!(#[cfg_attr(feature = "serde", serde(transparent))]));
+    let members = fields.iter().zip(rust_fields).map(|(field, rust_field)| member(scope, id, field, rust_field));
     let (members, defaults): (Vec<_>, Vec<_>) = members.unzip();
     let defaults: Vec<TokenStream> = defaults.into_iter().flatten().collect();
     let defaults = (!defaults.is_empty()).then(|| quote!(#[cfg(feature = "serde")] impl #name { #(#defaults)* }));
     let constructor = constructor::definition(scope, id, fields);
     let codec = codec(scope, id, fields);
-    let record = scope.source.roots.contains(&id).then(|| record(scope, id, fields));
+    let record = of_root(scope, id, fields);
     let view = view::record(scope, id, fields);
     quote! {
         #doc
         #derives
         #serde
+        #transparent
         pub struct #name {
             #(#members,)*
         }
 
-        #constructor #equality #defaults #codec #record #view
+        #constructor #conversions #equality #defaults #codec #record #view
     }
 }
 
 /// A field, and the function for its default that Serde calls.
 fn member(
     scope: &Scope<'_>,
-    record: &Ident,
+    record: TypeId,
     field: &Field,
     rust_field: &RustField,
 ) -> (TokenStream, Option<TokenStream>) {
     let doc = doc::of(field.doc.as_deref(), &format!("The field `{}`.", field.name));
     let name = ident(&rust_field.ident);
     let rust_type = scope.rust_type(&rust_field.rust_type);
-    let (serde, default) = attributes::of_field(scope, record, field, rust_field);
+    let (serde, default) = match scope.source.avro.wrapped(record) {
+        Some(_) => (attributes::of_value(&rust_field.rust_type), None),
+        None => attributes::of_field(scope, &ident(&scope.types().path(record).ident), field, rust_field),
+    };
     (quote!(#doc #serde pub #name: #rust_type), default)
 }
 
@@ -90,9 +96,15 @@ fn unused_unless(is_used: bool, name: &str) -> TokenStream {
     if is_used { quote!(#name) } else { quote!(_) }
 }
 
+/// The implementations that make a type a key or value, if it is the root of a schema. An enum or a fixed has no `fields`.
+pub(super) fn of_root(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> Option<TokenStream> {
+    scope.source.roots.contains(&id).then(|| record(scope, id, fields))
+}
+
 fn record(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
     let name = ident(&scope.types().path(id).ident);
-    let full_name = scope.named(id).name.to_string();
+    let is_named = scope.source.avro.wrapped(id).is_none();
+    let full_name = if is_named { scope.named(id).name.to_string() } else { String::new() };
     let schema = text_literal(&scope.source.avro.self_contained(&Type::Named(id)));
     let fingerprint = hexadecimal(scope.source.avro.fingerprint(&Type::Named(id)));
     let contract = scope.source.contracts.get(&id);
@@ -114,7 +126,8 @@ fn record(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
 /// The implementation that links a record to its view.
 fn viewable(scope: &Scope<'_>, id: TypeId) -> TokenStream {
     let name = ident(&scope.types().path(id).ident);
-    let (view, result, read) = if scope.types().is_copy(&RustType::Named(id)) {
+    let is_record = matches!(scope.named(id).kind, NamedKind::Record(_));
+    let (view, result, read) = if !is_record || scope.types().is_copy(&RustType::Named(id)) {
         let read = quote!(::topology_codec::view::whole(bytes, ::topology_codec::Decode::decode));
         (quote!(Self), quote!(Self), read)
     } else {

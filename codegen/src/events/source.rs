@@ -154,11 +154,15 @@ impl<'a> Scope<'a> {
                 let (union, view) = (union::definition(self, id), view::union(self, id));
                 quote!(#union #view)
             }
-            Item::Named(id) => match &self.named(id).kind {
-                NamedKind::Record(fields) => record::definition(self, id, fields),
-                NamedKind::Enum { symbols, .. } => symbols::definition(self, id, symbols),
-                NamedKind::Fixed { size, logical } => fixed::definition(self, id, *size, *logical),
-            },
+            Item::Named(id) => {
+                let definition = match &self.named(id).kind {
+                    NamedKind::Record(fields) => return record::definition(self, id, fields),
+                    NamedKind::Enum { symbols, .. } => symbols::definition(self, id, symbols),
+                    NamedKind::Fixed { size, logical } => fixed::definition(self, id, *size, *logical),
+                };
+                let root = record::of_root(self, id, &[]);
+                quote!(#definition #root)
+            }
         }
     }
 

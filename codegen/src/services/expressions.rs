@@ -135,7 +135,7 @@ fn function(
     function.block.stmts.push(match site.kind {
         ReturnKind::Effect => parse_quote!(let _ = #expression;),
         _ if is_nullable => Stmt::Expr(syntax::nullable(&owned(names, site, expression)), None),
-        _ => Stmt::Expr(owned(names, site, expression), None),
+        _ => Stmt::Expr(wrapped(names, site, owned(names, site, expression)), None),
     });
     function
 }
@@ -271,6 +271,18 @@ fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
     match copy {
         Some(copy) => parse_quote!(#expression.#copy),
         None => expression,
+    }
+}
+
+/// The expression, converted to the struct that stands for an Avro root without a name, if the function returns that.
+fn wrapped(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
+    let is_wrapper = |payload| names.topology.unnamed_root(payload).is_some();
+    match site.kind {
+        ReturnKind::Value(payload) if is_wrapper(payload) && !syntax::ends_in_call(&expression, &["into", "default"]) => {
+            parse_quote!((#expression).into())
+        }
+        ReturnKind::Values(payload) if is_wrapper(payload) => parse_quote!((#expression).into_iter().map(Into::into)),
+        _ => expression,
     }
 }
 

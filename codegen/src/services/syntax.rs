@@ -25,6 +25,11 @@ pub(super) fn is_field_path(expression: &Expr) -> bool {
 
 /// Whether the compiler may need the expected type to find the type of an expression.
 pub(super) fn is_inferred(expression: &Expr) -> bool {
+    ends_in_call(expression, &INFERRED)
+}
+
+/// Whether the outermost expression calls a function or a method with one of these names.
+pub(super) fn ends_in_call(expression: &Expr, functions: &[&str]) -> bool {
     let name = match expression {
         Expr::MethodCall(call) => Some(&call.method),
         Expr::Call(call) => match &*call.func {
@@ -33,7 +38,7 @@ pub(super) fn is_inferred(expression: &Expr) -> bool {
         },
         _ => None,
     };
-    name.is_some_and(|name| INFERRED.iter().any(|inferred| name == inferred))
+    name.is_some_and(|name| functions.iter().any(|function| name == function))
 }
 
 /// Wraps an expression in the runtime's `Nullable`. The generated code needs the trait `NotNull` in scope.

@@ -30,8 +30,9 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let value = names.value_format(topic);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
+        let nulls = nulls(names, service, id);
         let limit = max_message_bytes(topic);
-        quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #limit;)
+        quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #nulls #limit;)
     });
     parse_quote! {
         #![doc = #title]
@@ -41,6 +42,14 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
 
         #(#constants)*
     }
+}
+
+/// The builder calls for a key and a value whose Avro schemas allow null at their roots.
+fn nulls(names: &Names<'_>, service: &Service, topic: TopicId) -> TokenStream {
+    let topology = names.topology;
+    let key = topology.null_key_encoding(service, topic).map(|null| Literal::byte_string(&null)).into_iter();
+    let value = topology.null_encoding(topology[topic].value.value).map(|null| Literal::byte_string(&null)).into_iter();
+    quote!(#(.with_null_key(#key))* #(.with_null_value(#value))*)
 }
 
 /// Passes the topic's `max.message.bytes`, if the manifest sets it, so that producers limit their batches.

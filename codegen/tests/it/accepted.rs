@@ -26,6 +26,9 @@ fn awkward_names_and_a_new_project_compile_without_a_warning() {
     let rules = repository().join("codegen/tests/projects/awkward/rules.rs");
     std::fs::copy(rules, workspace.path("awkward/rules.rs")).expect("it can be copied");
 
+    let roots = load(&repository().join("codegen/tests/projects/roots/topology.yaml"));
+    workspace.write("roots", &without_workspace(files(&roots)));
+
     let created = new_project(&"brand-new".parse().expect("it is a name"));
     workspace.write("new", &created);
     workspace.write("new", &without_workspace(files(&load(&workspace.path("new/topology.yaml")))));

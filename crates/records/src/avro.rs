@@ -12,7 +12,8 @@ mod sample;
 #[cfg(test)]
 mod tests;
 
-use codec::dynamic::{Cause, Dialect, JsonCodec, Logical, Node, Primitive, Problem, Segment, Time};
+use codec::bytes_root;
+use codec::dynamic::{Cause, Dialect, JsonCodec, Logical, Node, Primitive, Problem, Segment, Time, simple};
 use schema::avro::Document;
 use schema::suggest::nearest;
 use serde_json::Value;
@@ -30,11 +31,24 @@ pub(crate) fn codec(document: &Document) -> JsonCodec {
 
 /// Decodes one value. Bytes after it are an error.
 pub(crate) fn read(codec: &JsonCodec, bytes: &[u8]) -> Result<Value, ValidationError> {
-    codec.decode(bytes).map_err(|error| ValidationError::at(error.path, error.reason))
+    let encoded = codec.arena.is_bytes(codec.root).then(|| bytes_root::with_length(bytes));
+    codec.decode(encoded.as_deref().unwrap_or(bytes)).map_err(|error| ValidationError::at(error.path, error.reason))
 }
 
 /// Encodes one value. Missing fields get their defaults.
 pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, ValidationError> {
+    encode(codec, value).map(|encoded| payload(codec, encoded))
+}
+
+/// Converts Avro's encoding to that of the wire format.
+fn payload(codec: &JsonCodec, mut encoded: Vec<u8>) -> Vec<u8> {
+    if codec.arena.is_bytes(codec.root) {
+        bytes_root::remove_length(&mut encoded, 0);
+    }
+    encoded
+}
+
+fn encode(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, ValidationError> {
     codec.encode(value).map_err(|mismatch| {
         mismatch.path.iter().fold(describe(&mismatch.problem), |error, segment| match segment {
             Segment::Field(name) | Segment::Branch(name) => error.in_field(name),
@@ -45,8 +59,19 @@ pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, Validat
 
 /// Encodes one value as generated types do.
 pub(crate) fn write_key(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, ValidationError> {
-    canonical::rewrite(&codec.arena, codec.root, &mut codec::Cursor::new(&write(codec, value)?))
+    canonical::rewrite(&codec.arena, codec.root, &mut codec::Cursor::new(&encode(codec, value)?))
+        .map(|encoded| payload(codec, encoded))
         .map_err(|error| ValidationError::new(format!("generated services cannot read it: {error}")))
+}
+
+/// The branch of a union at the root that has this name, with or without its namespace.
+pub(crate) fn branch(codec: &JsonCodec, name: &str) -> Option<JsonCodec> {
+    let Node::Union(branches) = codec.arena.node(codec.root) else { return None };
+    let named = branches.iter().map(|branch| (*branch, codec.arena.node(*branch).name()));
+    let mut by_simple_name = named.clone().filter(|(_, full)| simple(full) == name);
+    let only = by_simple_name.next().filter(|_| by_simple_name.next().is_none());
+    let (root, _) = named.clone().find(|(_, full)| *full == name).or(only)?;
+    (!is_optional(&codec.arena, branches)).then(|| JsonCodec { root, ..codec.clone() })
 }
 
 /// Parses an RFC 3339 date or time. Returns `None` if it has more precision than the logical type.

@@ -81,6 +81,16 @@ impl Encoder {
         matches!(self.serializer, Serializer::Protobuf { .. })
     }
 
+    /// If the root is an Avro union and the value names a branch, as in `{"Arrived": {…}}`: the full name of that branch,
+    /// its serializer, and its value.
+    pub(crate) fn branch<'v>(&self, value: &'v Value) -> Option<(String, Self, &'v Value)> {
+        let Serializer::Avro { id, codec } = &self.serializer else { return None };
+        let (name, inner) = value.as_object().filter(|members| members.len() == 1)?.iter().next()?;
+        let codec = avro::branch(codec, name)?;
+        let name = codec.arena.node(codec.root).name().to_owned();
+        Some((name, Self { serializer: Serializer::Avro { id: *id, codec } }, inner))
+    }
+
     /// Serializes a key. Avro and Protobuf get the bytes that generated services write, so that equal keys have the
     /// same partition. JSON is written as given, because its generated type depends on the manifest.
     ///

@@ -16,12 +16,21 @@ const SAMPLE_COUNT: u64 = 24;
 const TOLERANCE: f64 = 1e-9;
 
 impl Encoder {
+    /// If a partial value names a branch of the Avro union at the root, the same value with the full name of that branch,
+    /// as decoded values have it.
+    pub fn with_full_name(&self, part: &Value) -> Option<Value> {
+        self.branch(part).map(|(name, _, inner)| Map::from_iter([(name, inner.clone())]).into())
+    }
+
     /// Checks that some valid value has these fields.
     ///
     /// # Errors
     ///
     /// If a field does not match the schema. The error has its path.
     pub fn check_part(&self, part: &Value) -> Result<(), ValidationError> {
+        if let Some((name, branch, inner)) = self.branch(part) {
+            return branch.check_part(inner).map_err(|error| error.in_field(&name));
+        }
         let mut first = None;
         for seed in 0..SAMPLE_COUNT {
             let whole = self.sample("value", &mut Rng::new(seed))?;
@@ -109,6 +118,17 @@ mod tests {
         assert_eq!(place(json!({ "amout": 1 })), "amout");
         assert_eq!(place(json!({ "place": { "zip": "x" } })), "place.zip");
         assert_eq!(place(json!({ "lines": [{}, { "count": "x" }] })), "lines[1].count");
+    }
+
+    #[test]
+    fn a_partial_value_of_a_union_may_omit_the_namespace_of_its_branch() {
+        let union = format!(r#"["string", {}]"#, ORDER.replace("Order", "shop.Order"));
+        let document = Document::parse(&Source::new(Format::Avro, union), Strictness::Strict).document;
+        let encoder = Encoder::of(document.expect("the schema is valid"), 1, None).expect("the encoder is created");
+        let part = json!({ "Order": { "id": "a" } });
+        assert_eq!(encoder.check_part(&part), Ok(()));
+        assert_eq!(encoder.with_full_name(&part), Some(json!({ "shop.Order": { "id": "a" } })));
+        assert!(encoder.check_part(&json!({ "Order": { "id": 1 } })).is_err());
     }
 
     #[test]

@@ -6,6 +6,7 @@
 //! * `versions` tells apart the definitions that several files give one name.
 //! * `canonical` computes the Parsing Canonical Form and its fingerprint.
 //! * `text` serializes a schema, either as a registry stores it or with every reference inlined.
+//! * `wrapper` gives a name to a root that has none.
 //! * [`document`]: one schema with its references, as a registry stores it.
 //! * [`compatibility`]: whether a reader's schema can read data written with a writer's schema.
 
@@ -17,6 +18,7 @@ mod parse;
 mod versions;
 pub mod canonical;
 mod text;
+mod wrapper;
 pub mod document;
 pub mod compatibility;
 #[cfg(test)]

@@ -40,6 +40,7 @@ mod stored_values;
 mod empty_groups;
 mod context;
 mod unused_keys;
+mod root;
 mod routing;
 mod expressions;
 mod sub_topology;

@@ -22,6 +22,7 @@ pub mod default;
 pub mod record;
 
 pub use allocate::TypePath;
+pub(crate) use allocate::is_in_prelude;
 pub use shape::{NullPlace, Part, RustField, RustType, Union, UnionId, Variant};
 
 use std::collections::BTreeMap;

@@ -227,3 +227,22 @@ def test_fields_match_by_alias_and_missing_ones_get_a_fresh_default() -> None:
     assert first.added is not second.added
     with pytest.raises(ValueError, match="no field `renamed`"):
         reader.decoder(WriterSchema("AVRO", json.dumps(writer | {"fields": []})), [])
+
+
+@pytest.mark.parametrize(
+    ("writer", "reader", "body", "value"),
+    [
+        ("bytes", "bytes", b"", b""),
+        ("bytes", "string", b"ab", "ab"),
+        ("string", "bytes", b"\x04ab", b"ab"),
+        (MONEY, MONEY, b"\x01\x00", Decimal("2.56")),
+        (["string", "int"], ["long", "null", "string"], b"\0\x04ab", "ab"),
+        (record("a.Item", "int"), [record("b.Item", "int"), record("a.Item", "int")], b"\x02", Box(1)),
+    ],
+)
+def test_a_root_without_a_name_is_a_bare_value(writer: Any, reader: Any, body: bytes, value: Any) -> None:
+    root = AvroSchema(Contract("", json.dumps(reader)), TYPES)
+    assert root.decoder(WriterSchema("AVRO", json.dumps(writer)), [])(FRAME + body) == value
+    assert root.is_nullable == ("null" in reader)
+    if writer == reader:
+        assert root.encoder(FRAME)(value) == FRAME + body

@@ -137,11 +137,11 @@ fn record_key<K: Key>(state_type: StateType, id: &str, schemas: &SideSchemas) ->
     if shape.is_partitionable() {
         return shape.parse(id).map_err(|expected| format!("expected {expected}"));
     }
-    let json = serde_json::from_str(id).map_err(|cause| format!("expected JSON: {cause}"))?;
+    let printer = shape.printer(&StoreCatalog::of(state_type, Vec::new()).described);
+    let json = shape.parse_json(&printer, id).map_err(|cause| format!("expected JSON: {cause}"))?;
     let (number, json) = select_contract(shape.contracts(), &json)?;
-    let mut key = Vec::new();
-    schemas.write_frame(number, &mut key);
-    key.extend(shape.printer(&StoreCatalog::of(state_type, Vec::new()).described).bytes(number, json)?);
+    let encoded = printer.bytes(number, json)?;
+    let mut key = schemas.framed(number, &encoded);
     // Keys are compared as bytes, so their fields must be in the order in which the service writes them.
     let decoded = K::decode(Some(&key), schemas).map_err(|cause| Chain(&cause).to_string())?;
     key.clear();

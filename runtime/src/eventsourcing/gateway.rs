@@ -118,9 +118,7 @@ impl CommandGateway {
             return shape.parse(&text).map_err(|expected| format!("the command must be {expected}"));
         }
         let (number, body) = select_contract(contracts, json)?;
-        let mut value = Vec::new();
-        schemas.value.write_frame(number, &mut value);
-        value.extend(self.json.bytes(number, body)?);
+        let value = schemas.value.framed(number, &self.json.bytes(number, body)?);
         check(&value, &schemas.value).map_err(|error| Chain(&error).to_string())?;
         Ok(value)
     }

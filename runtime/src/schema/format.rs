@@ -255,20 +255,16 @@ macro_rules! formats_with_schemas {
             const CONTRACTS: &'static [Contract] = T::CONTRACTS;
 
             fn encode(value: &T, schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence {
-                schemas.write_frame(value.contract(), out);
-                value.write(out);
-                Presence::Bytes
+                schemas.write_event(value, out)
             }
 
             fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<T, Undecodable> {
-                let bytes = payload.ok_or(Undecodable::Null)?;
-                schemas.read_frame(bytes, |contract, body| T::read(contract, body).map_err(Undecodable::from))
+                schemas.read_event::<T, _>(payload, T::read)
             }
 
             #[inline]
             fn decode_into(payload: Option<&[u8]>, schemas: &SideSchemas, value: &mut T) -> Result<(), Undecodable> {
-                let bytes = payload.ok_or(Undecodable::Null)?;
-                schemas.read_frame(bytes, |contract, body| value.read_into(contract, body).map_err(Undecodable::from))
+                schemas.read_event::<T, _>(payload, |contract, body| value.read_into(contract, body))
             }
         }
     )*};

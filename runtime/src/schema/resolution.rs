@@ -16,8 +16,8 @@ mod compile;
 mod run;
 mod same;
 
-use topology_codec::DecodeError;
 use topology_codec::dynamic::{Arena, NodeId};
+use topology_codec::{DecodeError, bytes_root};
 
 use compile::Compiler;
 use run::{Resolver, Step, StepId};
@@ -87,12 +87,15 @@ enum Origin {
 pub(crate) struct Plan {
     steps: Vec<Step>,
     start: StepId,
+    /// Whether the roots are `bytes`, which have no length in a topic.
+    is_from_bytes: bool,
+    is_to_bytes: bool,
 }
 
 /// Compares a writer schema with the reader schema. `references` are the writer schema's references, in order.
 pub(crate) fn resolve(writer: &str, references: &[String], reader: &str) -> Result<Resolution, ResolutionError> {
     let (arena, [writer, reader]) = parse(writer, references, reader)?;
-    if same::are_same(&arena, writer, reader) {
+    if arena.is_bytes(writer) == arena.is_bytes(reader) && same::are_same(&arena, writer, reader) {
         return Ok(Resolution::Same);
     }
     Plan::compile(&arena, [writer, reader], Origin::Topic).map(Resolution::Transcode)
@@ -109,12 +112,22 @@ impl Plan {
     fn compile(arena: &Arena, [writer, reader]: [NodeId; 2], origin: Origin) -> Result<Self, ResolutionError> {
         let mut compiler = Compiler::new(arena, origin);
         let start = compiler.step(writer, reader)?;
-        Ok(Self { steps: compiler.into_steps(), start })
+        Ok(Self {
+            steps: compiler.into_steps(),
+            start,
+            is_from_bytes: arena.is_bytes(writer),
+            is_to_bytes: arena.is_bytes(reader),
+        })
     }
 
     /// Re-encodes a writer's record with the reader schema.
     pub(crate) fn transcode(&self, body: &[u8]) -> Result<Vec<u8>, ResolutionError> {
-        Resolver::new(&self.steps, body).resolve_all(self.start)
+        let encoded = self.is_from_bytes.then(|| bytes_root::with_length(body));
+        let mut resolved = Resolver::new(&self.steps, encoded.as_deref().unwrap_or(body)).resolve_all(self.start)?;
+        if self.is_to_bytes {
+            bytes_root::remove_length(&mut resolved, 0);
+        }
+        Ok(resolved)
     }
 }
 

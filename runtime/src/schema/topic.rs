@@ -23,6 +23,8 @@ pub struct Topic<K: Format, V: Format> {
     value_subjects: &'static [&'static str],
     partitioning_subjects: &'static [&'static str],
     max_message_bytes: Option<u32>,
+    pub(super) null_key: Option<&'static [u8]>,
+    pub(super) null_value: Option<&'static [u8]>,
     formats: PhantomData<fn() -> (K, V)>,
 }
 
@@ -37,6 +39,8 @@ impl<K: Format, V: Format> Topic<K, V> {
             value_subjects: &[],
             partitioning_subjects: &[],
             max_message_bytes: None,
+            null_key: None,
+            null_value: None,
             formats: PhantomData,
         }
     }
@@ -73,6 +77,18 @@ impl<K: Format, V: Format> Topic<K, V> {
         Self { max_message_bytes: Some(bytes), ..self }
     }
 
+    /// Makes a null key stand for the null of the key's Avro schema, which has this encoding.
+    #[must_use]
+    pub const fn with_null_key(self, encoded: &'static [u8]) -> Self {
+        Self { null_key: Some(encoded), ..self }
+    }
+
+    /// Makes a null value stand for the null of the value's Avro schema, which has this encoding.
+    #[must_use]
+    pub const fn with_null_value(self, encoded: &'static [u8]) -> Self {
+        Self { null_value: Some(encoded), ..self }
+    }
+
     /// The same topic for a reader that does not use the keys, and so accepts null keys.
     #[must_use]
     pub const fn without_keys(self) -> Topic<Unused<K>, V> {
@@ -88,6 +104,8 @@ impl<K: Format, V: Format> Topic<K, V> {
             value_subjects,
             partitioning_subjects,
             max_message_bytes,
+            null_key,
+            null_value,
             formats: _,
         } = self;
         Topic {
@@ -97,6 +115,8 @@ impl<K: Format, V: Format> Topic<K, V> {
             value_subjects,
             partitioning_subjects,
             max_message_bytes,
+            null_key,
+            null_value,
             formats: PhantomData,
         }
     }

@@ -4,6 +4,7 @@
 //! decodes the record again.
 
 mod partitioning;
+mod root;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -155,6 +156,8 @@ impl fmt::Display for SchemaMapping {
 pub struct SideSchemas {
     name: String,
     registered: Vec<Registered>,
+    /// The Avro encoding that a null payload stands for, if any.
+    null: Option<&'static [u8]>,
     readings: RwLock<HashMap<u32, Arc<SchemaMapping>>>,
 }
 
@@ -196,7 +199,7 @@ impl SideSchemas {
         let subject = |number: usize| subjects.get(number).map_or_else(|| name.clone(), ToString::to_string);
         let registered = contracts.iter().enumerate();
         let registered = registered.map(|(number, contract)| Registered::new(subject(number), contract)).collect();
-        Self { name, registered, readings: RwLock::default() }
+        Self { name, registered, null: None, readings: RwLock::default() }
     }
 
     /// The name used in logs, such as `orders-value`.
@@ -335,6 +338,7 @@ impl Registered {
     fn described(&self) -> String {
         let Contract { format, name, .. } = self.contract;
         match format {
+            SchemaFormat::Avro if name.is_empty() => format!("the Avro schema of `{}`", self.subject),
             SchemaFormat::Avro => format!("the Avro record `{name}`"),
             SchemaFormat::Protobuf => format!("the Protobuf message `{name}`"),
             SchemaFormat::Json if name.is_empty() => format!("the JSON Schema of `{}`", self.subject),
@@ -373,13 +377,12 @@ impl TopicSchemas {
     pub(crate) fn of<K: Format, V: Format>(topic: Topic<K, V>) -> Self {
         let name = topic.cluster_name();
         let subjects = |declared| if name == topic.name() { declared } else { prefix::each(declared, prefix::name) };
-        let side =
-            |side, contracts, own| Arc::new(SideSchemas::new(format!("{name}-{side}"), contracts, subjects(own)));
+        let side = |side, contracts, own| SideSchemas::new(format!("{name}-{side}"), contracts, subjects(own));
         Self {
             topic: name,
             declared: topic.name(),
-            key: side("key", K::CONTRACTS, topic.key_subjects()),
-            value: side("value", V::CONTRACTS, topic.value_subjects()),
+            key: Arc::new(side("key", K::CONTRACTS, topic.key_subjects()).with_null(topic.null_key)),
+            value: Arc::new(side("value", V::CONTRACTS, topic.value_subjects()).with_null(topic.null_value)),
             partitioning: Arc::new(Partitioning::new(subjects(topic.partitioning_subjects()))),
             max_message_bytes: topic.max_message_bytes(),
         }

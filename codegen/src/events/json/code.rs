@@ -11,6 +11,7 @@ use topology::rust::json::{Definition, DefinitionId, Field, Kind, Shape, camel_c
 use super::Json;
 use crate::events::equality::{self, Contents};
 use crate::events::source::ident;
+use crate::events::wrapper::Wrapper;
 use crate::events::{doc, symbols};
 
 impl Json {
@@ -168,6 +169,12 @@ impl Json {
         let (read, order) = (self.read_wrapper(&definition.name, shape), self.order(shape));
         let equality = equality::of_struct(&name, &[(Literal::usize_unsuffixed(0), contents(shape))]);
         let derives = derives(equality.as_ref());
+        let wrapper = Wrapper { name: name.clone(), field: None, inner: rust_type.clone() };
+        let conversions = match shape {
+            Shape::Text => vec![wrapper.general(), wrapper.display(), wrapper.borrowed_strings()],
+            Shape::Bool | Shape::Signed | Shape::Unsigned | Shape::Number => vec![wrapper.general(), wrapper.display()],
+            _ => Vec::new(),
+        };
         quote! {
             #doc
             #derives
@@ -178,7 +185,7 @@ impl Json {
                 pub #rust_type,
             );
 
-            #equality
+            #equality #(#conversions)*
 
             #read
         }

@@ -93,7 +93,7 @@ pub enum Kind<'t> {
     },
     /// One of several named branches, of which a reader takes the first that matches. Only in JSON Schema.
     OneOf(Vec<(String, Type)>),
-    /// A name for another type. Only in JSON Schema.
+    /// A name for another type. In Avro, it is the root of a schema, and no other type refers to it.
     Alias(Type),
 }
 
@@ -143,6 +143,10 @@ impl<'t> Types<'t> {
         let ids: AvroIds = topology.avro.iter().map(|(id, _)| id).zip(0..).collect();
         let json = JsonTypes::new(topology);
         let of_avro = topology.avro.iter().map(|(_, named)| avro_definition(named, &ids));
+        let of_avro = of_avro.zip(topology.avro.iter()).map(|(definition, (id, _))| match topology.avro.wrapped(id) {
+            Some(root) => Definition { kind: Kind::Alias(avro_type(root, &ids)), ..definition },
+            None => definition,
+        });
         let of_json = json.definitions().iter().map(|definition| json_definition(definition, ids.len()));
         let roots = topology.schemas().filter_map(|(id, schema)| match &schema.kind {
             SchemaKind::Avro { root } => Some((id, ids[root])),

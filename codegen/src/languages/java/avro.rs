@@ -34,6 +34,14 @@ pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) 
     }
 }
 
+/// The two functions that read and write the root of a schema, as arguments.
+pub(super) fn functions(model: &Model<'_>, root: &Shape) -> String {
+    match root {
+        Shape::Class(id) => format!("{0}::read, {0}::write", model.classes[*id].marker()),
+        _ => format!("in -> {}, (out, value) -> {{\n{}\n}}", read(model, root, 0), write(model, root, "value", 0)),
+    }
+}
+
 pub(super) fn read_union(model: &Model<'_>, union: &Union) -> String {
     let cases = union.branches.iter().filter_map(|branch| {
         let (index, shape) = branch.encoding.as_ref()?;

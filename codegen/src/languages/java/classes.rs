@@ -53,8 +53,8 @@ fn source<'c>(model: &Model<'_>, class: &'c Class<'_>, reserved: &BTreeSet<Strin
         Body::Enum(symbols) => (enumeration(class, symbols), Vec::new()),
         Body::Fixed(size) => (fixed(class, *size), Vec::new()),
         Body::Union(union) => (sealed(model, class, union), union.branches.iter().map(|it| it.name.clone()).collect()),
-        Body::Alias(shape) => (alias(model, class, shape), Vec::new()),
-        Body::Native => return None,
+        Body::Alias(shape) if class.format == Some(Format::Json) => (alias(model, class, shape), Vec::new()),
+        Body::Alias(_) | Body::Native => return None,
     };
     Some(Source { package: &class.package, name: &class.name, nested, text })
 }

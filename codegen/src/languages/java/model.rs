@@ -104,6 +104,9 @@ impl<'d> Model<'d> {
             Kind::Enum { symbols, .. } => Body::Enum(symbols),
             Kind::Fixed { size, logical: None } => Body::Fixed(*size),
             Kind::Fixed { .. } => Body::Native,
+            Kind::Alias(of @ Type::Union(types)) if types.len() > 1 && of.optional().is_none() => {
+                self.union_body(types, id, &name)
+            }
             Kind::Alias(of) => Body::Alias(self.shape(of, id, &name)),
             Kind::OneOf(branches) => {
                 let branches = branches.iter().enumerate().map(|(index, (label, of))| (index, names::class(label), of));
@@ -112,15 +115,22 @@ impl<'d> Model<'d> {
         }
     }
 
+    /// The form of a definition's values. An Avro root without a name has no class, unless it is a sealed interface.
+    pub(super) fn named(&self, id: usize) -> Shape {
+        let definition = &self.definitions[id];
+        match (&definition.kind, &self.classes[id].body) {
+            (Kind::Fixed { size, logical: Some(logical) }, _) => Shape::Fixed(*size, *logical),
+            (_, Body::Alias(root)) if definition.format == Format::Avro => root.clone(),
+            _ => Shape::Class(id),
+        }
+    }
+
     /// `wanted` is the name of the class that a union gets, in the package of the class `owner`.
     fn shape(&mut self, of: &Type, owner: usize, wanted: &str) -> Shape {
         match of {
             Type::List(items) => Shape::List(Box::new(self.shape(items, owner, &format!("{wanted}Item")))),
             Type::Map(values) => Shape::Map(Box::new(self.shape(values, owner, &format!("{wanted}Value")))),
-            Type::Named(id) => match self.definitions[*id].kind {
-                Kind::Fixed { size, logical: Some(logical) } => Shape::Fixed(size, logical),
-                _ => Shape::Class(*id),
-            },
+            Type::Named(id) => self.named(*id),
             Type::Union(branches) => match (branches.as_slice(), of.optional()) {
                 ([only], _) => Shape::Only(Box::new(self.shape(only, owner, wanted))),
                 (_, Some(other)) => {
@@ -136,13 +146,20 @@ impl<'d> Model<'d> {
         let package = self.classes[owner].package.clone();
         let suffix = if self.packages.has(&package, wanted) { "Union" } else { "" };
         let name = self.packages.claim(&package, &format!("{wanted}{suffix}"));
-        let others = types.iter().enumerate().filter(|(_, of)| **of != Type::Null);
-        let labelled: Vec<_> = others.map(|(index, of)| (index, self.label(of), of)).collect();
-        let branches = self.branches(labelled.into_iter(), owner, &name);
-        let body = Body::Union(Union { branches, null: types.iter().position(|of| *of == Type::Null) });
-        let doc = format!("A union in {{@link {}}}.", self.classes[owner].name);
+        let body = self.union_body(types, owner, &name);
+        let doc = match self.definitions[owner].kind {
+            Kind::Alias(_) => format!("A union in the schema <code>{}</code>.", self.classes[owner].name),
+            _ => format!("A union in {{@link {}}}.", self.classes[owner].name),
+        };
         self.classes.push(Class { package, name, doc, format: Some(Format::Avro), body });
         Shape::Class(self.classes.len() - 1)
+    }
+
+    fn union_body(&mut self, types: &[Type], owner: usize, name: &str) -> Body<'d> {
+        let others = types.iter().enumerate().filter(|(_, of)| **of != Type::Null);
+        let labelled: Vec<_> = others.map(|(index, of)| (index, self.label(of), of)).collect();
+        let branches = self.branches(labelled.into_iter(), owner, name);
+        Body::Union(Union { branches, null: types.iter().position(|of| *of == Type::Null) })
     }
 
     fn branches<'t>(

@@ -73,6 +73,7 @@ pub(super) fn files(description: &Description<'_>) -> impl Iterator<Item = File>
             "codec/AvroReader.java",
             "codec/AvroResolver.java",
             "codec/AvroWriter.java",
+            "codec/BytesRoot.java",
             "codec/Contract.java",
             "codec/DecodeException.java",
             "codec/EncodeException.java",

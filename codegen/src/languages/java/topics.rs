@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use schema::Format;
 
 use super::model::{Body, Branch, Class, Model, Union};
-use super::names;
 use super::protobuf::Protobuf;
 use super::source::{Source, comment, doc_or, literal, long_literal, nullable, parenthesized};
+use super::{avro, names};
 use crate::file::File;
 use crate::languages::description::{Alternative, Binding, Codec, Description, Root, Schema};
 
@@ -44,7 +44,7 @@ impl<'d> Topics<'d> {
     pub(super) fn new(description: &'d Description<'d>, model: &mut Model<'d>, protobuf: &Protobuf<'_>) -> Self {
         let schemas = description.schemas.as_slice();
         let classes = schemas.iter().map(|schema| match schema.root {
-            Root::Definition(id) => model.classes[id].marker(),
+            Root::Definition(id) => model.boxed(&model.named(id)),
             Root::Message { file, full_name } => {
                 protobuf.marker(&description.proto_files[file].message_name(full_name, schema.contract.indexes))
             }
@@ -81,9 +81,12 @@ impl<'d> Topics<'d> {
         let schemas = format!("‹{}.Schemas›", model.packages.root);
         if let [Alternative { schema, subject }] = alternatives.as_slice() {
             let (class, method) = &self.types[*schema];
+            let is_nullable =
+                matches!(self.schemas[*schema].root, Root::Definition(id) if model.is_nullable(&model.named(id)));
+            let or_null = if is_nullable { ".orNull()" } else { "" };
             return Side {
                 java: class.clone(),
-                format: format!("‹Format›.of({}, {schemas}.{method}())", literal(subject)),
+                format: format!("‹Format›.of({}, {schemas}.{method}()){or_null}", literal(subject)),
             };
         }
         let package = model.packages.below(["events"]);
@@ -92,7 +95,7 @@ impl<'d> Topics<'d> {
         let (mut branches, mut arguments) = (Vec::new(), Vec::new());
         for Alternative { schema, subject } in alternatives {
             let (class, method) = &self.types[*schema];
-            let label = class.trim_end_matches('›').rsplit(['.', '$']).next().unwrap_or_default();
+            let label = class.trim_matches(['‹', '›']).rsplit(['.', '$']).next().unwrap_or_default();
             let branch = Branch::free_name(label, &name, &branches);
             let unwrap = format!("it -> it instanceof {java}.{branch} branch ? branch.value() : null");
             let parts = [literal(subject), format!("{method}()"), format!("{java}.{branch}::new"), unwrap];
@@ -120,7 +123,7 @@ impl<'d> Topics<'d> {
             "/** The topics of the manifest, with the formats of their keys and values. */
             public final class Topics {{\n{constants}private Topics() {{}}\n}}"
         );
-        let methods: String = self.used.iter().map(|schema| self.schema_type(*schema)).collect();
+        let methods: String = self.used.iter().map(|schema| self.schema_type(model, *schema)).collect();
         let schemas = format!(
             "/** The schemas of the topics, as `topology apply` registers them. */
             final class Schemas {{\nprivate Schemas() {{}}\n\n{methods}{}}}",
@@ -131,17 +134,19 @@ impl<'d> Topics<'d> {
         [("Topics", topics), ("Schemas", schemas)].map(file)
     }
 
-    fn schema_type(&self, schema: usize) -> String {
+    fn schema_type(&self, model: &Model<'_>, schema: usize) -> String {
         let ((class, method), contract) = (&self.types[schema], &self.schemas[schema].contract);
         let source = |name: &str, text: &str, refers_to: &[&str]| {
             let refers_to = format!("‹List›.of{}", parenthesized(refers_to.iter().map(|name| literal(name))));
             format!("new ‹Contract›.Source{}", parenthesized([literal(name), long_literal(text), refers_to]))
         };
         let references = contract.references.iter().map(|it| source(it.name, &it.text, &it.refers_to));
-        let (kind, creation) = match contract.format {
-            Format::Avro => ("AVRO", format!("‹SchemaType›.avro(contract, {class}::read, {class}::write)")),
-            Format::Json => ("JSON", format!("‹SchemaType›.json(contract, {class}::read, {class}::write)")),
-            Format::Protobuf => ("PROTOBUF", format!("new ‹ProtobufType›<>(contract, {class}.parser())")),
+        let (kind, creation) = match self.schemas[schema].root {
+            Root::Definition(id) if contract.format == Format::Avro => {
+                ("AVRO", format!("‹SchemaType›.avro(contract, {})", avro::functions(model, &model.named(id))))
+            }
+            Root::Definition(_) => ("JSON", format!("‹SchemaType›.json(contract, {class}::read, {class}::write)")),
+            Root::Message { .. } => ("PROTOBUF", format!("new ‹ProtobufType›<>(contract, {class}.parser())")),
         };
         let arguments = parenthesized([
             format!("‹Contract›.Kind.{kind}"),

@@ -3,6 +3,7 @@
 //! A union is a union of Python types. Where two branches would have the same, one gets a subclass as its tag; the
 //! run-time code has the same rule in `avro/classes.py`.
 
+use schema::Format;
 use schema::avro::{FixedLogical, Logical};
 
 use super::names::{Names, built_in};
@@ -23,6 +24,10 @@ impl Scope<'_> {
 
     /// The definition of an alias. It is evaluated at once, so it can name other aliases only inside a string.
     pub(super) fn alias(&self, id: DefinitionId) -> String {
+        let definition = &self.names.description.definitions[id];
+        if let (Format::Avro, Kind::Alias(root)) = (definition.format, &definition.kind) {
+            return self.annotation(root);
+        }
         let quoted = |item: &Type| {
             let annotation = self.annotation(item);
             if self.has_alias(item) { format!("\"{annotation}\"") } else { annotation }

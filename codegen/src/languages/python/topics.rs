@@ -141,7 +141,9 @@ fn reachable(names: &Names<'_>, value: &Type, found: &mut BTreeMap<String, Defin
             Type::Union(branches) => work.extend(branches),
             Type::Named(id) => {
                 let definition = &names.description.definitions[*id];
-                if found.insert(definition.full_name(), *id).is_none()
+                if let Kind::Alias(root) = &definition.kind {
+                    work.push(root);
+                } else if found.insert(definition.full_name(), *id).is_none()
                     && let Kind::Record { fields, .. } = &definition.kind
                 {
                     work.extend(fields.iter().map(|field| &field.value));

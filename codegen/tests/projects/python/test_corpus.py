@@ -95,8 +95,10 @@ def check(package: str) -> None:
         if schema.kind == "PROTOBUF" and schema.python_type().IsInitialized():
             assert decode(encode(schema.python_type())) == schema.python_type()
         for _ in range(10 if schema.kind == "AVRO" else 0):
-            body = sample(model.parse(writer.text), 0)
+            root = model.parse(writer.text)
+            body = sample(root, 0)
             stream = io.BytesIO(body)
-            fastavro.schemaless_reader(stream, plain(json.loads(writer.text)))
+            value: Any = fastavro.schemaless_reader(stream, plain(json.loads(writer.text)))
             assert stream.tell() == len(body), name
-            assert encode(decode(FRAME + body)) == FRAME + body, name
+            payload = FRAME + (value if root.kind == "bytes" else body)
+            assert encode(decode(payload)) == payload, name

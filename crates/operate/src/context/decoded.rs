@@ -68,10 +68,16 @@ impl ClusterContext {
             topic: original_topic(record).unwrap_or(&record.place.topic),
             key: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Key)),
             value: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Value)),
-            requires_key: own.is_some_and(|topic| topic.key.value != ir::Payload::Nothing),
-            requires_value: own.is_some_and(|topic| topic.value.value != ir::Payload::Nothing && !topic.tombstones),
+            requires_key: own.is_some_and(|topic| !self.allows_null(topic.key.value)),
+            requires_value: own.is_some_and(|topic| !self.allows_null(topic.value.value) && !topic.tombstones),
             is_unframed: origin.is_some_and(|topic| topic.is_unframed(Side::Value)),
         }
+    }
+
+    /// Whether null is a value of a declared type.
+    pub(crate) fn allows_null(&self, payload: ir::Payload) -> bool {
+        payload == ir::Payload::Nothing
+            || self.topology().is_some_and(|topology| topology.null_encoding(payload).is_some())
     }
 
     /// The declared topic that a record was written to. For a dead letter, this is the topic of the original record.

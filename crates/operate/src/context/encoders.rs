@@ -153,8 +153,22 @@ impl Encoders {
         if self.is_verbatim() {
             return Ok(text.into());
         }
-        self.require_exact_numbers(text)?;
-        serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))
+        let parsed = self.require_exact_numbers(text).and_then(|()| {
+            serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))
+        });
+        let is_json = text.trim_start().starts_with(['{', '[', '"']);
+        if !is_json && self.is_unquoted_string(text, parsed.as_ref().ok()) { Ok(text.into()) } else { parsed }
+    }
+
+    /// Whether a schema accepts the text as a string, and none accepts the value that it has as JSON.
+    pub(crate) fn is_unquoted_string(&self, text: &str, parsed: Option<&Value>) -> bool {
+        let fits = |value: &Value| self.write_as_given(value).is_ok();
+        self.payload().is_none() && !parsed.is_some_and(fits) && fits(&text.into())
+    }
+
+    /// Adds the namespace to the branch that a value of an Avro union names.
+    pub(crate) fn with_full_name(&self, value: Value) -> Value {
+        self.choices.iter().find_map(|choice| choice.encoder.with_full_name(&value)).unwrap_or(value)
     }
 
     /// Whether input is used verbatim instead of being parsed as JSON.

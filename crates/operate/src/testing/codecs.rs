@@ -96,9 +96,11 @@ impl TopicCodecs {
 
     /// Converts a value of a test to JSON. In a topic of strings, every scalar is a string.
     pub(super) fn value(&self, topic: TopicId, side: Side, datum: &Datum) -> Value {
+        let encoders = &self.codec(topic, side).encoders;
+        let json = datum.to_json();
         match datum.text() {
-            Some(text) if self.codec(topic, side).encoders.is_text() => text.into(),
-            _ => datum.to_json(),
+            Some(text) if encoders.is_text() || encoders.is_unquoted_string(text, Some(&json)) => text.into(),
+            _ => encoders.with_full_name(json),
         }
     }
 

@@ -15,7 +15,8 @@ pub(super) fn refusal(context: &ClusterContext, name: &str) -> Option<String> {
     if topic.tombstones {
         return Some(format!("`{name}` is compacted"));
     }
-    if let Some(reader) = topology.services.iter().find(|service| decodes_keys(service, id)) {
+    let fails = |service: &&Service| decodes_keys(service, id) && topology.null_key_encoding(service, id).is_none();
+    if let Some(reader) = topology.services.iter().find(fails) {
         return Some(format!("{} `{}` would treat it as a poison record", reader.noun(), reader.name));
     }
     match interrupt::block_on(async { Ok(Box::pin(is_compacted(context, name)).await) }) {
@@ -24,7 +25,7 @@ pub(super) fn refusal(context: &ClusterContext, name: &str) -> Option<String> {
     }
 }
 
-/// Whether generated code decodes the keys of a topic. In every language, that fails for a null key.
+/// Whether generated code decodes the keys of a topic.
 fn decodes_keys(service: &Service, topic: TopicId) -> bool {
     if !matches!(service.implementation, Implementation::Generated | Implementation::Package(_)) {
         return false;

@@ -203,13 +203,15 @@ impl<'a> TopicProducer<'a> {
     /// Describes how services would mishandle these records.
     pub fn warnings(&self, records: &[NewRecord]) -> Vec<String> {
         let (topic, mut warnings) = (self.options.topic, Vec::new());
-        let allows_null = self.context.declared(topic).is_none_or(|topic| topic.tombstones);
+        let declared = self.context.declared(topic);
+        let allows_null = declared.is_none_or(|topic| topic.tombstones || self.context.allows_null(topic.value.value));
         if !allows_null && records.iter().any(|record| record.value.is_none()) {
             warnings.push(format!("`{topic}` is not compacted, so services treat a null value as a poison record"));
         }
         // A caller that skips `require_key` intends its null keys.
         let is_checked = self.null_key_refusal.get().is_some();
-        if is_checked && records.iter().any(|record| self.lacks_key(record)) {
+        let allows_null_key = declared.is_some_and(|topic| self.context.allows_null(topic.key.value));
+        if is_checked && !allows_null_key && records.iter().any(|record| self.lacks_key(record)) {
             warnings.push(format!(
                 "`{topic}` declares a key, so a reader that expects one may fail on a record without a key"
             ));

@@ -15,17 +15,19 @@ pub(crate) struct Encoded<'a> {
     node: NodeId,
     /// The input from the start of the value. It extends to the end, because length checks depend on what remains.
     bytes: &'a [u8],
+    /// Whether the value is a root of `bytes`, which has no length.
+    is_raw: bool,
 }
 
 impl<'a> Encoded<'a> {
     pub(crate) fn new(codec: &'a JsonCodec, bytes: &'a [u8]) -> Self {
-        Self { arena: &codec.arena, node: codec.root, bytes }
+        Self { arena: &codec.arena, node: codec.root, bytes, is_raw: codec.arena.is_bytes(codec.root) }
     }
 
     /// Whether the bytes are exactly one value of the schema.
     pub(crate) fn is_valid(self) -> bool {
         let mut cursor = Cursor::new(self.bytes);
-        skip(self.arena, self.node, &mut cursor).and_then(|()| cursor.finish()).is_ok()
+        self.is_raw || skip(self.arena, self.node, &mut cursor).and_then(|()| cursor.finish()).is_ok()
     }
 
     /// The view of a valid value.
@@ -76,6 +78,7 @@ impl<'a> Encoded<'a> {
 
     fn read(self, cursor: &mut Cursor<'a>) -> Result<Datum<'a>, DecodeError> {
         Ok(match self.arena.node(self.node) {
+            Node::Primitive { logical, .. } if self.is_raw => binary(logical.as_ref(), self.bytes),
             Node::Primitive { primitive: base, logical } => primitive(*base, logical.as_ref(), cursor)?,
             Node::Fixed { size, logical, .. } => binary(logical.as_ref(), self.bytes.get(..*size).unwrap_or_default()),
             Node::Enum { symbols, .. } => Datum::Text(select(symbols, cursor)?.into()),

@@ -72,6 +72,9 @@ impl<'a> CanonicalWriter<'a> {
     }
 
     fn named(&mut self, id: TypeId) {
+        if let Some(root) = self.schemas.wrapped(id) {
+            return self.schema(root);
+        }
         let named = self.schemas.get(id);
         let name = named.name.to_string();
         if !self.defined.insert(id) {

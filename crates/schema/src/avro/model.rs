@@ -5,6 +5,7 @@
 
 pub use crate::span::Place;
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use super::compatibility::FieldIndex;
@@ -36,6 +37,8 @@ pub struct Schemas {
     pub(super) trees: Vec<Option<Tree>>,
     /// The location of the JSON object that defines each type.
     pub(super) definitions: Vec<Place>,
+    /// The records that stand for an unnamed root.
+    pub(super) wrappers: BTreeSet<TypeId>,
     /// The field index of each type, built on first use.
     pub(super) field_indexes: OnceLock<Vec<FieldIndex>>,
 }

@@ -169,6 +169,9 @@ impl<'a> Writer<'a> {
     fn definition(&mut self, id: TypeId, namespace: Option<&str>) {
         let named = self.schemas.get(id);
         let json = self.schemas.definition(id);
+        if let Some(root) = self.schemas.wrapped(id) {
+            return self.work.push(Work::Type(root, json, None));
+        }
         self.out.push_str("{\"type\":");
         let kind = json.get("type").and_then(Json::as_str).unwrap_or("record");
         write_quoted(&mut self.out, if kind == "error" && self.style.is_explicit() { "record" } else { kind });

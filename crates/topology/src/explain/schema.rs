@@ -85,10 +85,14 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "schema::no-named-root",
         severity: Severity::Error,
-        summary: "A schema file whose root is not a record, enum or fixed, or is a list with no type selected.",
-        why: "A schema is generated as a Rust type that is named after the schema's root.",
-        example: "schemas: { order: text.avsc }\n",
-        fix: "schemas: { order: schemas/order.avsc }\n",
+        summary: "An Avro file without a type, or a schema that has `references` and selects a part of its file.",
+        why: "A schema with `references` is registered exactly as its file is written, so it cannot be a part of it.",
+        example: "\
+schemas:
+  area: region.avsc
+  order: { file: several.avsc, type: lab.Order, references: { Area: area } }
+",
+        fix: "schemas: { order: { file: several.avsc, type: lab.Order } }\n",
     },
     Rule {
         code: "schema::not-json",

@@ -7,15 +7,15 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "topic::not-a-record",
         severity: Severity::Error,
-        summary: "A topic whose key or value schema is not a record.",
-        why: "A record can evolve by adding fields. Any other type cannot change without breaking its consumers.",
+        summary: "A list of schemas that includes an Avro schema whose root has no name, such as a string or a union.",
+        why: "Consumers tell the schemas of a list apart by the names of their roots.",
         example: "\
-schemas: { area: region.avsc }
-topics: { areas: { value: area } }
+schemas: { order: schemas/order.avsc, note: text.avsc }
+topics: { orders: { value: [order, note], subject_name_strategy: record } }
 ",
         fix: "\
-schemas: { order: schemas/order.avsc }
-topics: { areas: { value: order } }
+schemas: { order: schemas/order.avsc, note: text.avsc }
+topics: { orders: { value: order }, notes: { value: note } }
 ",
     },
     Rule {

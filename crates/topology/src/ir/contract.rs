@@ -41,8 +41,8 @@ pub struct Schema {
 pub enum SchemaKind {
     /// Avro.
     Avro {
-        /// The root type in [`Topology::avro`]. It is a record if a topic uses the schema, and may be an enum or a
-        /// fixed if only other files use it.
+        /// The root type in [`Topology::avro`]. For a root without a name, such as `"string"` or a union, it is a
+        /// [wrapper](schema::avro::Schemas::wrap_root).
         root: schema::avro::TypeId,
     },
     /// Protobuf.
@@ -188,6 +188,7 @@ impl Topology {
     /// Schema.
     pub fn record_name(&self, schema: SchemaId) -> Option<String> {
         match &self[schema].kind {
+            SchemaKind::Avro { root } if self.avro.wrapped(*root).is_some() => None,
             SchemaKind::Avro { root } => Some(self.avro.get(*root).name.to_string()),
             SchemaKind::Protobuf { message, .. } => Some(message.clone()),
             SchemaKind::Json { title } => title.clone(),

@@ -184,8 +184,8 @@ consumers: { billing: { topics: [orders] } }
 const NO_RECORD_NAME: Rule = Rule {
     code: "subject::no-record-name",
     severity: Severity::Error,
-    summary: "A record-based subject name strategy for a JSON Schema without a `title`.",
-    why: "Serializers use the title as the record name, so they cannot derive the subject without it.",
+    summary: "A record-based subject name strategy for an unnamed Avro root, or a JSON Schema without a `title`.",
+    why: "Serializers derive the subject from the record name, which for a JSON Schema is its title.",
     example: "\
 schemas: { note: untitled.json }
 topics: { notes: { key: string, value: note, subject_name_strategy: record } }
@@ -292,11 +292,17 @@ fn several(topic: &Topic, side: Side) -> Diagnostic {
 }
 
 fn no_record_name(schema: &Schema, location: Location) -> Diagnostic {
+    let (label, help) = match schema.avro_root() {
+        Some(_) => ("the root of this file has no name", "use the subject name strategy `topic`"),
+        None => {
+            ("this file has no `title`", "give the JSON Schema a `title`, or use the subject name strategy `topic`")
+        }
+    };
     NO_RECORD_NAME
         .finding(format!("schema `{}` has no record name to derive a subject from", schema.name))
         .label(location, "a record-based subject name strategy applies here")
-        .label(schema.file.location, "this file has no `title`")
-        .help("give the JSON Schema a `title`, or use the subject name strategy `topic`")
+        .label(schema.file.location, label)
+        .help(help)
 }
 
 fn validation(topology: &Topology, topic: &Topic, findings: &mut Vec<Diagnostic>) {

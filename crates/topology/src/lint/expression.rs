@@ -38,7 +38,7 @@ use crate::rule::Rule;
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{Location, Spanned};
 use aggregate::Call;
-use infer::{Infer, Inferred, converts, fits};
+use infer::{Infer, Inferred, converts, fits, may_wrap};
 use keys::Purpose;
 use scope::{Scope, Types};
 
@@ -231,16 +231,16 @@ fn record(
 ) -> Option<Diagnostic> {
     let expected = types.payload(into.value)?;
     let fits = if expected == RustType::Bytes { converts(inferred, &expected) } else { fits(inferred, &expected) };
-    (fits == Some(false)).then(|| {
+    (fits == Some(false) && !may_wrap(inferred, &expected, types)).then(|| {
         rules::MAP_TYPE
             .finding(format!("{} of stage `{}` does not return the type of `into`", stage.operation.word(), stage.name))
             .label(expression.location, format!("this evaluates to {}", inferred.describe(types)))
             .label(into.location, format!("expected `{}`", types.rust.display(&expected)))
-            .help(match expected {
-                RustType::Named(_) => {
+            .help(match types.wrapped(&expected).unwrap_or(&expected) {
+                RustType::Named(_) if !types.has_no_fields(into.value) => {
                     format!("write `{} {{ ... }}`, or map field by field", types.rust.display(&expected))
                 }
-                _ => format!("write an expression of type `{}`", types.rust.display(&expected)),
+                other => format!("write an expression of type `{}`", types.rust.display(other)),
             })
     })
 }
@@ -257,7 +257,8 @@ fn flat_map(
     let suits = match inferred {
         Inferred::Rust(RustType::Vec(item) | RustType::Option(item, _)) => {
             let is_bytes = **item == RustType::String && expected == RustType::Bytes;
-            is_bytes || fits(&Inferred::Rust((**item).clone()), &expected) != Some(false)
+            let item = Inferred::Rust((**item).clone());
+            is_bytes || fits(&item, &expected) != Some(false) || may_wrap(&item, &expected, types)
         }
         Inferred::Nothing | Inferred::Something(_) => true,
         _ => false,

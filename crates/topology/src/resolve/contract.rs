@@ -3,15 +3,12 @@
 //! A file that two schemas name is read once. References are resolved by name, among the other schemas of the manifest
 //! or on disk.
 //!
-//! The root type of an Avro file decides how the file can be used. Topics and other files can use a record, and only
-//! other files can use an enum or a fixed. An unnamed root, such as `"string"`, is of no use to either and is rejected
-//! here. If the root is a list of types, the manifest selects one.
-//!
 //! In reading order:
 //! * `file`: paths and file contents.
 //! * [`draft`]: an entry of `schemas`, read but not parsed.
 //! * [`settings`], [`rules`]: the registry settings of a subject; [`subject`]: its name, version and owner.
 //! * [`references`]: resolves references to files; [`self_reference`]: self-references.
+//! * [`root`]: Avro roots without a name, such as `"string"`.
 //! * [`avro`], [`document`]: parses schemas to types.
 
 pub(super) mod file;
@@ -21,6 +18,7 @@ mod rules;
 mod subject;
 mod references;
 mod self_reference;
+mod root;
 mod avro;
 mod document;
 #[cfg(test)]

@@ -101,6 +101,11 @@ pub(super) fn symbols(avro: &Schemas) -> BTreeMap<TypeId, Vec<String>> {
     variants
 }
 
+/// Whether a type of this name would shadow a name of Rust's prelude.
+pub(crate) fn is_in_prelude(name: &str) -> bool {
+    PRELUDE.contains(&name) || PRELUDE_VALUES.contains(&name)
+}
+
 fn reserved() -> impl Iterator<Item = String> {
     PRELUDE_VALUES.into_iter().map(str::to_owned)
 }

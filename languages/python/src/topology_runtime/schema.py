@@ -49,6 +49,8 @@ class Schema(ABC):
     contract: Contract
     python_type: type | None
     """The class of all its values, if there is one."""
+    is_nullable: bool = False
+    """Whether `None` is one of its values, and is written as a null key or value."""
 
     @abstractmethod
     def encoder(self, frame: bytes) -> Callable[[Any], bytes]:

@@ -105,6 +105,7 @@ class Codec:
         self._side, self._prefix, self._registry = side, prefix, registry
         self._is_nullable = is_nullable or format_ == "nothing"
         self.schemas = [] if isinstance(format_, str) else [(prefix + subject, it) for subject, it in format_]
+        self._is_nullable |= any(schema.is_nullable for _, schema in self.schemas)
         self._encoders: dict[Schema, Callable[[Any], bytes]] = {}
         self._by_type: dict[type, Callable[[Any], bytes | None]] = {}
         self._by_frame: dict[bytes, Callable[[bytes], Any]] = {}

@@ -104,9 +104,8 @@ impl Split<'_> {
     fn target(&self, kind: Kind, key: &[u8]) -> Option<i32> {
         let Kind::Event = kind else { return Some(partition_of(key, self.growth.count)) };
         let input = self.growth.inputs.iter().find(|input| !input.key.registered().is_empty())?;
-        let ((schema, body), mut framed) = (key.split_first()?, Vec::new());
-        input.key.write_frame(usize::from(*schema), &mut framed);
-        framed.extend_from_slice(body);
+        let (schema, body) = key.split_first()?;
+        let framed = input.key.framed(usize::from(*schema), body);
         Some(input.partitioning.partition_among(&framed, self.growth.count))
     }
 

@@ -76,6 +76,14 @@ impl Shape {
         }
     }
 
+    /// Parses a key that has a schema. A string needs no quotes, unless the text is also the JSON of another key.
+    pub(crate) fn parse_json(self, printer: &JsonPrinter, text: &str) -> serde_json::Result<Value> {
+        let parsed = serde_json::from_str(text);
+        let is_key = |key: &Value| !self.stored_keys(printer, key).is_empty();
+        let is_json = text.trim_start().starts_with(['{', '[', '"']) || parsed.as_ref().is_ok_and(is_key);
+        if !is_json && is_key(&text.into()) { Ok(text.into()) } else { parsed }
+    }
+
     /// The stored bytes of a key, for each schema that it matches. They do not depend on the notation of its numbers,
     /// or on whether it omits defaults.
     pub(crate) fn stored_keys(self, printer: &JsonPrinter, key: &Value) -> Vec<Vec<u8>> {

@@ -81,6 +81,11 @@ pub(super) fn converts(inferred: &Inferred, expected: &RustType) -> Option<bool>
     }
 }
 
+/// Whether the expected type is a wrapper, and a value of the inferred type may convert to it.
+pub(super) fn may_wrap(inferred: &Inferred, expected: &RustType, types: &Types<'_>) -> bool {
+    types.wrapped(expected).is_some_and(|root| converts(inferred, root) != Some(false))
+}
+
 fn same(inferred: &RustType, expected: &RustType) -> Option<bool> {
     use RustType as R;
     match (inferred, expected) {
@@ -201,7 +206,8 @@ impl Infer<'_> {
             return match name.as_str() {
                 _ if self.locals.contains(&name) => None,
                 "None" => Some(Inferred::Nothing),
-                _ => self.scope.name(&name).map(Inferred::Rust),
+                // A wrapper can often be used as its value, which only the compiler can decide.
+                _ => self.scope.name(&name).filter(|it| self.scope.types.wrapped(it).is_none()).map(Inferred::Rust),
             };
         }
         let enclosing = path.path.segments.iter().take(path.path.segments.len() - 1);

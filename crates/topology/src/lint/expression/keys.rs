@@ -2,7 +2,7 @@
 
 use schema::avro::{Logical, NamedKind};
 
-use super::infer::{Inferred, converts};
+use super::infer::{Inferred, converts, may_wrap};
 use super::rules::{NULL_KEY, RESULT_TYPE};
 use super::scope::Types;
 use crate::diagnostic::Diagnostic;
@@ -81,7 +81,10 @@ fn null_key(stage: &Stage, expression: &Expression) -> Diagnostic {
 fn key_help(key: Payload, types: &Types<'_>) -> String {
     match (key, types.payload(key)) {
         (Payload::String, _) => "convert it to a string".to_owned(),
-        (_, Some(expected)) => format!("write an expression of type `{}`", types.rust.display(&expected)),
+        (_, Some(expected)) => format!(
+            "write an expression of type `{}`",
+            types.rust.display(types.wrapped(&expected).unwrap_or(&expected))
+        ),
         (_, None) => "write a record of the key schema".to_owned(),
     }
 }
@@ -89,7 +92,7 @@ fn key_help(key: Payload, types: &Types<'_>) -> String {
 fn is_key(value: &Inferred, key: Payload, types: &Types<'_>) -> bool {
     match (key, types.payload(key)) {
         (Payload::String, _) => is_displayed(value, types),
-        (_, Some(expected)) => converts(value, &expected) != Some(false),
+        (_, Some(expected)) => converts(value, &expected) != Some(false) || may_wrap(value, &expected, types),
         // A key with several schemas accepts only an Avro record. A Protobuf or JSON key with fields never accepts a
         // primitive value.
         (Payload::OneOf(_), None) => matches!(value, Inferred::Rust(RustType::Named(_))),
@@ -101,6 +104,7 @@ fn is_key(value: &Inferred, key: Payload, types: &Types<'_>) -> bool {
 fn is_displayed(inferred: &Inferred, types: &Types<'_>) -> bool {
     use RustType as R;
     match inferred {
+        Inferred::Rust(wrapper) if types.wrapped(wrapper).is_some() => true,
         Inferred::Rust(R::Named(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
         Inferred::Nothing
         | Inferred::Something(_)

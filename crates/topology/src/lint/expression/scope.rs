@@ -104,6 +104,13 @@ impl<'t> Types<'t> {
         })
     }
 
+    /// The type of the root that a wrapper stands for; `None` for any other type.
+    pub(super) fn wrapped(&self, rust_type: &RustType) -> Option<&RustType> {
+        let RustType::Named(id) = rust_type else { return None };
+        self.topology.avro.wrapped(*id)?;
+        Some(&self.rust.fields(*id).first()?.rust_type)
+    }
+
     /// Whether a payload has a schema without named fields.
     pub(super) fn has_no_fields(&self, payload: Payload) -> bool {
         matches!(payload, Payload::Schema(schema) if record::fields(&self.topology[schema], &self.topology.avro).is_none())

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::avro::{self, NamedKind, Type, TypeId};
 use schema::{Format, Referenced};
 
-use super::super::fields::either;
 use super::document::diagnostic;
 use super::draft::{Draft, unknown_type};
 use super::references::Texts;
+use super::root::{is_unnamed, wrap};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::source::FileId;
@@ -22,6 +22,8 @@ pub(super) struct Avro {
     pub(super) files: Vec<FileId>,
     /// The root type of each usable file.
     roots: BTreeMap<FileId, Type>,
+    /// The record that stands for the unnamed root of a file.
+    wrappers: BTreeMap<FileId, TypeId>,
     /// The files whose types a file uses directly.
     uses: BTreeMap<FileId, BTreeSet<FileId>>,
 }
@@ -63,8 +65,10 @@ pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings
             drafts.iter().filter(|draft| draft.source == *source).for_each(|draft| findings.push(no_named_root(draft)));
         }
     }
-    let uses = uses(&parsed.schemas, &files, &pins);
-    Avro { schemas: parsed.schemas, files, roots, uses }
+    let mut schemas = parsed.schemas;
+    let wrappers = wrap(drafts, &files, &mut schemas);
+    let uses = uses(&schemas, &files, &pins);
+    Avro { schemas, files, roots, wrappers, uses }
 }
 
 fn pins(files: &[FileId], texts: &Texts) -> avro::Pins {
@@ -114,13 +118,17 @@ impl Avro {
         }
     }
 
-    /// The record type of a schema: the type that the manifest selects, or else the root of the file.
+    /// The record type of a schema: the type that the manifest selects, or else the root of the file or its wrapper.
     pub(super) fn record(&self, draft: &Draft<'_>, findings: &mut Findings) -> Option<TypeId> {
         let root = self.roots.get(&draft.source)?;
+        if is_unnamed(draft, root, &self.schemas) {
+            return self.wrappers.get(&draft.source).copied();
+        }
         let branches = if let Type::Union(branches) = root { branches.as_slice() } else { &[] };
         let record = match (&draft.record, root, branches) {
             (Some(wanted), ..) => {
-                let known = self.defined(draft.source, branches);
+                let mut known = self.defined(draft.source, branches);
+                known.retain(|_, id| self.schemas.wrapped(*id).is_none());
                 let found = known.iter().find(|(name, _)| **name == wanted.value).map(|(_, id)| *id);
                 if found.is_none() {
                     unknown_type(draft, "type", &known.into_keys().collect::<Vec<_>>(), findings);
@@ -129,9 +137,7 @@ impl Avro {
             }
             (None, Type::Named(only), _) | (None, _, [Type::Named(only)]) => *only,
             _ => {
-                let names = branches.iter().filter_map(named).map(|id| self.schemas.get(id).name.to_string());
-                let names: Vec<String> = names.collect();
-                findings.push(if names.is_empty() { no_named_root(draft) } else { several(draft, &names) });
+                findings.push(no_named_root(draft));
                 return None;
             }
         };
@@ -246,15 +252,6 @@ fn named(schema: &Type) -> Option<TypeId> {
     }
 }
 
-fn several(draft: &Draft<'_>, names: &[String]) -> Diagnostic {
-    let choice: Vec<String> = names.iter().take(12).map(|name| format!("type: {name}")).collect();
-    let choice: Vec<&str> = choice.iter().map(String::as_str).collect();
-    Diagnostic::error("schema::no-named-root", format!("file `{}` defines several types", draft.file))
-        .label(draft.file.location, "this file is a list")
-        .note("A schema is one type. The other types in its file remain available to all schema files.")
-        .help(format!("select a type in schema `{}`: write {}", draft.name, either(&choice)))
-}
-
 fn part_with_references(draft: &Draft<'_>) -> Diagnostic {
     let message = format!("schema `{}` selects one type of its file and also has `references`", draft.name);
     Diagnostic::error("schema::no-named-root", message)
@@ -265,8 +262,8 @@ fn part_with_references(draft: &Draft<'_>) -> Diagnostic {
 }
 
 fn no_named_root(draft: &Draft<'_>) -> Diagnostic {
-    Diagnostic::error("schema::no-named-root", format!("the root of schema `{}` is not a named type", draft.name))
-        .label(draft.file.location, "the root of this file has no name")
-        .note("A schema is generated as a Rust type that is named after the schema's root.")
-        .help("wrap the type in a record with one field")
+    Diagnostic::error("schema::no-named-root", format!("the file of schema `{}` has no type", draft.name))
+        .label(draft.file.location, "this file defines no type")
+        .note("A schema describes the keys or values of a topic, or a type that other schemas use.")
+        .help("define a type in the file, or remove the schema")
 }

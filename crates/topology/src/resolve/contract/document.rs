@@ -63,7 +63,7 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
 }
 
 fn avro_text(draft: &Draft<'_>, record: TypeId, texts: &Texts, avro: &Avro) -> Option<Linked> {
-    if avro.root(draft.source) == Some(record)
+    if (avro.root(draft.source) == Some(record) || avro.schemas.wrapped(record).is_some())
         && let Some(closure) = avro.closure(draft.source)
     {
         let references: Option<Vec<_>> = closure.iter().map(|file| avro.referenced(*file, texts)).collect();

@@ -145,9 +145,32 @@ fn each_reference_error_is_one_finding() {
         ("schemas: { a: { file: shop/customer.proto, message: shop.Nobody } }\n", "schema::unknown-message"),
         ("schemas: { a: { file: several.avsc, type: lab.Ordr } }\n", "schema::unknown-message"),
         ("schemas: { a: { file: several.avsc, message: lab.Order } }\n", "schema::misplaced-key"),
-        ("schemas: { a: several.avsc }\n", "schema::no-named-root"),
+        ("schemas: { a: { file: text.avsc, type: union } }\n", "schema::unknown-message"),
     ] {
         let loaded = load_section(text);
         assert_eq!(codes(&loaded).into_iter().collect::<Vec<_>>(), [(code, 1)], "{}", section_findings(text));
     }
+}
+
+#[test]
+fn an_array_is_a_union_unless_it_has_one_type_or_the_entry_selects_one() {
+    for (entry, start) in [
+        ("text.avsc", "\"string\""),
+        ("several.avsc", "[{"),
+        ("{ file: several.avsc, type: lab.Order }", "{"),
+        ("one.avsc", "{"),
+        ("{ file: one.avsc, type: union }", "[{"),
+    ] {
+        let loaded = load_section(&format!("schemas: {{ order: {entry} }}\ntopics: {{ a: {{ value: order }} }}\n"));
+        let subjects = loaded.topology.expect("the manifest resolves").subjects();
+        assert!(subjects[0].text.starts_with(start), "{entry}: {}", subjects[0].text);
+    }
+}
+
+#[test]
+fn a_wrapper_takes_no_name_of_another_type() {
+    let loaded = load_section("schemas: { order: several.avsc, option: text.avsc }\n");
+    let topology = loaded.topology.expect("the manifest resolves");
+    let names: Vec<_> = topology.avro.iter().map(|(_, named)| named.name.to_string()).collect();
+    assert_eq!(names, ["lab.Order", "lab.State", "OrderRoot", "OptionRoot"]);
 }

@@ -69,11 +69,7 @@ pub(super) fn into<'t>(
     findings: &mut Findings,
 ) -> Option<Spanned<Payload>> {
     let field = fields.require("into", "SCHEMA", findings)?;
-    let into = payload(&field, contracts, findings)?;
-    if let Payload::Schema(schema) = into.value {
-        Target::new(&contracts.schemas[schema.index()], into.location, contracts, findings)?;
-    }
-    Some(into)
+    payload(&field, contracts, findings)
 }
 
 /// Reads `state`, the type that a `process` stores for each key: a primitive or any schema.
@@ -168,7 +164,7 @@ pub(super) fn by_field<'t, T>(
         );
         return None;
     };
-    let target = Target::new(&contracts.schemas[schema.index()], into.location, contracts, findings)?;
+    let target = Target::new(&contracts.schemas[schema.index()], contracts);
     target.check_fields(into.location, findings)?;
     target.check_one_ofs(&entries, findings);
     let mut known = |entry: &Field<'t>, findings: &mut Findings| {
@@ -194,9 +190,7 @@ pub(super) fn expression(field: &Field<'_>, findings: &mut Findings) -> Option<E
 }
 
 impl<'c> Target<'c> {
-    /// The output record for a schema. Reports an Avro schema whose root is not a record. `named` is the location of
-    /// the name in `into`.
-    fn new(schema: &'c Schema, named: Location, contracts: &'c Contracts<'c>, findings: &mut Findings) -> Option<Self> {
+    fn new(schema: &'c Schema, contracts: &'c Contracts<'c>) -> Self {
         let place = match schema.avro_root() {
             Some(root) => contracts.location(contracts.avro.get(root).place, schema),
             None => schema.declared,
@@ -208,18 +202,7 @@ impl<'c> Target<'c> {
             };
             fields.into_iter().map(with_location).collect()
         });
-        if fields.is_none() && schema.avro_root().is_some() {
-            let message = format!("schema `{}` is not a record, so a map cannot produce it", schema.name);
-            findings.push(
-                Diagnostic::error("flow::no-fields", message)
-                    .label(named, "this schema")
-                    .label(place, "the root of the file")
-                    .note("The values of stages and topics must be records, which can evolve by adding fields.")
-                    .help("name a schema whose root is a record"),
-            );
-            return None;
-        }
-        Some(Self { schema, place, fields })
+        Self { schema, place, fields }
     }
 
     /// Reports a field-by-field map into a type without fields.
@@ -232,10 +215,12 @@ impl<'c> Target<'c> {
             Diagnostic::error("flow::no-fields", message)
                 .label(named, "this schema")
                 .label(self.schema.declared, "declared here")
-                .note(
+                .note(if self.schema.format() == Format::Avro {
+                    "An Avro enum or fixed has no fields."
+                } else {
                     "A JSON Schema has named fields only if its root is an object with `properties` and without \
-                     branches.",
-                )
+                     branches."
+                })
                 .help("write one expression for the whole value"),
         );
         None

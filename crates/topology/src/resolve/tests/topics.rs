@@ -64,8 +64,7 @@ fn snapshots_of_schemas() {
         ("other formats", "schemas: { a: customer.proto, b: { file: c.json, message: shop.Customer } }\n"),
         ("encoding", "schemas: { a: latin.avsc }\n"),
         ("compatibility", "schemas: { a: { file: schemas/order.avsc, compatibility: FULL } }\n"),
-        ("root without a name", "schemas: { a: text.avsc }\n"),
-        ("root that is no record", "schemas: { region: region.avsc }\ntopics: { a: { value: region } }\n"),
+        ("unnamed root in a list", "schemas: { a: text.avsc, b: region.avsc }\ntopics: { a: { value: [a, b] } }\n"),
     ]);
     insta::assert_snapshot!(out);
 }

@@ -1,7 +1,6 @@
 //! Resolves the key and value types of a topic, and their subject name strategies.
 
 use indexmap::IndexSet;
-use schema::avro::NamedKind;
 
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields};
@@ -9,7 +8,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::STRATEGIES;
 use crate::grammar::word::{Framing, PAYLOAD_WORDS};
-use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SchemaKind, SubjectNameStrategy};
+use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SubjectNameStrategy};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
@@ -39,7 +38,7 @@ impl<'t> Payloads<'_, 't> {
             "string" => Payload::String,
             "int" => Payload::Int,
             "long" => Payload::Long,
-            name => Payload::Schema(self.record(name, field, &PAYLOAD_WORDS, findings)?),
+            name => Payload::Schema(self.contracts.declared.find_or(name, field, &PAYLOAD_WORDS, findings)?),
         };
         Some(Spanned::new(payload, text.location))
     }
@@ -57,7 +56,7 @@ impl<'t> Payloads<'_, 't> {
                     findings.push(plain_in_list(field, text.value, text.location));
                     return None;
                 }
-                Some(Spanned::new(self.record(text.value, item, &[], findings)?, text.location))
+                Some(Spanned::new(self.alternative(text.value, item, items.len(), findings)?, text.location))
             });
             match found {
                 Some(found) if seen.insert(found.value) => schemas.push(found),
@@ -75,34 +74,19 @@ impl<'t> Payloads<'_, 't> {
         }
     }
 
-    /// Resolves a schema name. An Avro schema must be a record.
-    fn record(
-        &self,
-        name: &str,
-        field: &Field<'t>,
-        words: &[&'static str],
-        findings: &mut Findings,
-    ) -> Option<SchemaId> {
-        let id = self.contracts.declared.find_or(name, field, words, findings)?;
+    /// Resolves a name in a list of `count` schemas, which readers tell apart by the names of their roots.
+    fn alternative(&self, name: &str, field: &Field<'t>, count: usize, findings: &mut Findings) -> Option<SchemaId> {
+        let id = self.contracts.declared.find_or(name, field, &[], findings)?;
         let schema = &self.contracts.schemas[id.index()];
-        let SchemaKind::Avro { root } = schema.kind else { return Some(id) };
-        let root = self.contracts.avro.get(root);
-        let what = match root.kind {
-            NamedKind::Record(_) => return Some(id),
-            NamedKind::Enum { .. } => "an enum",
-            NamedKind::Fixed { .. } => "a fixed",
-        };
-        let message = format!("`{}` of {} is `{name}`, which is {what}, not a record", field.key_name(), field.subject);
-        let finding = field.point(Diagnostic::error("topic::not-a-record", message), "expected a record");
-        let place = Location { file: schema.source, span: root.place.span };
+        if count == 1 || schema.avro_root().is_none_or(|root| self.contracts.avro.wrapped(root).is_none()) {
+            return Some(id);
+        }
+        let message = format!("`{}` of {} lists `{name}`, whose root has no name", field.key_name(), field.subject);
         findings.push(
-            finding
-                .label(place, format!("the root of this file is {what}"))
-                .note(
-                    "A record can evolve by adding fields. Any other type cannot change without breaking its \
-                     consumers.",
-                )
-                .help("wrap the type in a record with one field"),
+            field
+                .point(Diagnostic::error("topic::not-a-record", message), "expected a record, an enum or a fixed")
+                .note("Consumers tell the schemas of a list apart by the names of their roots.")
+                .help("replace the list with one schema whose root is a union of all the types"),
         );
         None
     }

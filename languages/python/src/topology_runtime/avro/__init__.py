@@ -17,29 +17,40 @@ from typing import Any
 
 from ..errors import DecodeError
 from ..schema import FRAME_LENGTH, Contract, Schema, WriterSchema
-from .model import parse
+from .binary import SCALARS
+from .model import Node, parse
 from .read import Resolver
 from .write import Encoder
 
 
 class AvroSchema(Schema):
-    """An Avro schema. `types` has the class of each named type, by its full name."""
+    """An Avro schema. `types` has the class of each named type, by its full name.
+
+    As in Confluent's serializers, a root of `bytes` has no length.
+    """
 
     kind = "AVRO"
 
     def __init__(self, contract: Contract, types: Mapping[str, type], definition: str | None = None) -> None:
         self.contract = contract
-        self.python_type = types[contract.name]
+        self.python_type = types.get(contract.name)
         self._types = types
         self._definition = definition or contract.text
+        if not contract.name:
+            root = parse(self._definition)
+            self.is_nullable = any(node.kind == "null" for node in (root.children if root.kind == "union" else [root]))
 
     def encoder(self, frame: bytes) -> Callable[[Any], bytes]:
-        write = Encoder(self._types).compile(parse(self._definition))
+        root = parse(self._definition)
+        write = Encoder(self._types).compile(root)
+        if root.kind == "bytes":
+            return lambda value: frame + SCALARS["bytes"](write(value), 0)[0]
         return lambda value: frame + write(value)
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
         resolver = Resolver(self._types)
-        read = resolver.root(parse(writer.text, writer.references), parse(self._definition))
+        written = parse(writer.text, writer.references)
+        read = resolver.root(written, parse(self._definition))
         empty_items = resolver.empty_items
 
         def decode(payload: bytes) -> Any:
@@ -53,6 +64,9 @@ class AvroSchema(Schema):
                 raise DecodeError("it is truncated" if end > len(payload) else "it has trailing bytes")
             return value
 
+        if written.kind == "bytes":
+            with_length = Encoder({}).compile(Node("bytes"))
+            return lambda payload: decode(payload[:FRAME_LENGTH] + with_length(payload[FRAME_LENGTH:]))
         return decode
 
     def as_writer(self) -> WriterSchema:

@@ -82,8 +82,8 @@ impl Parameters {
                     Keys::One(rows.key.parse(key).map_err(bad_request)?)
                 } else {
                     let like = "JSON, because it has a schema; query without `key` to see examples";
-                    let like = serde_json::from_str(key).map_err(|_| bad_request(like))?;
                     let printer = rows.key.printer(&catalog.described);
+                    let like = rows.key.parse_json(&printer, key).map_err(|_| bad_request(like))?;
                     let stored = rows.key.stored_keys(&printer, &like);
                     Keys::Like(like, stored, Arc::new(printer))
                 }

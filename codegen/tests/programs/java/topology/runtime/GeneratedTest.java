@@ -99,7 +99,13 @@ class GeneratedTest {
             for (int round = 0; round < 20; round++) {
                 ByteArrayOutputStream bytes = new ByteArrayOutputStream();
                 BinaryEncoder encoder = EncoderFactory.get().directBinaryEncoder(bytes, null);
-                new GenericDatumWriter<>(schema).write(value(schema, 0), encoder);
+                Object value = value(schema, 0);
+                // Confluent's serializer writes a root of bytes without its length.
+                if (schema.getType() == Schema.Type.BYTES && value instanceof ByteBuffer raw) {
+                    bytes.write(raw.array());
+                } else {
+                    new GenericDatumWriter<>(schema).write(value, encoder);
+                }
                 assertArrayEquals(bytes.toByteArray(), copy(type, bytes.toByteArray()), schema.getFullName());
             }
         }

@@ -86,12 +86,14 @@ public final class AvroResolver {
             return null;
         }
         Step step = new AvroResolver().step(writer, reader);
+        boolean isFromBytes = writer.getType() == Type.BYTES;
+        boolean isToBytes = reader.getType() == Type.BYTES;
         return (bytes, offset) -> {
-            AvroReader in = new AvroReader(bytes, offset);
+            AvroReader in = isFromBytes ? BytesRoot.reader(bytes, offset) : new AvroReader(bytes, offset);
             AvroWriter out = new AvroWriter(EMPTY);
             step.run(in, out);
             in.finish();
-            return out.toByteArray();
+            return isToBytes ? BytesRoot.withoutLength(out.toByteArray(), 0) : out.toByteArray();
         };
     }
 

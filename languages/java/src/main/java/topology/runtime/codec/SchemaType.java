@@ -22,8 +22,9 @@ public interface SchemaType<T> {
         return this;
     }
 
-    /** The type of an Avro record. */
+    /** The type of an Avro schema. */
     static <T> SchemaType<T> avro(Contract contract, Function<AvroReader, T> read, BiConsumer<AvroWriter, T> write) {
+        boolean isBytes = BytesRoot.isRootOf(contract);
         return new SchemaType<>() {
             @Override
             public Contract contract() {
@@ -32,7 +33,7 @@ public interface SchemaType<T> {
 
             @Override
             public T read(byte[] bytes, int offset) {
-                AvroReader in = new AvroReader(bytes, offset);
+                AvroReader in = isBytes ? BytesRoot.reader(bytes, offset) : new AvroReader(bytes, offset);
                 T value = read.apply(in);
                 in.finish();
                 return value;
@@ -42,7 +43,7 @@ public interface SchemaType<T> {
             public byte[] write(byte[] prefix, T value) {
                 AvroWriter out = new AvroWriter(prefix);
                 write.accept(out, value);
-                return out.toByteArray();
+                return isBytes ? BytesRoot.withoutLength(out.toByteArray(), prefix.length) : out.toByteArray();
             }
         };
     }

@@ -27,7 +27,11 @@ class AvroTest {
     }
 
     private static String resolved(String writer, String reader, String hex) {
-        AvroResolver.Conversion conversion = AvroResolver.resolve(record(writer), List.of(), record(reader));
+        return resolvedRoot(record(writer), record(reader), hex);
+    }
+
+    private static String resolvedRoot(String writer, String reader, String hex) {
+        AvroResolver.Conversion conversion = AvroResolver.resolve(writer, List.of(), reader);
         return conversion == null
                 ? hex
                 : HexFormat.of().formatHex(conversion.apply(HexFormat.of().parseHex(hex), 0));
@@ -84,6 +88,13 @@ class AvroTest {
                 + "{'name':'d','type':['null','int','string'],'default':'x'}";
         assertEquals("0202" + "62" + "0000803f" + "040278", resolved(writer, reader, "02" + "02026100" + "0262"));
         assertThrows(DecodeException.class, () -> resolved(writer, "{'name':'new','type':'int'}", ""));
+    }
+
+    @Test
+    void resolvesRootsThatAreNotRecords() {
+        assertEquals("0261", resolvedRoot("\"bytes\"", "\"string\"", "61"));
+        assertEquals("61", resolvedRoot("\"string\"", "\"bytes\"", "0261"));
+        assertEquals("040261", resolvedRoot("[\"string\",\"int\"]", "[\"long\",\"null\",\"string\"]", "000261"));
     }
 
     @Test
