@@ -11,5 +11,6 @@ mod input;
 mod offsets;
 mod project;
 mod replay;
+mod roots;
 mod state;
 mod topic;
