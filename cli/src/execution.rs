@@ -128,6 +128,10 @@ pub(crate) async fn execute(
             let note = note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
             terminal.step("Applied", &format!("{step}{note}"));
         }
+        Event::Throttled { topics, wait, .. } => terminal.step(
+            "Waiting for",
+            &format!("the quota `controller_mutation_rate`: {:.1} s (topics left: {topics})", wait.as_secs_f64()),
+        ),
         Event::Waiting { topics } => terminal.step("Waiting for", &format!("the leaders of {topics} new topics")),
         Event::Queued { run, errand: invocation } => {
             terminal.step(

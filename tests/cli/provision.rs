@@ -5,6 +5,7 @@ mod doctor;
 mod external;
 mod flow_edits;
 mod frozen_broker;
+mod mutation_quota;
 mod ownership;
 mod permissions;
 mod prefixes;

@@ -11,6 +11,7 @@ mod login;
 pub(super) mod tunnel;
 pub(crate) mod broker;
 pub(crate) mod batch;
+pub(crate) mod mutation;
 pub(crate) mod topics;
 pub(crate) mod validation;
 mod propagation;

@@ -191,10 +191,11 @@ async fn delete<'a>(
     user::apply::apply(cluster, passwords, deletions.users, journal).await;
     let postponed = acl::apply::delete(cluster, deletions.acls, journal).await;
     quota::apply::apply(cluster, deletions.quotas, journal).await;
-    for batch in batches(deletions.topics, |_| 1) {
-        let batch = admit(cluster, plan, batch, journal).await;
-        if !batch.is_empty() {
-            topic::apply::delete(cluster, batch, journal).await;
+    for mut batch in batches(deletions.topics, |_| 1) {
+        // A topic can get records or consumers while it waits for the mutation quota, so it is checked again.
+        while !batch.is_empty() {
+            let admitted = admit(cluster, plan, batch, journal).await;
+            batch = topic::apply::delete(cluster, admitted, journal).await;
         }
     }
     acl::apply::delete_postponed(cluster, postponed, journal).await;

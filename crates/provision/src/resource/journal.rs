@@ -1,6 +1,7 @@
 //! Reports the progress of each step, and collects the outcomes for the report and the run record.
 
 use std::collections::{HashMap, HashSet};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
@@ -55,6 +56,14 @@ pub enum Event<'a> {
         copied: u64,
         /// The total number of records to copy.
         records: u64,
+    },
+    /// The quota `controller_mutation_rate` is used up. The run waits, and then continues.
+    #[non_exhaustive]
+    Throttled {
+        /// How many topics of the request remain.
+        topics: usize,
+        /// The throttle time.
+        wait: Duration,
     },
     /// Created topics exist, but not every broker knows their leaders yet.
     Waiting {
@@ -135,8 +144,7 @@ impl<'a> Journal<'a> {
 
     /// Marks steps as started. The run record is written first, so that it lists every step that may have taken effect.
     pub(crate) async fn start(&mut self, steps: impl IntoIterator<Item = &'a Step>) {
-        let steps: Vec<&Step> = steps.into_iter().collect();
-        self.started.extend(steps.iter().map(|step| step.id.as_str()));
+        let steps: Vec<&Step> = steps.into_iter().filter(|&step| self.started.insert(step.id.as_str())).collect();
         if let Some(recorder) = &self.recorder
             && !steps.is_empty()
         {

@@ -120,7 +120,7 @@ impl Cluster {
         let topic = TopicToCreate { name: CLAIMS_TOPIC, partitions: 1, replication_factor, config: &config };
         let action = "store the ownership records";
         let fail = |reason: Reason| Error::Cluster { action, source: Box::new(reason.clone()), reason };
-        match self.create_topics(&[topic]).await.pop() {
+        match self.create_topics(&[topic], &|_, _| {}).await.pop() {
             Some(ItemResponse::Rejected { why, .. }) => {
                 return Err(fail(Reason::Authorization(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
             }

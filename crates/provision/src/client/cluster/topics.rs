@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use krafka::admin::{
-    ConfigOp, ConfigResource, CreatePartitionsOptions, CreateTopicsOptions, DeleteTopicsOptions,
-    IncrementalAlterConfigsOptions, NewTopic,
-};
+use krafka::__private::protocol::{CreatableTopic, CreatableTopicConfig, CreatePartitionsTopic, DeleteTopicState};
+use krafka::admin::{ConfigOp, ConfigResource, IncrementalAlterConfigsOptions};
 use krafka::error::{ErrorCode, KrafkaError};
 
-use super::errors::{ItemResponse, failed, response_for, result_for};
+use super::errors::{ItemResponse, failed, response_for};
+use super::mutation::{MutationMode, OnThrottle, is_throttled};
 use super::{Cluster, broker};
 use crate::model::config::is_implied_before_3_6;
 use crate::model::error::Error;
@@ -33,69 +32,54 @@ pub(crate) struct TopicToCreate<'a> {
 
 impl Cluster {
     /// Creates topics in one request, which the caller keeps below the controller's limit. Returns a response for each.
-    pub(crate) async fn create_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<ItemResponse> {
-        self.send_topics(topics, CreateTopicsOptions::default()).await.into_iter().map(ItemResponse::of).collect()
+    pub(crate) async fn create_topics(
+        &self,
+        topics: &[TopicToCreate<'_>],
+        notify: OnThrottle<'_>,
+    ) -> Vec<ItemResponse> {
+        self.send_topics(topics, MutationMode::Complete(notify)).await.into_iter().map(ItemResponse::of).collect()
     }
 
     /// Sends CreateTopics. A topic that is rejected for a setting that old brokers imply is sent again without that setting.
     pub(super) async fn send_topics(
         &self,
         topics: &[TopicToCreate<'_>],
-        options: CreateTopicsOptions,
+        mode: MutationMode<'_>,
     ) -> Vec<Result<(), KrafkaError>> {
-        let mut results = self.send_once(topics.iter().map(new_topic).collect(), options.clone()).await;
+        let mut results = self.mutate(&topics.iter().map(new_topic).collect::<Vec<_>>(), mode).await;
         let retries = topics.iter().zip(&mut results).filter_map(|(topic, result)| {
             let config = without_unknown(topic.config, result.as_ref().err()?)?;
             Some((new_topic(&TopicToCreate { config: &config, ..topic.clone() }), result))
         });
         let (again, slots): (Vec<_>, Vec<_>) = retries.unzip();
         if !again.is_empty() {
-            for (slot, result) in slots.into_iter().zip(self.send_once(again, options).await) {
+            for (slot, result) in slots.into_iter().zip(self.mutate(&again, mode).await) {
                 *slot = result;
             }
         }
         results
     }
 
-    async fn send_once(
-        &self,
-        topics: Vec<Result<NewTopic, KrafkaError>>,
-        options: CreateTopicsOptions,
-    ) -> Vec<Result<(), KrafkaError>> {
-        let requested: Vec<NewTopic> = topics.iter().flatten().cloned().collect();
-        let mut result = self.admin.create_topics(requested, options).await;
-        topics.into_iter().map(|topic| result_for(&topic?.name, &mut result)).collect()
-    }
-
     /// Increases the partition counts of topics to these totals in one request, and returns a response for each.
-    pub(crate) async fn add_partitions(&self, totals: &[(&str, u32)]) -> Vec<ItemResponse> {
-        let requested = totals.iter().map(|(name, total)| (*name, i32::try_from(*total).unwrap_or(i32::MAX)));
-        let mut result = self.admin.create_partitions(requested, CreatePartitionsOptions::default()).await;
-        totals.iter().map(|(name, _)| response_for(name, &mut result)).collect()
+    pub(crate) async fn add_partitions(&self, totals: &[(&str, u32)], notify: OnThrottle<'_>) -> Vec<ItemResponse> {
+        self.mutate(&new_partitions(totals), MutationMode::Complete(notify))
+            .await
+            .into_iter()
+            .map(ItemResponse::of)
+            .collect()
     }
 
     /// Deletes topics with their records. A missing topic is not an error.
     pub(crate) async fn delete_topics(&self, topics: &[String]) -> Result<(), Error> {
-        let deleted = self.deleted(topics).await.and_then(|responses| responses.into_values().collect());
-        deleted.map_err(|error| failed("delete topics", error))
+        let results = self.mutate(&deletions(topics), MutationMode::Complete(&|_, _| {})).await;
+        results.into_iter().collect::<Result<(), _>>().map_err(|error| failed("delete topics", error))
     }
 
-    /// Like [`Self::delete_topics`], but returns a response for each topic.
-    pub(crate) async fn delete_each(&self, topics: &[&str]) -> Vec<ItemResponse> {
-        let mut result = self.deleted(topics).await;
-        topics.iter().map(|name| response_for(name, &mut result)).collect()
-    }
-
-    async fn deleted<T: AsRef<str>>(
-        &self,
-        topics: &[T],
-    ) -> Result<HashMap<String, Result<(), KrafkaError>>, KrafkaError> {
-        let mut responses = self.admin.delete_topics(topics, DeleteTopicsOptions::default()).await?;
-        let is_missing = |response: &Result<(), KrafkaError>| {
-            matches!(response, Err(KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. }))
-        };
-        responses.values_mut().filter(|response| is_missing(response)).for_each(|response| *response = Ok(()));
-        Ok(responses)
+    /// Like [`Self::delete_topics`], but returns a response for each topic, or `None` if it exceeded the mutation quota.
+    /// The throttle time has passed by then.
+    pub(crate) async fn delete_each(&self, topics: &[&str], notify: OnThrottle<'_>) -> Vec<Option<ItemResponse>> {
+        let results = self.mutate(&deletions(topics), MutationMode::Once(notify)).await;
+        results.into_iter().map(|result| (!is_throttled(&result)).then(|| ItemResponse::of(result))).collect()
     }
 
     /// Sets and resets overrides of topics in one request, and returns a response for each topic.
@@ -139,15 +123,34 @@ fn without_unknown(config: &BTreeMap<String, String>, error: &KrafkaError) -> Op
     is_implied_before_3_6(unknown, &config.remove(unknown)?).then_some(config)
 }
 
-fn new_topic(topic: &TopicToCreate<'_>) -> Result<NewTopic, KrafkaError> {
+fn new_topic(topic: &TopicToCreate<'_>) -> CreatableTopic {
     let partitions = i32::try_from(topic.partitions).unwrap_or(i32::MAX);
     let replicas = match topic.replication_factor {
         0 => -1,
         count => i16::try_from(count).unwrap_or(i16::MAX),
     };
-    let mut new = NewTopic::new(topic.name, partitions, replicas)?;
-    new.configs = topic.config.iter().map(|(key, value)| (key.clone(), value.clone())).collect();
-    Ok(new)
+    let configs =
+        topic.config.iter().map(|(key, value)| CreatableTopicConfig { name: key.clone(), value: Some(value.clone()) });
+    CreatableTopic {
+        name: topic.name.to_owned(),
+        num_partitions: partitions,
+        replication_factor: replicas,
+        assignments: Vec::new(),
+        configs: configs.collect(),
+    }
+}
+
+pub(super) fn new_partitions(totals: &[(&str, u32)]) -> Vec<CreatePartitionsTopic> {
+    let topic = |&(name, total): &(&str, u32)| CreatePartitionsTopic {
+        name: name.to_owned(),
+        count: i32::try_from(total).unwrap_or(i32::MAX),
+        assignments: None,
+    };
+    totals.iter().map(topic).collect()
+}
+
+fn deletions(topics: &[impl AsRef<str>]) -> Vec<DeleteTopicState> {
+    topics.iter().map(|name| DeleteTopicState { name: Some(name.as_ref().to_owned()), topic_id: [0; 16] }).collect()
 }
 
 #[cfg(test)]

@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
-use krafka::admin::{ConfigResource, CreatePartitionsOptions, CreateTopicsOptions, IncrementalAlterConfigsOptions};
+use krafka::admin::{ConfigResource, IncrementalAlterConfigsOptions};
 use krafka::error::{ErrorCode, KrafkaError};
 
 use super::Cluster;
 use super::errors::{ItemResponse, result_for};
-use super::topics::{ConfigChanges, TopicToCreate, operations};
+use super::mutation::MutationMode;
+use super::topics::{ConfigChanges, TopicToCreate, new_partitions, operations};
 
 /// The result of validating a change without making it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,15 +25,11 @@ pub(crate) enum Validation {
 
 impl Cluster {
     pub(crate) async fn validate_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<Validation> {
-        let options = CreateTopicsOptions::default().validate_only(true).timeout(self.timeouts.request);
-        self.send_topics(topics, options).await.into_iter().map(Validation::of).collect()
+        self.send_topics(topics, MutationMode::Validate).await.into_iter().map(Validation::of).collect()
     }
 
     pub(crate) async fn validate_partitions(&self, totals: &[(&str, u32)]) -> Vec<Validation> {
-        let options = CreatePartitionsOptions::default().validate_only(true).timeout(self.timeouts.request);
-        let requested = totals.iter().map(|(name, total)| (*name, i32::try_from(*total).unwrap_or(i32::MAX)));
-        let mut result = self.admin.create_partitions(requested, options).await;
-        totals.iter().map(|(name, _)| Validation::of(result_for(name, &mut result))).collect()
+        self.mutate(&new_partitions(totals), MutationMode::Validate).await.into_iter().map(Validation::of).collect()
     }
 
     pub(crate) async fn validate_configs(&self, topics: &[(&str, ConfigChanges<'_>)]) -> Vec<Validation> {
@@ -52,6 +49,9 @@ impl Validation {
             (ItemResponse::Done | ItemResponse::AlreadyExists, _) => Self::Accepted,
             (_, Some(ErrorCode::TopicAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed)) => {
                 Self::Unchecked("this principal is not authorized to make these changes".to_owned())
+            }
+            (_, Some(ErrorCode::ThrottlingQuotaExceeded)) => {
+                Self::Unchecked("the quota `controller_mutation_rate` is used up; `apply` waits for it".to_owned())
             }
             (ItemResponse::Rejected { why, help }, Some(code)) if is_rejection(code) => Self::Rejected { why, help },
             (ItemResponse::Rejected { why, .. } | ItemResponse::Unknown { why, .. }, _) => Self::Unchecked(why),

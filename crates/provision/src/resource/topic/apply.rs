@@ -9,6 +9,7 @@ use super::model::{AddPartitions, AlterConfig, CreateTopic, DeleteTopic, Observe
 use crate::client::cluster::Cluster;
 use crate::client::cluster::batch::batches;
 use crate::client::cluster::errors::ItemResponse;
+use crate::client::cluster::mutation::OnThrottle;
 use crate::client::cluster::topics::{ConfigChanges, TopicToCreate};
 use crate::client::poll::Polling;
 use crate::model::config::same_config;
@@ -33,7 +34,7 @@ pub(crate) trait TopicChange: Sized {
     fn records(&self) -> usize;
 
     /// Sends changes in one request, and returns a response for each.
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse>;
+    async fn send(cluster: &Cluster, changes: &[&Self], notify: OnThrottle<'_>) -> Vec<ItemResponse>;
 
     /// If this response leaves the outcome open, returns how to determine it from the topic. Another client, or an
     /// earlier attempt whose response was lost, may have made the same change.
@@ -67,7 +68,10 @@ impl<'r, 'a> Controller<'r, 'a> {
             }
             self.journal.start(sent).await;
             let changes: Vec<&C> = batch.iter().map(|(_, change)| *change).collect();
-            let responses = resolve_ambiguous(self.cluster, &changes, C::send(self.cluster, &changes).await).await;
+            let responses =
+                C::send(self.cluster, &changes, &|topics, wait| self.journal.emit(Event::Throttled { topics, wait }))
+                    .await;
+            let responses = resolve_ambiguous(self.cluster, &changes, responses).await;
             for ((step, change), response) in batch.into_iter().zip(responses) {
                 self.is_reachable &= !matches!(response, ItemResponse::Unknown { .. });
                 match response {
@@ -148,9 +152,9 @@ impl TopicChange for CreateTopic {
         1 + self.partitions as usize + self.config.len()
     }
 
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse> {
+    async fn send(cluster: &Cluster, changes: &[&Self], notify: OnThrottle<'_>) -> Vec<ItemResponse> {
         let topics = changes.iter().map(|change| TopicToCreate::planned(change));
-        cluster.create_topics(&topics.collect::<Vec<_>>()).await
+        cluster.create_topics(&topics.collect::<Vec<_>>(), notify).await
     }
 
     fn in_doubt(response: &ItemResponse) -> Option<IsApplied<Self>> {
@@ -206,9 +210,9 @@ impl TopicChange for AddPartitions {
         self.after.saturating_sub(self.before) as usize
     }
 
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse> {
+    async fn send(cluster: &Cluster, changes: &[&Self], notify: OnThrottle<'_>) -> Vec<ItemResponse> {
         let totals: Vec<_> = changes.iter().map(|change| (change.topic.as_str(), change.after)).collect();
-        cluster.add_partitions(&totals).await
+        cluster.add_partitions(&totals, notify).await
     }
 
     fn in_doubt(response: &ItemResponse) -> Option<IsApplied<Self>> {
@@ -246,7 +250,7 @@ impl TopicChange for AlterConfig {
         self.config.len()
     }
 
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse> {
+    async fn send(cluster: &Cluster, changes: &[&Self], _: OnThrottle<'_>) -> Vec<ItemResponse> {
         let changes: Vec<_> = changes.iter().map(|change| (change.topic.as_str(), changed(change))).collect();
         cluster.alter_configs(&changes).await
     }
@@ -261,23 +265,31 @@ fn changed(change: &AlterConfig) -> ConfigChanges<'_> {
     change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect()
 }
 
-/// Deletes one batch of topics. A topic that no longer exists counts as deleted.
-pub(crate) async fn delete<'a>(cluster: &Cluster, batch: Vec<(&'a Step, &'a DeleteTopic)>, journal: &mut Journal<'a>) {
+/// Deletes one batch of topics, and returns those that had to wait for the mutation quota. A topic that no longer exists
+/// counts as deleted.
+pub(crate) async fn delete<'a>(
+    cluster: &Cluster,
+    batch: Vec<(&'a Step, &'a DeleteTopic)>,
+    journal: &mut Journal<'a>,
+) -> Vec<(&'a Step, &'a DeleteTopic)> {
     journal.start(batch.iter().map(|(step, _)| *step)).await;
     let names: Vec<&str> = batch.iter().map(|(_, change)| change.topic.as_str()).collect();
-    let responses = cluster.delete_each(&names).await;
-    let (done, failed): (Vec<_>, Vec<_>) = batch
-        .into_iter()
-        .zip(responses)
-        .partition(|(_, response)| matches!(response, ItemResponse::Done | ItemResponse::AlreadyExists));
-    for ((step, _), response) in failed {
-        journal.respond(step, response);
+    let responses = cluster.delete_each(&names, &|topics, wait| journal.emit(Event::Throttled { topics, wait })).await;
+    let mut done = Vec::new();
+    let mut throttled = Vec::new();
+    for ((step, change), response) in batch.into_iter().zip(responses) {
+        match response {
+            Some(ItemResponse::Done | ItemResponse::AlreadyExists) => done.push((step, change)),
+            Some(failure) => journal.respond(step, failure),
+            None => throttled.push((step, change)),
+        }
     }
-    let names: Vec<&str> = done.iter().map(|((_, change), _)| change.topic.as_str()).collect();
+    let names: Vec<&str> = done.iter().map(|(_, change)| change.topic.as_str()).collect();
     wait_until_deleted(cluster, &names).await;
-    for ((step, _), _) in done {
+    for (step, _) in done {
         journal.finish(step, Outcome::Done { note: None });
     }
+    throttled
 }
 
 async fn wait_until_deleted(cluster: &Cluster, names: &[&str]) {

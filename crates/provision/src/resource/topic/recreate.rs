@@ -52,7 +52,7 @@ async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -
     while !missing.is_empty() {
         let topics: Vec<TopicToCreate<'_>> =
             missing.iter().map(|(name, topic)| TopicToCreate::of(name, topic)).collect();
-        let responses = cluster.create_topics(&topics).await;
+        let responses = cluster.create_topics(&topics, &|_, _| {}).await;
         for (topic, response) in topics.iter().zip(responses) {
             match response {
                 ItemResponse::Done => drop(missing.remove(topic.name)),
