@@ -132,6 +132,13 @@ pub(crate) async fn execute(
             "Waiting for",
             &format!("the quota `controller_mutation_rate`: {:.1} s (topics left: {topics})", wait.as_secs_f64()),
         ),
+        Event::BaselinesRecorded { resources, .. } => terminal.step(
+            "Recorded",
+            &format!("a first baseline for {resources} of the topics and subjects; `drift` reports only later changes"),
+        ),
+        Event::BaselinesNotRecorded { why, .. } => {
+            terminal.report(&format!("the baselines for `drift` are left to the next `apply`: {why}"))
+        }
         Event::Waiting { topics } => terminal.step("Waiting for", &format!("the leaders of {topics} new topics")),
         Event::Queued { run, errand: invocation } => {
             terminal.step(

@@ -1,7 +1,9 @@
 //! Runs `plan`, `apply` and the other provisioning commands against the embedded cluster.
 
 mod acls;
+mod affected;
 mod doctor;
+mod drift;
 mod external;
 mod flow_edits;
 mod frozen_broker;

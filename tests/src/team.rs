@@ -13,22 +13,35 @@ pub struct Team<'a> {
     folder: TempDir,
     name: &'a str,
     servers: &'a str,
+    registry: String,
 }
 
 impl<'a> Team<'a> {
     /// Creates a manifest with this name and these sections.
     pub fn new(name: &'a str, servers: &'a str, declared: &str) -> Self {
-        let team = Self { folder: project::manifest(""), name, servers };
+        let team = Self { folder: project::manifest(""), name, servers, registry: "none".to_owned() };
         team.declare(declared);
         team
     }
 
+    /// Like [`Team::new`], with the schema registry at `url`.
+    pub fn with_registry(name: &'a str, servers: &'a str, url: &str, declared: &str) -> Self {
+        let team = Self { registry: format!("{{ url: \"{url}\" }}"), ..Self::new(name, servers, "") };
+        team.declare(declared);
+        team
+    }
+
+    /// Writes a file beside the manifest.
+    pub fn write(&self, file: &str, text: &str) {
+        fs::write(self.folder().join(file), text).expect("the temporary directory is writable");
+    }
+
     /// Replaces the sections of the manifest.
     pub fn declare(&self, declared: &str) {
-        let Self { name, servers, .. } = self;
+        let Self { name, servers, registry, .. } = self;
         let cluster = format!("{{ provider: external, bootstrap_servers: [\"{servers}\"], brokers: 1 }}");
         let text = format!(
-            "topology: {name}\nversion: 1\nenvironments: {{ one: {{ cluster: {cluster}, registry: none }} }}\n\
+            "topology: {name}\nversion: 1\nenvironments: {{ one: {{ cluster: {cluster}, registry: {registry} }} }}\n\
              defaults: {{ topics: {{ replication_factor: 1 }} }}\n{declared}"
         );
         fs::write(self.folder().join("topology.yaml"), text).expect("the temporary directory is writable");

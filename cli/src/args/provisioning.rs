@@ -161,6 +161,12 @@ pub(crate) struct DriftArgs {
     /// Exit with 2 if there is drift.
     #[arg(long)]
     pub(crate) detailed_exitcode: bool,
+    /// Accept the current ACLs of these topics, and the versions and settings of these subjects; without a name, of all.
+    #[arg(long, value_name = "NAME", num_args = 0..)]
+    pub(crate) accept: Option<Vec<String>>,
+    /// Also exit with 3 if the ACLs on a topic cannot be listed, or a resource has no baseline.
+    #[arg(long)]
+    pub(crate) strict: bool,
 }
 
 #[derive(Debug, Args)]

@@ -15,7 +15,18 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let connection = connect::connection(&project, environment, args.endpoints.overrides())?;
     let desired = plan::declared(&planning::request(&project, topology, environment)).claimed_by(topology);
     let drift = unresponsive::block_on(&connection, scope.terminal, async {
-        provision::drift(&connection, &desired).await.map_err(Failure::from)
+        let Some(names) = &args.accept else {
+            return provision::drift(&connection, &desired).await.map_err(Failure::from);
+        };
+        let acceptance = provision::drift::accept(&connection, &desired, &names.iter().cloned().collect()).await?;
+        if let Some(name) = acceptance.unknown.first() {
+            return Err(Failure::usage(format!(
+                "nothing was accepted: this manifest owns no topic or subject `{name}`"
+            ))
+            .help("use the name that `topology drift` prints"));
+        }
+        scope.terminal.report(&acceptance.to_text(false));
+        Ok(acceptance.remaining)
     })?;
     scope.terminal.result(&match args.format {
         Format::Human => drift.to_text(scope.terminal.color_stdout),
@@ -28,8 +39,12 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
     if args.detailed_exitcode && !drift.changes.is_empty() {
         return Ok(ExitStatus::Changes);
     }
-    if !drift.unreadable.is_empty() {
+    if drift.unreadable.iter().any(|unreadable| !unreadable.partial) {
         return Err(planning::incomplete("the drift check"));
+    }
+    if args.strict && !drift.unreadable.is_empty() {
+        return Err(Failure::environment("the drift check is incomplete: some resources were only partly compared")
+            .help("follow the advice for each resource that is marked with `?`"));
     }
     Ok(ExitStatus::Clean)
 }

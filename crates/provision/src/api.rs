@@ -142,6 +142,7 @@ pub mod plan {
 
 /// Detects changes to a cluster since a manifest was last applied.
 pub mod drift {
+    pub use crate::engine::drift::accept::{Acceptance, accept};
     pub use crate::engine::drift::unreadable::Unreadable;
     pub use crate::engine::drift::{Drift, Drifted, drift};
     pub use crate::model::drift::Fate;

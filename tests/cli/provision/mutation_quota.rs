@@ -41,8 +41,8 @@ fn topics_are_created_grown_and_deleted_at_the_allowed_rate() {
 fn a_run_keeps_its_lease_during_a_longer_throttle() {
     let cluster = limited_cluster(2);
     let servers = cluster.bootstrap_servers();
-    let team = Team::new("shop", &servers, &topics(1, 28));
-    // The validation of this plan uses up the quota for 13 s. The lease lasts 9 s.
+    let team = Team::new("shop", &servers, &topics(2, 24));
+    // Each topic uses up the quota for 11 s. The lease lasts 9 s.
     team.expect(&["plan", "--output", "plan.json"], 0, &[]);
     let plan = Plan::from_json(&std::fs::read_to_string(team.folder().join("plan.json")).unwrap()).unwrap();
     let mut connection = Connection::local(vec![servers.clone()], None);

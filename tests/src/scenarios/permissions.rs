@@ -158,6 +158,12 @@ pub fn unreadable_resources_are_not_reported_as_unchanged(listeners: Listeners<'
         bank.expect("bob", command, code, &["not authorized to read topic __topology_claims"]);
         assert!(start.elapsed() < Duration::from_secs(19), "{command}: {:?}", start.elapsed());
     }
+
+    let sections = acls(&["principal: \"User:alice\", allow: [describe, describe_configs], topic: loans"]);
+    let auditors = Manifest::new("auditors", listeners, &sections);
+    auditors.expect("admin", "apply --yes", 0, &[]);
+    bank.wait_for("alice", "drift", "? topic loans\n    not compared: its ACLs");
+    auditors.expect("admin", "destroy --yes", 0, &[]);
     viewers.expect("admin", "destroy --yes", 0, &[]);
 }
 

@@ -11,6 +11,7 @@ mod queue;
 mod recorder;
 pub(super) mod recheck;
 pub(super) mod ownership;
+pub(super) mod baselines;
 #[cfg(test)]
 mod tests;
 

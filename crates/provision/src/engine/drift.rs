@@ -3,15 +3,19 @@
 //! A plan compares the cluster with the manifest, so it cannot distinguish a manual change from an edit of the
 //! manifest. This module compares the cluster with the last applied state, which the ownership records store.
 
+pub(super) mod baselines;
 pub(crate) mod unreadable;
+pub(crate) mod accept;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize, Serializer};
 use topology::access::Acl;
 
+use self::baselines::BaselineChecks;
 use self::unreadable::Unreadable;
 use super::observe::observe_with_claims;
+use super::ownership::Ownership;
 use crate::client::connection::Connection;
 use crate::model::config::Override;
 use crate::model::drift::Fate;
@@ -76,22 +80,87 @@ impl Serialize for Drifted {
 ///
 /// If the cluster cannot be reached, or its ownership records cannot be read.
 pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, Error> {
-    // With nothing declared, every owned resource counts as removed, and is therefore observed.
-    let nothing =
-        Desired { claimant: desired.claimant.clone(), external: desired.external.clone(), ..Desired::default() };
-    let (_, claims) = observe_with_claims(connection, &nothing).await?;
-    if let Some(why) = claims.log.why_unknown() {
-        return Err(Error::ClaimsNotKnown { why: why.to_owned() });
+    Ok(Box::pin(Inspection::of(connection, desired)).await?.compare(desired))
+}
+
+/// The current and the last applied state of the resources that a manifest owns.
+struct Inspection {
+    /// The manifest without its declarations.
+    nothing: Desired,
+    observed: Observed,
+    claims: Claims,
+    checks: BaselineChecks,
+}
+
+impl Inspection {
+    async fn of(connection: &Connection, desired: &Desired) -> Result<Self, Error> {
+        // With nothing declared, every owned resource counts as removed, and is therefore observed.
+        let nothing =
+            Desired { claimant: desired.claimant.clone(), external: desired.external.clone(), ..Desired::default() };
+        let (_, claims) = observe_with_claims(connection, &nothing).await?;
+        if let Some(why) = claims.log.why_unknown() {
+            return Err(Error::ClaimsNotKnown { why: why.to_owned() });
+        }
+        let settings = |(claimed, claim): (&Claimed, &Claim)| match (claimed, &claim.topic) {
+            (Claimed::Topic(name), Some(topic)) => Some((name.parse().ok()?, topic.clone())),
+            _ => None,
+        };
+        let topics = claims.log.removed(&nothing).filter_map(settings).collect();
+        let (observed, claims) = observe_with_claims(connection, &Desired { topics, ..nothing.clone() })
+            .await
+            .map(|(observed, again)| (observed, Claims { log: again.log, ..claims }))?;
+        let owned: Vec<&Claimed> = claims.log.removed(&nothing).map(|(claimed, _)| claimed).collect();
+        let checks = match Ownership::of(desired, &observed, &claims) {
+            Some(view) => baselines::check(connection, &view, &owned).await?,
+            None => BaselineChecks::new(),
+        };
+        Ok(Self { nothing, observed, claims, checks })
     }
-    let settings = |(claimed, claim): (&Claimed, &Claim)| match (claimed, &claim.topic) {
-        (Claimed::Topic(name), Some(topic)) => Some((name.parse().ok()?, topic.clone())),
-        _ => None,
-    };
-    let topics = claims.log.removed(&nothing).filter_map(settings).collect();
-    let (observed, claims) = observe_with_claims(connection, &Desired { topics, ..nothing.clone() })
-        .await
-        .map(|(observed, again)| (observed, Claims { log: again.log, ..claims }))?;
-    Ok(compare(desired, &nothing, &observed, &claims))
+
+    fn compare(&self, desired: &Desired) -> Drift {
+        let Self { nothing, observed, claims, checks } = self;
+        let mut drift = Drift {
+            format_version: FORMAT_VERSION,
+            cluster_id: observed.cluster_id.clone(),
+            changes: Vec::new(),
+            unchanged: 0,
+            unreadable: claims.damaged.iter().filter(|it| it.is_declared(desired)).map(Unreadable::damaged).collect(),
+        };
+        let acls: Option<BTreeSet<&Acl>> = match &observed.access {
+            Some(ObservedAccess::Told(acls)) => Some(acls.iter().collect()),
+            _ => None,
+        };
+        for (claimed, claim) in claims.log.removed(nothing) {
+            let unreadable = Unreadable::of(claimed, observed, claims);
+            let fate = match claimed {
+                Claimed::Topic(name) => match observed.topics.get(name) {
+                    None => unreadable.is_none().then_some(Fate::Gone),
+                    // Without a topic ID, only the configuration identifies the topic.
+                    Some(seen) if !claim.is_about(seen) && (claim.topic_id.is_some() || !seen.withheld) => {
+                        Some(Fate::MadeAnew)
+                    }
+                    Some(seen) => changed(claim.topic.as_ref(), desired.topic(name), seen),
+                },
+                Claimed::Subject(name) => {
+                    (claims.registry.is_some() && !claims.subjects.contains(name)).then_some(Fate::Gone)
+                }
+                Claimed::Right(acl) => acls.as_ref().is_some_and(|acls| !acls.contains(acl)).then_some(Fate::Gone),
+                _ if !claimed.is_recorded_in(claim, observed) => Some(Fate::MadeAnew),
+                _ => {
+                    let declared = Applied::declared(claimed, desired, observed);
+                    applied_state_drift(claimed, claim.applied.as_ref(), declared.as_ref(), observed)
+                }
+            };
+            let check = checks.get(claimed);
+            let unreadable = unreadable.or_else(|| check?.unreadable.clone());
+            match with_differences(fate, check.map(|check| check.differences.clone()).unwrap_or_default()) {
+                Some(fate) => drift.changes.push(Drifted { claimed: claimed.clone(), fate }),
+                None => drift.unchanged += usize::from(unreadable.is_none()),
+            }
+            drift.unreadable.extend(unreadable);
+        }
+        drift
+    }
 }
 
 impl Drift {
@@ -103,46 +172,13 @@ impl Drift {
     }
 }
 
-fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &Claims) -> Drift {
-    let mut drift = Drift {
-        format_version: FORMAT_VERSION,
-        cluster_id: observed.cluster_id.clone(),
-        changes: Vec::new(),
-        unchanged: 0,
-        unreadable: claims.damaged.iter().filter(|it| it.is_declared(desired)).map(Unreadable::damaged).collect(),
-    };
-    let acls: Option<BTreeSet<&Acl>> = match &observed.access {
-        Some(ObservedAccess::Told(acls)) => Some(acls.iter().collect()),
-        _ => None,
-    };
-    for (claimed, claim) in claims.log.removed(nothing) {
-        let unreadable = Unreadable::of(claimed, observed, claims);
-        let fate = match claimed {
-            Claimed::Topic(name) => match observed.topics.get(name) {
-                None => unreadable.is_none().then_some(Fate::Gone),
-                // Without a topic ID, only the configuration identifies the topic.
-                Some(seen) if !claim.is_about(seen) && (claim.topic_id.is_some() || !seen.withheld) => {
-                    Some(Fate::MadeAnew)
-                }
-                Some(seen) => changed(claim.topic.as_ref(), desired.topic(name), seen),
-            },
-            Claimed::Subject(name) => {
-                (claims.registry.is_some() && !claims.subjects.contains(name)).then_some(Fate::Gone)
-            }
-            Claimed::Right(acl) => acls.as_ref().is_some_and(|acls| !acls.contains(acl)).then_some(Fate::Gone),
-            _ if !claimed.is_recorded_in(claim, observed) => Some(Fate::MadeAnew),
-            _ => {
-                let declared = Applied::declared(claimed, desired, observed);
-                applied_state_drift(claimed, claim.applied.as_ref(), declared.as_ref(), observed)
-            }
-        };
-        match fate {
-            Some(fate) => drift.changes.push(Drifted { claimed: claimed.clone(), fate }),
-            None => drift.unchanged += usize::from(unreadable.is_none()),
-        }
-        drift.unreadable.extend(unreadable);
+fn with_differences(fate: Option<Fate>, mut differences: BTreeMap<String, Override>) -> Option<Fate> {
+    match fate {
+        Some(Fate::Gone | Fate::MadeAnew) => return fate,
+        Some(Fate::Changed { settings }) => differences.extend(settings),
+        None => {}
     }
-    drift
+    (!differences.is_empty()).then_some(Fate::Changed { settings: differences })
 }
 
 /// `None` if the resource matches its last applied state or the current manifest and has not failed, or could not be read.

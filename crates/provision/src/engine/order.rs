@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use topology::access::Acl;
 
+use super::apply::baselines::BaselineWriter;
 use super::apply::ownership::ClaimWriter;
 use super::apply::recheck::admit;
 use super::plan::Plan;
@@ -135,6 +136,7 @@ pub(super) async fn apply<'a>(
 ) {
     let (work, passwords) = (Work::of(plan), &connection.passwords);
     let preexisting = Box::pin(preexisting((cluster, registry), connection, plan)).await;
+    let baselines = Box::pin(BaselineWriter::begin(cluster, registry, plan, journal)).await;
     let mut claims = ClaimWriter::begin(cluster, plan, &preexisting).await;
     // Reassignments start first, because added partitions get as many replicas as partition 0 has at that time.
     let mut throttler = Throttler::new(cluster);
@@ -175,6 +177,7 @@ pub(super) async fn apply<'a>(
     let recorded =
         if plan.external_uses.is_empty() { Ok(()) } else { cluster.write_external_uses(&plan.external_uses).await };
     claims.settle(cluster, work.ownership, journal).await;
+    Box::pin(baselines.end((cluster, registry), plan, journal)).await;
     Box::pin(replica::apply::finish(cluster, &mut throttler, reassigned, journal)).await;
     claims.settle(cluster, Vec::new(), journal).await;
     if let Err(error) = recorded {

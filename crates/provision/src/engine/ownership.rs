@@ -10,6 +10,8 @@ mod records;
 pub(crate) mod handover;
 mod sharing;
 mod teams;
+mod affected;
+mod baselines;
 pub(super) mod lineage;
 mod environments;
 mod protection;
@@ -75,11 +77,22 @@ pub(crate) fn compare(
     view.warn_of_foreign_schemas(findings);
     view.keep_declared_subjects(findings);
     view.name_dependents(findings);
+    view.name_subject_users(findings);
+    view.check_readers(findings);
     findings.external_uses = view.external_uses();
     view.report_unowned(findings);
     findings.repairs = view.repairs(findings);
     view.record_environment(findings);
     view.planned(&findings.steps)
+}
+
+/// Applies the rules that hold for the final steps of every plan, including those of `undo` and `adopt`.
+pub(crate) fn finish(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
+    let Some((claimant, records)) = desired.claimant.as_ref().zip(claims.log.available()) else { return };
+    // These rules do not need the lineage, which takes a pass over all records.
+    let view = Ownership { desired, observed, claims, claimant, records, lineage: Lineage::default() };
+    view.name_topic_owners(findings);
+    findings.external_uses.baselines = view.baselines(&findings.steps);
 }
 
 impl<'a> Ownership<'a> {

@@ -202,6 +202,7 @@ impl Findings {
         let dropped = acl::risk::assess(desired, observed, &mut self);
         planned.retain(|claim| !dropped.contains(&claim.step));
         self.steps.sort_by_key(|step| step.change.phase());
+        ownership::finish(desired, observed, claims, &mut self);
         let stakes = stakes::assess(&mut self.steps, observed, &claims.uses);
         self.notices.extend(unfinished_run_notices(&claims.unfinished));
         let registry = observed.registry.as_ref().map(|registry| registry.url.clone());

@@ -8,6 +8,8 @@ pub(crate) mod markdown;
 #[cfg(test)]
 mod tests;
 
+use super::drift::accept::Acceptance;
+use super::drift::baselines::ACL;
 use super::drift::unreadable::Unreadable;
 use super::drift::{Drift, Drifted};
 use super::plan::Plan;
@@ -15,10 +17,14 @@ use crate::model::config::override_text;
 use crate::model::drift::Fate;
 use crate::model::problem::Problem;
 use crate::model::run::Outcome;
+use crate::resource::Claimed;
 use crate::resource::change::Change;
 use crate::resource::journal::Report;
 use crate::resource::step::Step;
 use crate::text::{Paint, attributes, in_line, line};
+
+const ACCEPT_HELP: &str = "`apply` leaves other ACLs, versions and unmanaged subject settings as they are. Revert them where they \
+                           were made, or keep them with `topology drift --accept [NAME]`.";
 
 /// The counts of unchanged resources that follow those of topics and subjects in the summary of an empty plan.
 fn describe_unchanged(acls: usize, clients: usize) -> String {
@@ -97,20 +103,8 @@ impl Drift {
     pub fn to_text(&self, color: bool) -> String {
         let paint = Paint::new(color);
         let mut text = String::new();
-        for Drifted { claimed, fate } in &self.changes {
-            match fate {
-                Fate::Gone => line(&mut text, 0, format!("{} {claimed}", paint.remove("-"))),
-                Fate::MadeAnew => {
-                    line(&mut text, 0, format!("{} {claimed}", paint.change("~")));
-                    line(&mut text, 4, "deleted and recreated outside this manifest");
-                }
-                Fate::Changed { settings } => {
-                    line(&mut text, 0, format!("{} {claimed}", paint.change("~")));
-                    attributes(&mut text, settings.iter().map(|(key, value)| (key.as_str(), override_text(value))));
-                }
-            }
-        }
-        for Unreadable { claimed, why } in &self.unreadable {
+        write_drift(&mut text, &self.changes, paint);
+        for Unreadable { claimed, why, .. } in &self.unreadable {
             line(&mut text, 0, format!("{} {claimed}", paint.change("?")));
             line(&mut text, 4, format!("not compared: {why}"));
         }
@@ -139,7 +133,41 @@ impl Drift {
                 ),
             },
         );
+        if self.changes.iter().any(can_be_accepted) {
+            line(&mut text, 0, ACCEPT_HELP);
+        }
         text
+    }
+}
+
+impl Acceptance {
+    /// Formats the accepted changes for a terminal, followed by their number.
+    pub fn to_text(&self, color: bool) -> String {
+        let mut text = String::new();
+        write_drift(&mut text, &self.accepted, Paint::new(color));
+        line(&mut text, 0, format!("Topics and subjects accepted as they are: {}", self.accepted.len()));
+        text
+    }
+}
+
+fn can_be_accepted(drifted: &Drifted) -> bool {
+    let Fate::Changed { settings } = &drifted.fate else { return false };
+    matches!(drifted.claimed, Claimed::Subject(_)) || settings.keys().any(|key| key.starts_with(ACL))
+}
+
+fn write_drift(text: &mut String, changes: &[Drifted], paint: Paint) {
+    for Drifted { claimed, fate } in changes {
+        match fate {
+            Fate::Gone => line(text, 0, format!("{} {claimed}", paint.remove("-"))),
+            Fate::MadeAnew => {
+                line(text, 0, format!("{} {claimed}", paint.change("~")));
+                line(text, 4, "deleted and recreated outside this manifest");
+            }
+            Fate::Changed { settings } => {
+                line(text, 0, format!("{} {claimed}", paint.change("~")));
+                attributes(text, settings.iter().map(|(key, value)| (key.as_str(), override_text(value))));
+            }
+        }
     }
 }
 

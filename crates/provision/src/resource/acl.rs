@@ -5,7 +5,7 @@ mod observe;
 mod wire;
 mod resource_ids;
 pub(crate) mod authorized;
-mod index;
+pub(crate) mod index;
 pub(crate) mod diff;
 pub(crate) mod risk;
 pub(crate) mod apply;

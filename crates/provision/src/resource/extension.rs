@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::acl::model::ObservedAuthorizer;
+use super::ownership::baseline::Baselines;
 use super::state::{Desired, Observed};
 use super::subject::deletion::DeletableSubjects;
 use super::subject::model::{DesiredSubject, Subject};
@@ -29,6 +30,10 @@ pub(crate) struct DesiredExtension {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ObservedExtension {
+    /// Read together with the ownership records.
+    #[serde(skip)]
+    pub(crate) baselines: Baselines,
+
     /// The state of the subjects that the plan may delete.
     #[serde(skip)]
     pub(crate) deletable: DeletableSubjects,

@@ -65,6 +65,18 @@ pub enum Event<'a> {
         /// The throttle time.
         wait: Duration,
     },
+    /// Resources that the manifest already owned had no baseline, so `drift` compares with their current state from now on.
+    #[non_exhaustive]
+    BaselinesRecorded {
+        /// The number of topics and subjects.
+        resources: usize,
+    },
+    /// The baselines for `drift` could not be written.
+    #[non_exhaustive]
+    BaselinesNotRecorded {
+        /// The reason.
+        why: &'a str,
+    },
     /// Created topics exist, but not every broker knows their leaders yet.
     Waiting {
         /// How many topics are not usable yet.
@@ -113,6 +125,8 @@ pub(crate) struct Journal<'a> {
     in_doubt: HashSet<&'a str>,
     /// The steps whose change was made, even if they fail afterwards.
     effective: HashSet<&'a str>,
+    /// The schema id and the version that each registration has returned.
+    pub(crate) registered: HashMap<&'a str, (u32, Option<u32>)>,
     progress: &'a (dyn Fn(Event<'_>) + Send + Sync),
     /// The channel to the task that stores the run record, if the run is recorded.
     pub(crate) recorder: Option<mpsc::UnboundedSender<Progress>>,
@@ -131,6 +145,7 @@ impl<'a> Journal<'a> {
             started: HashSet::new(),
             in_doubt: HashSet::new(),
             effective: HashSet::new(),
+            registered: HashMap::new(),
             progress,
             recorder: None,
             not_recorded: None,
@@ -138,7 +153,7 @@ impl<'a> Journal<'a> {
         }
     }
 
-    pub(super) fn emit(&self, event: Event<'_>) {
+    pub(crate) fn emit(&self, event: Event<'_>) {
         (self.progress)(event);
     }
 

@@ -413,6 +413,58 @@ pub enum Notice {
         /// The topics, sorted.
         topics: Vec<String>,
     },
+    /// Another manifest declares subjects that the plan changes.
+    #[non_exhaustive]
+    SubjectsDeclaredByOther {
+        /// The name of its topology.
+        manifest: String,
+        /// The subjects, sorted.
+        subjects: Vec<String>,
+    },
+    /// The plan creates ACLs that match topics of another manifest.
+    #[non_exhaustive]
+    AclsOnTopicsOfOther {
+        /// The name of its topology.
+        manifest: String,
+        /// The topics, sorted.
+        topics: Vec<String>,
+        /// Each ACL as a sentence without a period.
+        acls: Vec<String>,
+    },
+    /// Another manifest cannot read the records of a new schema.
+    #[non_exhaustive]
+    ReaderBroken {
+        /// The name of its topology.
+        manifest: String,
+        /// The topic that it declares.
+        topic: String,
+        /// The subject that gets a new version.
+        subject: Subject,
+        /// The reason.
+        why: String,
+    },
+    /// Another manifest may be unable to read the records of a new schema correctly.
+    #[non_exhaustive]
+    ReaderUncertain {
+        /// The name of its topology.
+        manifest: String,
+        /// The topic that it declares.
+        topic: String,
+        /// The subject that gets a new version.
+        subject: Subject,
+        /// The reason.
+        why: String,
+    },
+    /// Another manifest can read the records of a new schema.
+    #[non_exhaustive]
+    ReaderUnaffected {
+        /// The name of its topology.
+        manifest: String,
+        /// The topic that it declares.
+        topic: String,
+        /// The subject that gets a new version.
+        subject: Subject,
+    },
     /// A DENY ACL overrides an ACL that the manifest needs.
     RightDenied {
         /// The needed ACL, as a sentence without a period.
@@ -423,6 +475,19 @@ pub enum Notice {
 }
 
 impl Notice {
+    /// Whether this notice names another manifest that the plan affects.
+    pub(crate) fn affects_other_manifest(&self) -> bool {
+        matches!(
+            self,
+            Self::DeclaredByOther { .. }
+                | Self::SubjectsDeclaredByOther { .. }
+                | Self::AclsOnTopicsOfOther { .. }
+                | Self::ReaderBroken { .. }
+                | Self::ReaderUncertain { .. }
+                | Self::ReaderUnaffected { .. }
+        )
+    }
+
     /// Whether this notice says that the current state of a declared resource could not be read.
     pub(crate) fn skips_resources(&self) -> bool {
         match self {

@@ -4,6 +4,7 @@
 //! removed from a manifest could not be distinguished from another team's topic. Each resource has one record in the
 //! compacted topic [`CLAIMS_TOPIC`], so that several manifests can share a cluster. `engine::ownership` has the rules.
 
+pub(crate) mod baseline;
 pub(crate) mod external;
 pub(crate) mod origin;
 

@@ -10,6 +10,8 @@ pub(crate) mod contracts;
 pub(crate) mod differences;
 pub(crate) mod partitioning;
 pub(crate) mod external;
+pub(crate) mod reader;
+pub(crate) mod baseline;
 pub(super) mod risk;
 pub(crate) mod apply;
 pub(crate) mod revert;

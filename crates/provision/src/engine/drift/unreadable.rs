@@ -16,6 +16,9 @@ pub struct Unreadable {
     pub claimed: Claimed,
     /// Why it could not be read.
     pub why: String,
+    /// Whether the resource itself was read, and only its baseline or the ACLs on it are unknown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub partial: bool,
 }
 
 impl Unreadable {
@@ -42,7 +45,23 @@ impl Unreadable {
                 Reply::Unasked | Reply::Told(()) => return None,
             },
         };
-        Some(Self { claimed: claimed.clone(), why })
+        Some(Self { claimed: claimed.clone(), why, partial: false })
+    }
+
+    pub(super) fn subject(claimed: &Claimed, why: &str) -> Self {
+        let why = format!("this principal needs read access to its versions, settings and mode ({why})");
+        Self { claimed: claimed.clone(), why, partial: false }
+    }
+
+    /// A topic whose ACLs cannot be listed.
+    pub(super) fn acls(claimed: &Claimed, why: &str) -> Self {
+        Self { claimed: claimed.clone(), why: format!("its ACLs, because {why}"), partial: true }
+    }
+
+    pub(super) fn no_baseline(claimed: &Claimed) -> Self {
+        let what = if matches!(claimed, Claimed::Topic(_)) { "ACLs" } else { "versions and settings" };
+        let why = format!("no run has recorded its {what}; `topology drift --accept` records the current ones");
+        Self { claimed: claimed.clone(), why, partial: true }
     }
 
     /// A resource whose last applied state is lost.
@@ -50,6 +69,7 @@ impl Unreadable {
         Self {
             claimed: claimed.clone(),
             why: "its ownership record is damaged; `topology adopt` rewrites it".to_owned(),
+            partial: false,
         }
     }
 }

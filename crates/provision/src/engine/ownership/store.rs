@@ -14,6 +14,7 @@ use crate::engine::runs::lease::RecordPosition;
 use crate::engine::runs::log::{Key, RunLog, StoredRecord};
 use crate::model::error::Error;
 use crate::resource::Claimed;
+use crate::resource::ownership::baseline::Baselines;
 use crate::resource::ownership::external::{ExternalUse, ExternalUses};
 use crate::resource::ownership::{Claim, ClaimLog, ClaimRecord, Claims};
 
@@ -23,6 +24,15 @@ const STORE: &str = "store the ownership records";
 impl Cluster {
     /// Reads all ownership records, and the unfinished runs of a manifest.
     pub(crate) async fn claims(&self, manifest: &str) -> Result<Claims, Error> {
+        self.claims_and_baselines(manifest, &mut Baselines::default()).await
+    }
+
+    /// Like [`Self::claims`], and also fills `baselines`.
+    pub(crate) async fn claims_and_baselines(
+        &self,
+        manifest: &str,
+        baselines: &mut Baselines,
+    ) -> Result<Claims, Error> {
         if !self.has_ownership_log() {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
             let log = if is_hidden { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
@@ -32,6 +42,7 @@ impl Cluster {
         match self.scan(|records| records.iter().for_each(|record| table.add(record))).await {
             Ok(consumer) => {
                 drop(consumer.close().await);
+                *baselines = std::mem::take(&mut table.baselines);
                 Ok(table.into_claims(manifest))
             }
             Err(error) if is_unauthorized(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
@@ -64,12 +75,16 @@ struct ClaimTable {
     /// The keys of records that a newer release has written.
     later: BTreeSet<Vec<u8>>,
     external: BTreeMap<Vec<u8>, ExternalUse>,
+    baselines: Baselines,
     runs: BTreeMap<Key, StoredRecord>,
 }
 
 impl ClaimTable {
     pub(crate) fn add(&mut self, record: &ConsumerRecord) {
         let Some(key) = record.key.as_deref() else { return };
+        if self.baselines.ingest(key, record.value.as_deref()) {
+            return;
+        }
         if let Ok(run_key) = serde_json::from_slice(key) {
             return self.add_run(run_key, key, record);
         }

@@ -11,8 +11,9 @@ use crate::model::problem::Problem;
 use crate::resource::Claimed;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
-use crate::resource::ownership::external::{ExternalUse, ExternalUses};
+use crate::resource::ownership::external::{EXTERNAL_SCHEMAS, ExternalUse, ExternalUses};
 use crate::resource::step::{EXTERNAL, Findings, Step};
+use crate::resource::subject::reader::ReaderSchema;
 use crate::resource::topic::model::{AlterConfig, CreateTopic};
 use crate::resource::topic::rename::CopyRecords;
 use crate::resource::topic::risk::configs::destructive_resets;
@@ -23,11 +24,15 @@ impl Ownership<'_> {
         let recorded = self.claims.external.iter().filter(|used| used.manifest == self.claimant.manifest);
         let mut recorded: BTreeMap<&str, &ExternalUse> = recorded.map(|used| (used.topic.as_str(), used)).collect();
         let is_new = |wanted: &ExternalUse| {
-            let differs = |used: &ExternalUse| (&used.subjects, used.unowned) != (&wanted.subjects, wanted.unowned);
+            let differs = |used: &ExternalUse| *wanted != ExternalUse { origin: wanted.origin.clone(), ..used.clone() };
             recorded.remove(wanted.topic.as_str()).is_none_or(|used| differs(used) && self.is_own(used))
         };
         let added = self.dependencies().filter(|_| !self.desired.destroys()).filter(is_new).collect();
-        ExternalUses { added, removed: recorded.into_values().filter(|used| self.is_own(used)).cloned().collect() }
+        ExternalUses {
+            added,
+            removed: recorded.into_values().filter(|used| self.is_own(used)).cloned().collect(),
+            ..ExternalUses::default()
+        }
     }
 
     /// The records that the manifest should have.
@@ -37,13 +42,27 @@ impl Ownership<'_> {
             manifest: self.claimant.manifest.clone(),
             origin: self.lineage.current.clone(),
             subjects: topic.subjects.clone(),
-            unowned: false,
+            readers: ReaderSchema::all(self.desired, &topic.subjects),
+            ..ExternalUse::default()
         });
         let unowned = self.desired.topics.keys().filter(|name| self.is_unowned(&Claimed::Topic(name.to_string())));
-        external.chain(unowned.map(|name| ExternalUse {
+        external.chain(self.external_schemas()).chain(unowned.map(|name| ExternalUse {
             origin: self.lineage.current.clone(),
             ..ExternalUse::of_unowned(name.as_str(), &self.claimant.manifest)
         }))
+    }
+
+    /// The record that lets the owner of a shared type name this manifest.
+    fn external_schemas(&self) -> Option<ExternalUse> {
+        let external = &self.desired.external;
+        let of_topics: BTreeSet<&String> = external.topics.values().flat_map(|topic| &topic.subjects).collect();
+        let names = external.subjects.keys().map(ToString::to_string);
+        let shared_types: BTreeSet<String> = names.filter(|name| !of_topics.contains(name)).collect();
+        (!shared_types.is_empty()).then(|| ExternalUse {
+            origin: self.lineage.current.clone(),
+            shared_types,
+            ..ExternalUse::of_unowned(EXTERNAL_SCHEMAS, &self.claimant.manifest)
+        })
     }
 
     /// Whether a record belongs to this manifest. A record from another origin may belong to a manifest of the same
@@ -57,11 +76,15 @@ impl Ownership<'_> {
 
     /// The other manifests that declare a topic as external.
     fn external_users<'v>(&'v self, topic: &'v str) -> impl Iterator<Item = &'v String> {
+        self.uses_by_others(topic).map(|used| &used.manifest)
+    }
+
+    pub(super) fn uses_by_others<'v>(&'v self, topic: &'v str) -> impl Iterator<Item = &'v ExternalUse> {
         let first = ExternalUse { topic: topic.to_owned(), ..ExternalUse::default() };
         let uses = self.claims.external.range(first..).take_while(move |used| used.topic == topic);
         // A manifest may have adopted the topic from another directory, and must not be stopped by its own record.
         let is_adopted = |used: &ExternalUse| used.unowned && used.manifest == self.claimant.manifest;
-        uses.filter(move |used| !self.is_own(used) && !is_adopted(used)).map(|used| &used.manifest)
+        uses.filter(move |used| !self.is_own(used) && !is_adopted(used))
     }
 
     /// All other manifests that declare a topic, apart from its owner.
@@ -71,7 +94,7 @@ impl Ownership<'_> {
     }
 
     /// The topics that a subject belongs to: by its name, or by the declarations of other manifests.
-    fn topics_of<'v>(&'v self, subject: &'v str) -> BTreeSet<&'v str> {
+    pub(super) fn topics_of<'v>(&'v self, subject: &'v str) -> BTreeSet<&'v str> {
         let declared = self.claims.external.iter().filter(|used| used.subjects.contains(subject));
         declared.map(|used| used.topic.as_str()).chain(subject.rsplit_once('-').map(|(topic, _)| topic)).collect()
     }

@@ -57,8 +57,7 @@ impl Plan {
         list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
         // The topics of other teams are not part of the change under review.
         let notices = self.notices.iter().filter(|notice| !matches!(notice, Notice::TopicsNotInManifest { .. }));
-        let (others, notices): (Vec<_>, Vec<_>) =
-            notices.partition(|notice| matches!(notice, Notice::DeclaredByOther { .. }));
+        let (others, notices): (Vec<_>, Vec<_>) = notices.partition(|notice| notice.affects_other_manifest());
         let others: Vec<String> = others.iter().map(ToString::to_string).collect();
         let mut affected = String::new();
         for (title, phrases) in [
@@ -82,10 +81,33 @@ impl Plan {
         text + &notes
     }
 
+    /// The summary of the plan. A removed declaration has no step without `--delete`, but a reviewer must not miss it.
+    fn headline(&self) -> String {
+        let removed = self.notices.iter().map(|notice| match notice {
+            Notice::LeftManifest { things }
+            | Notice::NotInEnvironment { things, .. }
+            | Notice::SurplusRights { rights: things } => things.len(),
+            _ => 0,
+        });
+        let remark = match removed.sum::<usize>() {
+            0 if self.notices.iter().any(|notice| matches!(notice, Notice::AclsNotOwned { .. })) => {
+                "Principals of this manifest keep ACLs that it neither declares nor owns.".to_owned()
+            }
+            0 => return self.summary(Paint::new(false)),
+            1 => "1 resource is no longer declared, and stays in effect until `apply --delete`.".to_owned(),
+            count => format!("{count} resources are no longer declared, and stay in effect until `apply --delete`."),
+        };
+        if self.is_empty() && !self.is_incomplete() {
+            remark
+        } else {
+            format!("{} {remark}", self.summary(Paint::new(false)))
+        }
+    }
+
     fn header(&self, Review { manifest, cost, .. }: Review<'_>) -> String {
         let environment = self.target.as_ref().and_then(|target| target.environment.as_deref()).unwrap_or_default();
         let mut text = title(manifest, environment);
-        line(&mut text, 0, format!("**{}**", escape(&self.summary(Paint::new(false)))));
+        line(&mut text, 0, format!("**{}**", escape(&self.headline())));
         let target = self.target.as_ref().map(|target| format!("Target: {}", target.describe(&self.cluster_id)));
         for paragraph in target.as_deref().into_iter().chain(cost) {
             line(&mut text, 0, format!("\n{}", escape(paragraph.trim())));

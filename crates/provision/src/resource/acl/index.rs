@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use topology::access::{Acl, Pattern, Resource, Right};
+use topology::access::{Acl, Operation, Pattern, Resource, Right};
 
 /// The wildcard for resource names and hosts.
 const WILDCARD: &str = "*";
@@ -16,7 +16,7 @@ pub(crate) struct Requester<'a> {
 
 /// ACLs by their resource pattern.
 #[derive(Clone, Debug)]
-pub(super) struct AclIndex<'a>(HashMap<(Resource, Pattern), HashMap<&'a str, Vec<&'a Acl>>>);
+pub(crate) struct AclIndex<'a>(HashMap<(Resource, Pattern), HashMap<&'a str, Vec<&'a Acl>>>);
 
 impl<'a> AclIndex<'a> {
     pub(crate) fn of(acls: impl IntoIterator<Item = &'a Acl>) -> Self {
@@ -31,6 +31,11 @@ impl<'a> AclIndex<'a> {
 
     pub(crate) fn remove(&mut self, acl: &'a Acl) {
         self.entry(acl).retain(|known| *known != acl);
+    }
+
+    /// The literal, prefixed and wildcard ACLs that apply to a topic, for any operation.
+    pub(crate) fn on_topic(&self, name: &str) -> Vec<&'a Acl> {
+        if self.0.is_empty() { Vec::new() } else { self.matching(&Right::topic(Operation::Describe, &name)) }
     }
 
     /// Whether any ACL applies to every resource that `target` names, so that `allow.everyone.if.no.acl.found` does not.

@@ -209,6 +209,21 @@ impl Display for Notice {
              record of them that the topic still has",
             in_line(&versions.iter().map(ToString::to_string).collect::<Vec<_>>())
         ),
+        Notice::SubjectsDeclaredByOther { manifest, subjects } => {
+            format!("Subjects that this plan changes, and that manifest {manifest} also declares: {}", in_line(subjects))
+        }
+        Notice::AclsOnTopicsOfOther { manifest, topics, acls } => {
+            format!("Changes the access to topics that manifest {manifest} owns ({}): {}", in_line(topics), in_line(acls))
+        }
+        Notice::ReaderBroken { manifest, topic, subject, why } => {
+            format!("Breaks manifest {manifest}, which cannot read the new schema of {subject} in topic {topic}: {why}")
+        }
+        Notice::ReaderUncertain { manifest, topic, subject, why } => {
+            format!("May break manifest {manifest}, if it reads the new schema of {subject} in topic {topic}: {why}")
+        }
+        Notice::ReaderUnaffected { manifest, topic, subject } => {
+            format!("Does not break manifest {manifest}, which can read the new schema of {subject} in topic {topic}")
+        }
         Notice::DeclaredByOther { manifest, topics } => {
             format!("Changed by this plan, and also declared by manifest {manifest}: {}", in_line(topics))
         }

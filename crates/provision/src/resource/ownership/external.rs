@@ -9,9 +9,15 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::baseline::PlannedBaselines;
+use crate::resource::subject::reader::ReaderSchemas;
+
 /// The version of the stored format. It is not called `format_version`, which earlier releases would read as the
 /// version of an ownership record.
 const EXTERNAL_FORMAT: u32 = 1;
+
+/// Takes the place of the topic in the record that lists a manifest's external schemas. No topic can have this name.
+pub(crate) const EXTERNAL_SCHEMAS: &str = "(external schemas)";
 
 /// A record that a manifest declares a topic with `external: true`, or declares a topic that has no owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,6 +37,12 @@ pub struct ExternalUse {
     /// manifest instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unowned: bool,
+    /// The manifest's copies of the schemas of `subjects`.
+    #[serde(default, skip_serializing_if = "ReaderSchemas::is_empty")]
+    pub(crate) readers: ReaderSchemas,
+    /// In the record for [`EXTERNAL_SCHEMAS`]: the external subjects that belong to none of the manifest's topics.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) shared_types: BTreeSet<String>,
 }
 
 /// The record key: a topic and a manifest. Its stored form never changes.
@@ -48,6 +60,10 @@ struct Value {
     subjects: BTreeSet<String>,
     #[serde(default)]
     unowned: bool,
+    #[serde(default, skip_serializing_if = "ReaderSchemas::is_empty")]
+    readers: ReaderSchemas,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    shared_types: BTreeSet<String>,
 }
 
 impl ExternalUse {
@@ -59,8 +75,9 @@ impl ExternalUse {
     /// Parses a record; `None` if it is of another kind. The key alone protects the topic if the value is damaged.
     pub(crate) fn read(key: &[u8], value: &[u8]) -> Option<Self> {
         let Key::External(topic, manifest) = serde_json::from_slice(key).ok()?;
-        let Value { origin, subjects, unowned, .. } = serde_json::from_slice(value).unwrap_or_default();
-        Some(Self { topic, manifest, origin, subjects, unowned })
+        let Value { origin, subjects, unowned, readers, shared_types, .. } =
+            serde_json::from_slice(value).unwrap_or_default();
+        Some(Self { topic, manifest, origin, subjects, unowned, readers, shared_types })
     }
 
     pub(crate) fn key(&self) -> Vec<u8> {
@@ -68,8 +85,8 @@ impl ExternalUse {
     }
 
     pub(crate) fn value(&self) -> Vec<u8> {
-        let Self { origin, subjects, unowned, .. } = self.clone();
-        let value = Value { external_format: EXTERNAL_FORMAT, origin, subjects, unowned };
+        let Self { origin, subjects, unowned, readers, shared_types, .. } = self.clone();
+        let value = Value { external_format: EXTERNAL_FORMAT, origin, subjects, unowned, readers, shared_types };
         serde_json::to_vec(&value).expect("strings and numbers serialize")
     }
 }
@@ -82,6 +99,9 @@ pub struct ExternalUses {
     pub added: Vec<ExternalUse>,
     /// The records to delete.
     pub removed: Vec<ExternalUse>,
+    /// The plan's baselines, for which the released `Plan` has no field.
+    #[serde(skip)]
+    pub(crate) baselines: PlannedBaselines,
 }
 
 impl ExternalUses {

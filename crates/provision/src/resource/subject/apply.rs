@@ -74,6 +74,7 @@ pub(crate) async fn apply<'a>(
                 }
                 Ok(SubjectResponse::Empty) => Outcome::Done { note: None },
                 Ok(SubjectResponse::Registered { id, version }) => {
+                    journal.registered.insert(&step.id, (id, version));
                     for key in [None, change.planned_version()].map(|planned| (change.subject().clone(), planned)) {
                         versions.remove(&key);
                         versions.extend(version.map(|version| (key, version)));

@@ -174,7 +174,12 @@ pub(super) fn registered(earlier: &Earlier) -> Result<Document, String> {
 }
 
 /// Parses a declared schema with its references; `None` if it cannot be parsed.
-pub(super) fn declared(desired: &Desired, wanted: &DesiredSubject) -> Option<Document> {
+pub(crate) fn declared(desired: &Desired, wanted: &DesiredSubject) -> Option<Document> {
+    Document::parse(&source(desired, wanted)?, Strictness::Lenient).document
+}
+
+/// The text of a declared schema and of its references.
+pub(super) fn source(desired: &Desired, wanted: &DesiredSubject) -> Option<Source> {
     let mut references = Vec::new();
     let mut seen: BTreeSet<&Subject> = BTreeSet::new();
     let mut work: Vec<(&str, &Subject, bool)> =
@@ -193,6 +198,5 @@ pub(super) fn declared(desired: &Desired, wanted: &DesiredSubject) -> Option<Doc
             work.extend(target.references.iter().rev().map(|to| (to.name.as_str(), &to.subject, false)));
         }
     }
-    let source = Source { format: wanted.format, text: wanted.schema.as_str().into(), references };
-    Document::parse(&source, Strictness::Lenient).document
+    Some(Source { format: wanted.format, text: wanted.schema.as_str().into(), references })
 }
