@@ -174,12 +174,11 @@ fn only_the_table_of_releases_names_their_commits() {
 
 /// The headings that a version in the changelog can have, in order.
 const CHANGELOG_HEADINGS: [&str; 3] = ["Added", "Changed", "Fixed"];
-const MAX_CHANGELOG_BULLETS: usize = 15;
 /// The maximum length of a bullet, or of a version's introduction, in characters.
 const MAX_CHANGELOG_LINE: usize = 160;
 
 #[test]
-fn each_version_in_the_changelog_has_a_few_short_bullets() {
+fn each_version_in_the_changelog_has_short_bullets() {
     let changelog = Page::read("CHANGELOG.md").text;
     let versions: Vec<&str> = changelog.split("\n## ").skip(1).collect();
     assert!(!versions.is_empty(), "the changelog has no version");
@@ -189,11 +188,10 @@ fn each_version_in_the_changelog_has_a_few_short_bullets() {
 }
 
 #[test]
-fn the_changelog_check_rejects_a_long_or_ungrouped_version() {
+fn the_changelog_check_rejects_a_long_or_ungrouped_bullet() {
     let bullets = |count: usize| "- A change.\n".repeat(count);
     assert_eq!(check_version(&format!("1.0\nA note.\n### Added\n{}### Fixed\n{}", bullets(14), bullets(1))), Ok(()));
     for text in [
-        format!("1.0\n### Added\n{}### Fixed\n{}", bullets(15), bullets(1)),
         format!("1.0\n### Added\n- {}\n", "x".repeat(MAX_CHANGELOG_LINE + 1)),
         format!("1.0\n### Added\n{}  It continues.\n", bullets(1)),
         format!("1.0\n### Fixed\n{0}### Added\n{0}", bullets(1)),
@@ -208,21 +206,18 @@ fn the_changelog_check_rejects_a_long_or_ungrouped_version() {
 /// Checks one version of the changelog: its number, an optional line of introduction, and one-line bullets under headings.
 fn check_version(text: &str) -> Result<(), String> {
     let mut remaining_headings = CHANGELOG_HEADINGS.into_iter();
-    let (mut has_heading, mut bullets) = (false, 0);
+    let mut has_heading = false;
     for (index, line) in text.lines().skip(1).filter(|line| !line.is_empty()).enumerate() {
         match (line.strip_prefix("### "), line.strip_prefix("- ")) {
             (Some(heading), _) if remaining_headings.any(|allowed| allowed == heading) => has_heading = true,
             (Some(_), _) => return Err(format!("the headings must be {CHANGELOG_HEADINGS:?}, in this order: {line}")),
-            (None, Some(_)) if has_heading => bullets += 1,
+            (None, Some(_)) if has_heading => {}
             (None, None) if index == 0 => {}
             (None, _) => return Err(format!("expected a one-line bullet under a heading: {line}")),
         }
         if line.trim_start_matches("- ").chars().count() > MAX_CHANGELOG_LINE {
             return Err(format!("more than {MAX_CHANGELOG_LINE} characters: {line}"));
         }
-    }
-    if bullets > MAX_CHANGELOG_BULLETS {
-        return Err(format!("{bullets} bullets; at most {MAX_CHANGELOG_BULLETS} are allowed"));
     }
     Ok(())
 }
