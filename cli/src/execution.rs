@@ -4,6 +4,8 @@ mod copying;
 
 use operate::internal::plan::{self, PlanInputs};
 use provision::claims::CLAIMS_TOPIC;
+use provision::internal::{Admission, apply_admitted, revision_risk};
+use provision::plan::Notice;
 use provision::{Connection, Event, Invocation, Outcome, Parallelism, Plan, Purpose, Report};
 
 use self::copying::CopyProgress;
@@ -31,6 +33,22 @@ pub(crate) enum Confirmation {
     Prompt(&'static str, &'static str),
 }
 
+/// The result of trying to apply a plan.
+pub(crate) enum Attempt {
+    Applied(Report),
+    /// Another run has made the plan out of date, and nothing was changed.
+    Overtaken(Failure),
+}
+
+impl Attempt {
+    fn into_report(self) -> Result<Report, Failure> {
+        match self {
+            Self::Applied(report) => Ok(report),
+            Self::Overtaken(failure) => Err(failure),
+        }
+    }
+}
+
 /// Shows a plan, asks for confirmation if needed, and applies it.
 pub(crate) fn confirm_and_apply(
     work: &PlannedRun<'_>,
@@ -40,7 +58,7 @@ pub(crate) fn confirm_and_apply(
     terminal: Terminal,
 ) -> Result<ExitStatus, Failure> {
     if confirm(work, target, confirmation, execution, terminal)? {
-        apply_and_report(work, execution, terminal)
+        report(work, apply(work, Admission::Queued, execution, terminal)?, execution, terminal)
     } else {
         Ok(ExitStatus::Clean)
     }
@@ -55,15 +73,7 @@ pub(crate) fn confirm(
     terminal: Terminal,
 ) -> Result<bool, Failure> {
     let (plan, invocation) = (work.plan, work.run.as_ref().map(|(invocation, _)| invocation));
-    if execution.format == Format::Human {
-        planning::show(plan, Format::Human, terminal);
-    } else {
-        // stdout is reserved for the JSON report, but the target and the risks are always shown.
-        terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
-        for step in &plan.steps {
-            step.risks.iter().for_each(|risk| terminal.report(&format!("risk: {}: {risk}", step.id)));
-        }
-    }
+    show(plan, target, execution.format, terminal);
     if plan.is_blocked() {
         return Err(plan::blocked(plan));
     }
@@ -74,7 +84,11 @@ pub(crate) fn confirm(
         && !execution.yes
         && !terminal.confirm(
             &format!("Target: {}\n{question}", target.describe(&plan.cluster_id)),
-            &format!("review the plan above, then run `{} --yes`", invocation.map_or(command.to_owned(), again)),
+            &if plan.is_partial() {
+                "review the plan above, then run the same command with `--yes`".to_owned()
+            } else {
+                format!("review the plan above, then run `{} --yes`", invocation.map_or(command.to_owned(), again))
+            },
         )?
     {
         terminal.report("nothing was changed");
@@ -83,17 +97,46 @@ pub(crate) fn confirm(
     Ok(true)
 }
 
-/// Applies a confirmed plan, and reports the result.
-pub(crate) fn apply_and_report(
+/// Shows a plan that is about to be applied.
+pub(crate) fn show(plan: &Plan, target: &Target, format: Format, terminal: Terminal) {
+    if format == Format::Human {
+        return planning::show(plan, format, terminal);
+    }
+    // stdout is reserved for the JSON report, but the target and the risks are always shown.
+    terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
+    if let Some(partial) = plan.notices.iter().find(|notice| matches!(notice, Notice::Partial { .. })) {
+        terminal.report(&partial.to_string());
+    }
+    if let Some(risk) = revision_risk(plan) {
+        terminal.report(&format!("risk: {risk}"));
+    }
+    for step in &plan.steps {
+        step.risks.iter().for_each(|risk| terminal.report(&format!("risk: {}: {risk}", step.id)));
+    }
+}
+
+/// Applies a confirmed plan.
+pub(crate) fn apply(
     work: &PlannedRun<'_>,
+    admission: Admission,
+    execution: &ExecutionArgs,
+    terminal: Terminal,
+) -> Result<Attempt, Failure> {
+    let parallelism = Parallelism::new(usize::from(execution.parallelism));
+    interrupt::block_on(attempt(work, admission, parallelism, terminal))
+        .map_err(|failure| copying::with_reassignment_hint(work.plan, failure))
+}
+
+/// Reports the result of [`apply`].
+pub(crate) fn report(
+    work: &PlannedRun<'_>,
+    attempt: Attempt,
     execution: &ExecutionArgs,
     terminal: Terminal,
 ) -> Result<ExitStatus, Failure> {
     let plan = work.plan;
     let is_release = work.run.as_ref().is_some_and(|(invocation, _)| invocation.purpose == Purpose::Release);
-    let parallelism = Parallelism::new(usize::from(execution.parallelism));
-    let report = interrupt::block_on(execute(work, parallelism, terminal));
-    let report = report.map_err(|failure| copying::with_reassignment_hint(plan, failure))?;
+    let report = attempt.into_report()?;
     if execution.format == Format::Json {
         let document = serde_json::to_string_pretty(&report)
             .map_err(|error| Failure::environment("the report could not be written").because(&error))?;
@@ -103,7 +146,9 @@ pub(crate) fn apply_and_report(
         return Err(Failure::environment(format!("the dependencies of other manifests were not updated: {why}"))
             .help(format!("check the Write ACL on topic {CLAIMS_TOPIC}, and run the command again")));
     }
-    let status = outcome(&report, terminal)?;
+    let status = outcome(&report, terminal).map_err(|failure| {
+        if plan.is_partial() { failure.help("fix the errors above and run the same command again") } else { failure }
+    })?;
     // Giving up ownership does not depend on the state of a resource.
     if plan.skips_resources() && !is_release {
         if execution.format == Format::Json {
@@ -120,6 +165,15 @@ pub(crate) async fn execute(
     parallelism: Parallelism,
     terminal: Terminal,
 ) -> Result<Report, Failure> {
+    attempt(work, Admission::Queued, parallelism, terminal).await?.into_report()
+}
+
+async fn attempt(
+    work: &PlannedRun<'_>,
+    admission: Admission,
+    parallelism: Parallelism,
+    terminal: Terminal,
+) -> Result<Attempt, Failure> {
     let copying = CopyProgress::new(terminal);
     let progress = |event: Event<'_>| match event {
         Event::Copying { step, copied, bytes } => copying.bytes(step, copied, bytes),
@@ -153,12 +207,17 @@ pub(crate) async fn execute(
         match run {
             Some((invocation, inputs)) => {
                 let replan = Box::pin(inputs.plan(connection));
-                Box::pin(provision::apply_in_turn(invocation, connection, (plan, replan), parallelism, progress)).await
+                Box::pin(apply_admitted((invocation, admission), connection, (plan, replan), parallelism, progress))
+                    .await
             }
             None => provision::apply(connection, plan, parallelism, progress).await,
         }
     };
-    Box::pin(unresponsive::work(connection, terminal, applied)).await.map_err(Failure::from)
+    match Box::pin(unresponsive::work(connection, terminal, applied)).await {
+        Ok(report) => Ok(Attempt::Applied(report)),
+        Err(error @ provision::Error::Overtaken { .. }) => Ok(Attempt::Overtaken(error.into())),
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// Reports the steps that failed or were not attempted.

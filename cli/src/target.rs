@@ -4,8 +4,10 @@
 //! names another cluster, every command warns, and nothing is deleted until the flag confirms the target.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use operate::internal::connect::{self, Declared};
+use operate::internal::git;
 use provision::connection::Url;
 use provision::plan::Change;
 use provision::{Connection, Plan};
@@ -92,6 +94,12 @@ impl Target {
         self
     }
 
+    /// Adds the Git revision of the project, which plans and runs record.
+    pub(crate) fn with_revision(mut self, project: &Project) -> Self {
+        self.named.revision = git::head(&project.root, Path::new(&project.manifest));
+        self
+    }
+
     fn is_at(&self, declared: &Declared) -> bool {
         normalized(&self.named.bootstrap_servers).is_subset(&normalized(&declared.bootstrap_servers))
     }
@@ -102,7 +110,9 @@ impl Target {
     }
 
     pub(crate) fn label(&self, plan: Plan) -> Plan {
-        Plan { target: Some(self.recorded()), ..plan }
+        let mut target = self.recorded();
+        target.ancestry = plan.target.and_then(|compared| compared.ancestry);
+        Plan { target: Some(target), ..plan }
     }
 
     /// Describes the environment, the bootstrap servers and the cluster id.

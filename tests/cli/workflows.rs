@@ -11,8 +11,11 @@ use std::process::Command;
 use serde_yaml::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
+use topology_tests::scenarios::risks::ANCIENT;
+use topology_tests::team::Team;
 
 use crate::folder::{commit_all, folder, git, write};
+use crate::provision::cluster_with_authorizer;
 
 const RELEASE: &str = ".github/workflows/release.yml";
 const PROJECT: &str = "shop/.github/workflows/ci.yml";
@@ -100,6 +103,32 @@ fn without_an_archive_a_git_revision_is_built_and_is_the_cache_key() {
     let mut pinned = at("v1");
     assert_eq!(pinned.resolve(), key);
     assert_eq!(pinned.step(INSTALL).expect_code(0).stdout, "tagged\n");
+}
+
+#[test]
+fn the_apply_job_deletes_records_only_with_the_plan_of_an_earlier_run() {
+    let home = new_project();
+    let job = Job::read(&home.path().join(PROJECT), "apply");
+    let cluster = cluster_with_authorizer();
+    let servers = cluster.bootstrap_servers();
+    let team = Team::new("museum", &servers, "topics: { visits: { value: string, retention: forever } }\n");
+    commit_all(team.folder());
+    let apply = |reviewed_run: &str| {
+        let mut command = bash(&format!("topology() {{ \"$PROGRAM\" \"$@\"; }}\n{}", job.script("apply")));
+        command.current_dir(team.folder()).env("PROGRAM", binary::path()).env("RUNNER_TEMP", home.path());
+        command.env("GITHUB_STEP_SUMMARY", home.path().join("summary")).env("GITHUB_RUN_ID", "7");
+        run(command.env("REVIEWED_RUN", reviewed_run))
+    };
+    apply("").expect_code(0);
+    team.expect(&[&["topic", "produce", "visits", "one"], &ANCIENT[..]].concat(), 0, &[]);
+    team.declare("topics: { visits: { value: string, retention: 3d } }\n");
+    assert_fails(&apply(""), "reviewed_run=7");
+    let read = |name: &str| fs::read_to_string(home.path().join(name)).expect("the job has written the file");
+    assert!(read("summary").contains("Beyond the new retention now: 1 record"));
+    team.expect(&["plan", "--detailed-exitcode"], 2, &[]);
+    write(home.path(), "reviewed/plan.json", &read("plan.json"));
+    apply("7").expect_code(0);
+    team.expect(&["plan", "--detailed-exitcode"], 0, &[]);
 }
 
 struct Job(Value);

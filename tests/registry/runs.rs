@@ -79,8 +79,13 @@ fn a_run_excludes_other_runs_and_is_completed_after_a_kill() {
         faults if faults.iter().any(|fault| fault.hits > 0) => Ok(()),
         faults => Err(format!("{faults:?}")),
     });
-    let second = run(&["apply", "--yes"]).expect_code(3).transcript();
-    assert!(second.contains("another run is changing this cluster") && second.contains("of `shop` by"), "{second}");
+    let log = folder.path().join("second.log");
+    let mut second = ChildGuard::spawn(command.stderr(std::fs::File::create(&log).expect("the directory is writable")));
+    poll::until("the second run waits", 60, || match std::fs::read_to_string(&log).expect("the file exists") {
+        text if text.contains("still changing this cluster") && text.contains("of `shop` by") => Ok(()),
+        text => Err(text),
+    });
+    second.kill();
     first.kill();
     cluster.lift(&fault).expect("the fault is active");
 
@@ -92,4 +97,14 @@ fn a_run_excludes_other_runs_and_is_completed_after_a_kill() {
     assert_eq!(listed[1]["followed_by"], listed[0]["id"]);
     let after = run(&["plan", "--detailed-exitcode"]).expect_code(0).transcript();
     assert!(!after.contains("interrupted"), "{after}");
+}
+
+#[test]
+fn a_partial_run_includes_the_subjects_of_its_topics() {
+    let registry = Arc::new(Standalone::start(&[]));
+    let shop = Manifest::new(&registry, "shop", "  orders: { value: order }\n  notes: { value: order }\n");
+    shop.expect(&["apply", "--yes", "--target", "topic:notes"], 0, &["subject notes-value", "2 of 2"]);
+    shop.write("shop", "  orders: { value: order }\n");
+    shop.expect(&["apply", "--yes", "--delete", "--target", "topic:notes"], 0, &["- subject notes-value", "2 of 2"]);
+    shop.expect(&["plan"], 0, &["2 to add"]);
 }

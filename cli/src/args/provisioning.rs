@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use provision::internal::Selector;
 
 use super::{Endpoints, Format, size};
 
@@ -69,6 +70,10 @@ pub(crate) struct PlanArgs {
     /// Preview the changes that `destroy` would make.
     #[arg(long, group = "deletes")]
     pub(crate) destroy: bool,
+    /// Limit the plan to these resources and their dependencies, such as `topic:orders*`. Can be repeated. The kinds are
+    /// topic, subject, acl (by principal), user, quota and connector.
+    #[arg(long, value_name = "[KIND:]PATTERN", conflicts_with = "destroy")]
+    pub(crate) target: Vec<Selector>,
     /// Compare everything except connectors, without contacting Kafka Connect.
     #[arg(long, conflicts_with_all = ["output", "delete"])]
     pub(crate) skip_connectors: bool,
@@ -84,6 +89,16 @@ pub(crate) struct ApplyArgs {
     pub(crate) deletion: Deletion,
     #[command(flatten)]
     pub(crate) throttle: ThrottleArgs,
+    /// Limit the plan to these resources and their dependencies, such as `topic:orders*`. Can be repeated. The kinds are
+    /// topic, subject, acl (by principal), user, quota and connector.
+    #[arg(long, value_name = "[KIND:]PATTERN", conflicts_with = "plan")]
+    pub(crate) target: Vec<Selector>,
+    /// Refuse a checkout that does not contain the last applied commit, and a loss of records that no saved plan has shown.
+    #[arg(long)]
+    pub(crate) strict: bool,
+    /// Replace this commit, which was applied last, although the checkout does not contain it, as in a rollback.
+    #[arg(long, value_name = "COMMIT", value_parser = commit_digits)]
+    pub(crate) supersede: Option<String>,
     /// Apply everything except connectors, without contacting Kafka Connect.
     #[arg(long, conflicts_with_all = ["plan", "delete"])]
     pub(crate) skip_connectors: bool,
@@ -224,4 +239,10 @@ pub(crate) struct DoctorArgs {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
+}
+
+/// Accepts only a hash: a branch name in a pipeline would supersede every later commit too.
+fn commit_digits(text: &str) -> Result<String, &'static str> {
+    let is_hash = text.len() >= 7 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_hash { Ok(text.to_ascii_lowercase()) } else { Err("give at least 7 digits of the commit's hash") }
 }

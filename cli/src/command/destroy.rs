@@ -18,6 +18,7 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let topology = project.checked(scope.terminal)?;
     let environment = scope.global.environment(topology)?;
     let (connection, target) = target::connect(&project, environment, &args.execution.endpoints, scope)?;
+    let target = target.with_revision(&project);
     let connection =
         if args.skip_connectors { planning::without_connectors(connection, scope.terminal) } else { connection };
     let mut request = planning::request(&project, topology, environment);

@@ -42,6 +42,7 @@ fn hand_over(
     let topology = project.checked(scope.terminal)?;
     let environment = scope.global.environment(topology)?;
     let (connection, target) = target::connect(&project, environment, &execution.endpoints, scope)?;
+    let target = target.with_revision(&project);
     let desired = plan::goal(&planning::request(&project, topology, environment));
     let inputs = match request {
         Request::Adopt(adoption) => PlanInputs::Adopt(&desired, adoption),

@@ -3,7 +3,7 @@
 mod findings;
 mod price;
 
-use operate::internal::affected;
+use operate::internal::{affected, plan};
 use operate::plan::PlanReport;
 use provision::claims::Deletion;
 use provision::render::Review;
@@ -32,13 +32,22 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     request.purge = args.deletion.purge.clone().map(FromIterator::from_iter);
     request.deletion = (args.destroy || args.deletion.delete)
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });
-    let PlanReport { plan, desired, observed, .. } =
+    let target = target.with_revision(&project);
+    plan::track_revision(&mut request, target.recorded().revision, None);
+    plan::select(&mut request, args.target.clone());
+    let report =
         unresponsive::block_on(&connection, scope.terminal, request.plan(&connection)).inspect_err(show_findings)?;
+    plan::require_matches(&report)?;
+    let PlanReport { plan, desired, observed, .. } = report;
     let plan = planning::finish(plan.throttled(args.throttle.rate()), &connection, &target, scope.terminal)
         .inspect_err(show_findings)?;
     findings.add_registered(topology, &desired, &observed);
     findings.show_changes(scope.terminal);
-    let cost = || (!plan.steps.is_empty() && !plan.destroys).then(|| price::line(topology, &observed)).flatten();
+    let cost = || {
+        (!plan.steps.is_empty() && !plan.destroys && !plan.is_partial())
+            .then(|| price::line(topology, &observed))
+            .flatten()
+    };
     match args.format {
         PlanFormat::Human => {
             planning::show(&plan, Format::Human, scope.terminal);

@@ -1,7 +1,8 @@
 //! `runs`: lists the applies that are recorded on a cluster.
 
 use provision::claims::CLAIMS_TOPIC;
-use provision::runs::{Run, RunState, Runs};
+use provision::internal::{History, Revision, history};
+use provision::runs::{Run, RunState};
 use records::timestamp;
 use serde_json::{Value, json};
 
@@ -20,10 +21,13 @@ pub(crate) fn run(args: &RunsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
 }
 
 fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let runs = recorded(listing, scope)?;
+    let History { runs, revisions, last_applied } = recorded(listing, scope)?;
     if listing.format == Format::Json {
-        let documents: Vec<Value> = runs.runs.iter().map(document).collect();
-        let document = json!({ "format_version": 1, "runs": documents, "unreadable": runs.unreadable });
+        let documents: Vec<Value> = runs.runs.iter().map(|run| document(run, revisions.get(&run.id))).collect();
+        let mut document = json!({ "format_version": 1, "runs": documents, "unreadable": runs.unreadable });
+        if !last_applied.is_empty() {
+            document["last_applied"] = json!(last_applied);
+        }
         scope.terminal.result(&format!("{document:#}\n"));
         return Ok(ExitStatus::Clean);
     }
@@ -31,9 +35,12 @@ fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
         let reason = format!("nothing has been applied to it, or this principal cannot read topic {CLAIMS_TOPIC}");
         scope.terminal.info(&format!("no runs are recorded on the cluster: {reason}"));
     } else if !runs.runs.is_empty() {
-        let mut table = Table::new(&["RUN", "STARTED", "MANIFEST", "COMMAND", "USER", "DONE", "STATE"]);
-        runs.runs.iter().for_each(|run| table.row(row(run)));
+        let mut table = Table::new(&["RUN", "STARTED", "MANIFEST", "COMMAND", "USER", "DONE", "STATE", "REVISION"]);
+        runs.runs.iter().for_each(|run| table.row(row(run, revisions.get(&run.id))));
         scope.terminal.result(&table.to_string());
+    }
+    for (environment, commit) in &last_applied {
+        scope.terminal.info(&format!("last applied to environment {environment}: commit {commit}"));
     }
     for unreadable in &runs.unreadable {
         let (id, why, help) = (&unreadable.id, &unreadable.why, &unreadable.help);
@@ -43,28 +50,29 @@ fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
 }
 
 fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let runs = recorded(listing, scope)?;
+    let History { runs, revisions, .. } = recorded(listing, scope)?;
     let run = planning::find_run(&runs, name)?;
     scope.terminal.result(&match listing.format {
-        Format::Json => format!("{:#}\n", document(run)),
+        Format::Json => format!("{:#}\n", document(run, revisions.get(&run.id))),
         Format::Human => {
             let (id, invocation, began, state) = (&run.id, &run.errand, timestamp::text(run.began), state(run));
             let steps = run.to_text(scope.terminal.color_stdout);
-            format!("Run {id}, {invocation}, started {began}: {state}\n\n{steps}")
+            let revision = revisions.get(id).map(|revision| format!(", revision {revision}")).unwrap_or_default();
+            format!("Run {id}, {invocation}{revision}, started {began}: {state}\n\n{steps}")
         }
     });
     Ok(ExitStatus::Clean)
 }
 
-fn recorded(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
+fn recorded(listing: &RunsListing, scope: &Scope) -> Result<History, Failure> {
     let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     let environment = scope.global.environment(topology)?;
     let (connection, _) = target::connect(&project, environment, &listing.endpoints, scope)?;
-    interrupt::block_on(async { provision::runs(&connection).await.map_err(Failure::from) })
+    interrupt::block_on(async { history(&connection, &topology.prefixed_name()).await.map_err(Failure::from) })
 }
 
-fn row(run: &Run) -> Vec<String> {
+fn row(run: &Run, revision: Option<&Revision>) -> Vec<String> {
     let invocation = &run.errand;
     let done = format!("{} of {}", run.done(), run.steps.len());
     let began = timestamp::text(run.began);
@@ -76,6 +84,7 @@ fn row(run: &Run) -> Vec<String> {
         invocation.by.clone(),
         done,
         state(run),
+        revision.map_or_else(|| "-".to_owned(), ToString::to_string),
     ]
 }
 
@@ -90,9 +99,12 @@ fn state(run: &Run) -> String {
 }
 
 /// A run as JSON, with RFC 3339 timestamps.
-fn document(run: &Run) -> Value {
+fn document(run: &Run, revision: Option<&Revision>) -> Value {
     let mut document = json!(run);
     document["began"] = timestamp::text(run.began).into();
+    if let Some(revision) = revision {
+        document["revision"] = json!(revision);
+    }
     if let Some(ended) = run.ended {
         document["ended"] = timestamp::text(ended).into();
     }

@@ -17,6 +17,7 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let topology = project.checked(scope.terminal)?;
     let environment = scope.global.environment(topology)?;
     let (connection, target) = target::connect(&project, environment, &args.execution.endpoints, scope)?;
+    let target = target.with_revision(&project);
     let accepted = args.accept_loss.iter().cloned().collect();
     let mut request = planning::request(&project, topology, environment);
     request.deletion = Some(Deletion { everything: true, ..Deletion::default() });

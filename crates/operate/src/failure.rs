@@ -124,6 +124,9 @@ impl Failure {
 
 impl From<provision::Error> for Failure {
     fn from(error: provision::Error) -> Self {
+        if matches!(error, provision::Error::Revision { .. }) {
+            return Self::findings(error.to_string()).help(error.help());
+        }
         let failure = Self::environment(error.to_string()).help(error.help());
         match error.source() {
             Some(source) => failure.because(source),

@@ -1,6 +1,7 @@
 //! Reads the files of another revision through the `git` program.
 
 mod revision;
+pub(crate) mod ancestry;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};

@@ -25,12 +25,15 @@ pub mod throughput;
 pub use monitoring::content;
 
 pub mod git {
+    pub use crate::git::ancestry::head;
     pub use crate::git::{Revision, check_revision, deleted_files, file, has_file, is_unborn, working_tree};
 }
 
 pub mod plan {
     pub use crate::plan::compare::{blocked, compare, declared, goal, schema_findings};
     pub use crate::plan::inputs::PlanInputs;
+    pub use crate::plan::partial::{require_matches, select, selectors_of};
+    pub use crate::plan::pipeline::{require_strict, track_revision};
     pub use crate::plan::saved::remaining_steps;
     pub use crate::plan::state::{RefusalMarks, refuse_conflicts, refuse_unreadable_state};
 }

@@ -24,7 +24,8 @@
 //! * `wire_format`: external topics that have a schema but are declared without one.
 //!
 //! They read through `sample`, `backlog` and `read`. `origin` identifies the project, `inputs` plans again after a run
-//! has waited for others, and `saved` checks a saved plan against a fresh one.
+//! has waited for others, and `saved` checks a saved plan against a fresh one. `pipeline` compares Git revisions, and
+//! `partial` limits a plan to some resources.
 
 pub(crate) mod compare;
 mod internal_partitions;
@@ -40,11 +41,14 @@ mod read;
 mod origin;
 pub(crate) mod inputs;
 pub(crate) mod saved;
+pub(crate) mod pipeline;
+pub(crate) mod partial;
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use provision::claims::Deletion;
+use provision::internal::{Selection, Selector};
 use provision::{Connection, Desired, Observed, Plan};
 use topology::Topology;
 use topology::ir::Environment;
@@ -68,6 +72,8 @@ pub struct PlanRequest<'a> {
     pub deletion: Option<Deletion>,
     /// The subjects whose deletion is permanent, as with `--purge`; empty for all. Default: `None`.
     pub purge: Option<BTreeSet<String>>,
+    selectors: Vec<Selector>,
+    checkout: Option<pipeline::Checkout>,
 }
 
 /// A plan, and the two states that it compares.
@@ -81,12 +87,22 @@ pub struct PlanReport {
     /// The state of the cluster and the registry.
     pub observed: Observed,
     marks: state::RefusalMarks,
+    selection: Option<Selection>,
 }
 
 impl<'a> PlanRequest<'a> {
     /// A request that deletes nothing.
     pub fn new(topology: &'a Topology, environment: &'a Environment, sources: &'a Sources, root: &'a Path) -> Self {
-        Self { topology, environment, sources, root, deletion: None, purge: None }
+        Self {
+            topology,
+            environment,
+            sources,
+            root,
+            deletion: None,
+            purge: None,
+            selectors: Vec::new(),
+            checkout: None,
+        }
     }
 
     /// Observes the cluster, plans, and runs every check. It changes no resource.

@@ -213,3 +213,15 @@ pub mod liveness {
 pub mod error {
     pub use crate::model::error::{Attempt, Cause, Error, MissingPassword, Reason};
 }
+
+/// For the crates of this workspace. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::engine::apply::apply_admitted;
+    pub use crate::engine::apply::queue::Admission;
+    pub use crate::engine::plan::stakes::unreviewed_losses;
+    pub use crate::engine::runs::revisions::{History, ancestry, history, last_applied, revision_risk};
+    pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};
+    pub use crate::resource::selection::Selection;
+    pub use crate::resource::selection::selector::Selector;
+}

@@ -7,4 +7,5 @@ pub(crate) mod reply;
 pub(crate) mod risk;
 pub(crate) mod drift;
 pub(crate) mod run;
+pub(crate) mod revision;
 pub(crate) mod check;

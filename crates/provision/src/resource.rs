@@ -19,6 +19,7 @@ pub(crate) mod journal;
 pub(crate) mod ownership;
 pub(crate) mod run;
 pub(crate) mod external;
+pub(crate) mod selection;
 pub(crate) mod topic;
 pub(crate) mod replica;
 pub(crate) mod subject;

@@ -1,7 +1,8 @@
 //! Derives the desired state from a manifest, and compares it with a cluster.
 
-use provision::claims::Deletion;
+use provision::claims::{Claimed, Deletion};
 use provision::desired::DesiredEnvironment;
+use provision::internal::Selection;
 use provision::plan::{Change, Notice};
 use provision::{Connection, Desired, Observed, Plan};
 use topology::platform::Platform;
@@ -9,7 +10,8 @@ use topology::source::Sources;
 use topology::{Diagnostic, Topology};
 
 use super::{
-    PlanReport, PlanRequest, abandoned, growth, history, internal_partitions, origin, partitioning, state, wire_format,
+    PlanReport, PlanRequest, abandoned, growth, history, internal_partitions, origin, partial, partitioning, pipeline,
+    state, wire_format,
 };
 use crate::failure::Failure;
 
@@ -40,8 +42,9 @@ pub async fn compare(
     desired: Desired,
     connection: &Connection,
 ) -> Result<PlanReport, Failure> {
-    let (plan, observed, marks) = observe_and_plan(request, &desired, connection).await?;
-    Ok(PlanReport { plan, desired, observed, marks })
+    let (plan, mut observed, marks, selection) = observe_and_plan(request, &desired, connection).await?;
+    forget_unselected(&mut observed, selection.as_ref());
+    Ok(PlanReport { plan, desired, observed, marks, selection })
 }
 
 /// Observes the cluster, plans for `desired`, and runs every check.
@@ -49,10 +52,16 @@ pub(super) async fn observe_and_plan(
     request: &PlanRequest<'_>,
     desired: &Desired,
     connection: &Connection,
-) -> Result<(Plan, Observed, state::RefusalMarks), provision::Error> {
+) -> Result<(Plan, Observed, state::RefusalMarks, Option<Selection>), provision::Error> {
     let PlanRequest { topology, environment, .. } = *request;
+    let connection = &*partial::connection(request, desired, connection);
     let (observed, claims) = provision::observe_with_claims(connection, desired).await?;
-    let (aligned, mismatches) = internal_partitions::aligned(topology, desired, &observed);
+    let (mut aligned, mismatches) = internal_partitions::aligned(topology, desired, &observed);
+    let selection = (!request.selectors.is_empty())
+        .then(|| Selection::new(&request.selectors, topology, desired, (&observed, &claims)));
+    if let Some(selection) = &selection {
+        selection.limit(aligned.to_mut());
+    }
     let mut plan = provision::plan_with_claims(&aligned, &observed, &claims);
     drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
@@ -74,8 +83,13 @@ pub(super) async fn observe_and_plan(
         plan.notices.push(Notice::AclsOfStrimzi);
     }
     provision::measure(connection, &mut plan).await?;
-    plan.target = Some(provision::Target::new(None, connection));
-    Ok((plan, observed, marks))
+    if let Some(selection) = &selection {
+        partial::restrict(request, selection, &mut plan, &mut marks);
+    }
+    let mut target = provision::Target::new(None, connection);
+    target.ancestry = pipeline::ancestry(request, &observed, &plan);
+    plan.target = Some(target);
+    Ok((plan, observed, marks, selection))
 }
 
 /// Compares the schemas with their registered versions, and adds those versions to `sources`. Returns diagnostics for
@@ -90,6 +104,12 @@ pub fn schema_findings(
     let mut found = provision::contracts::diagnostics(topology, sources, desired, registry);
     found.extend(provision::contracts::deployment_orders(topology, desired, registry));
     found
+}
+
+/// Removes the subjects that are not selected from the observed state, so that they get no [`schema_findings`].
+fn forget_unselected(observed: &mut Observed, selection: Option<&Selection>) {
+    let Some((registry, selection)) = observed.registry.as_mut().zip(selection) else { return };
+    registry.subjects.retain(|name, _| selection.resources().contains(&Claimed::Subject(name.to_string())));
 }
 
 /// The error for a plan that is blocked by problems.

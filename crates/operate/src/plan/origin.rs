@@ -4,6 +4,8 @@ use std::path::Path;
 
 use provision::plan::Origin;
 
+use crate::git::ancestry::output as git;
+
 /// Identifies a manifest by its Git remote and path, which all checkouts share, or else by host and directory.
 pub(super) fn of(root: &Path) -> Origin {
     let local = format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), root.display());
@@ -12,11 +14,6 @@ pub(super) fn of(root: &Path) -> Origin {
         Some(format!("{}//{}", repository(&remote), git(root, &["rev-parse", "--show-prefix"])?))
     };
     checkout().map_or_else(|| Origin::at(&local), |checkout| Origin::at(&checkout).also_at(&local))
-}
-
-fn git(root: &Path, words: &[&str]) -> Option<String> {
-    let output = crate::git::command(root).args(words).output().ok()?;
-    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
 /// The host and the path of a remote, without its protocol and credentials.

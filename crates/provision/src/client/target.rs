@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::cluster::Cluster;
 use super::connection::Connection;
 use crate::model::error::Error;
+use crate::model::revision::{Ancestry, Revision};
 
 /// How a cluster was selected. Only the cluster id determines where a saved plan may run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,13 +22,21 @@ pub struct Target {
     /// Whether the environment was selected explicitly although the variable overrides it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ambiguous: bool,
+    /// The checkout of the manifest, if it is in Git.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<Revision>,
+    /// Its comparison with the last applied commit, if the plan applies the manifest.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ancestry: Option<Ancestry>,
 }
 
 impl Target {
     /// The target of a connection.
     pub fn new(environment: Option<&str>, connection: &Connection) -> Self {
         let (environment, bootstrap_servers) = (environment.map(str::to_owned), connection.bootstrap_servers.clone());
-        Self { environment, bootstrap_servers, overridden_by: None, ambiguous: false }
+        Self { environment, bootstrap_servers, overridden_by: None, ambiguous: false, revision: None, ancestry: None }
     }
 
     /// Describes the target with its cluster id.

@@ -7,7 +7,7 @@
 
 mod passwords;
 mod lease;
-mod queue;
+pub(crate) mod queue;
 mod recorder;
 pub(super) mod recheck;
 pub(super) mod ownership;
@@ -16,9 +16,11 @@ pub(super) mod baselines;
 mod tests;
 
 use self::lease::LeaseGuard;
+use self::queue::Admission;
 use self::recorder::Recorder;
 use super::order;
 use super::plan::Plan;
+use super::runs::revisions;
 use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
 use crate::client::registry::Client;
@@ -61,7 +63,13 @@ pub async fn apply_as(
     parallelism: Parallelism,
     progress: impl Fn(Event<'_>) + Send + Sync,
 ) -> Result<Report, Error> {
-    run(connection, plan, (Options { parallelism, invocation: Some(invocation) }, NO_REPLAN), &progress).await
+    run(
+        connection,
+        plan,
+        (Options { parallelism, invocation: Some((invocation, Admission::Exclusive)) }, NO_REPLAN),
+        &progress,
+    )
+    .await
 }
 
 /// Like [`apply_as`], but runs of other manifests do not make it fail.
@@ -80,6 +88,17 @@ pub async fn apply_in_turn(
     parallelism: Parallelism,
     progress: impl Fn(Event<'_>) + Send + Sync,
 ) -> Result<Report, Error> {
+    apply_admitted((invocation, Admission::Exclusive), connection, (plan, replan), parallelism, progress).await
+}
+
+/// Like [`apply_in_turn`], with a choice of the conditions under which the run starts.
+pub async fn apply_admitted(
+    invocation: (&Invocation, Admission),
+    connection: &Connection,
+    (plan, replan): (&Plan, impl Future<Output = Result<Plan, Error>>),
+    parallelism: Parallelism,
+    progress: impl Fn(Event<'_>) + Send + Sync,
+) -> Result<Report, Error> {
     run(connection, plan, (Options { parallelism, invocation: Some(invocation) }, Some(replan)), &progress).await
 }
 
@@ -87,7 +106,7 @@ pub async fn apply_in_turn(
 pub(super) struct Options<'a> {
     pub(crate) parallelism: Parallelism,
     /// The manifest, user and purpose of the run, if the run is to be recorded.
-    pub(super) invocation: Option<&'a Invocation>,
+    pub(super) invocation: Option<(&'a Invocation, Admission)>,
 }
 
 async fn run(
@@ -106,19 +125,28 @@ async fn run(
         return Err(Error::OtherCluster { planned: plan.cluster_id.clone(), actual: cluster.id() });
     }
     let (mut updated, mut recorder, mut not_recorded) = (None, None, None);
-    if let Some(invocation) = options.invocation.filter(|_| plan.has_work()) {
-        match LeaseGuard::take(&cluster, invocation, progress).await {
+    if let Some((invocation, admission)) = options.invocation
+        && (plan.has_work() || revisions::update(plan, &invocation.manifest).is_some())
+    {
+        match LeaseGuard::take(&cluster, invocation, admission, progress).await {
             Ok((mut lease, run_log)) => {
-                updated = match queue::update((&mut lease, &run_log), plan, invocation, replan).await {
+                updated = match queue::update((&mut lease, &run_log), plan, (invocation, admission), replan).await {
                     Ok(updated) => updated,
                     Err(error) => {
                         drop(lease.release(Vec::new()).await);
                         return Err(error);
                     }
                 };
-                recorder =
-                    Some(Recorder::begin((lease, &run_log), updated.as_ref().unwrap_or(plan), invocation).await?);
+                let plan = updated.as_ref().unwrap_or(plan);
+                if plan.has_work() {
+                    recorder = Some(Recorder::begin((lease, &run_log), plan, invocation).await?);
+                } else {
+                    lease.release(Vec::from_iter(revisions::update(plan, &invocation.manifest))).await?;
+                }
             }
+            Err(error) if admission == Admission::Strict => return Err(error),
+            // The cluster already matches the manifest, and only the commit is lost.
+            Err(error) if !plan.has_work() => not_recorded = Some(error.to_string()),
             // A principal that may not record the run still applies the plan.
             Err(error @ Error::Cluster { reason: Reason::Authorization(_), .. }) => {
                 not_recorded = Some(error.to_string());

@@ -17,7 +17,7 @@ use crate::client::connection::Connection;
 use crate::client::registry::Client;
 use crate::model::error::{Error, Reason};
 use crate::resource::Claimed;
-use crate::resource::ownership::baseline::Baselines;
+use crate::resource::extension::ObservedExtension;
 use crate::resource::ownership::{Claim, Claims};
 use crate::resource::replica::model::PlacedPartition;
 use crate::resource::state::{Desired, DesiredAccess, Observed};
@@ -90,10 +90,10 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     let declared = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::to_string);
     let present: Vec<String> = declared.filter(|name| observed.topics.contains_key(name)).collect();
     let names = present.iter().map(String::as_str).collect();
-    let mut baselines = Baselines::default();
+    let mut stored = ObservedExtension::default();
     let claims = async {
         let Some(claimant) = &desired.claimant else { return Ok(Claims::default()) };
-        cluster.claims_and_baselines(&claimant.manifest, &mut baselines).await
+        cluster.claims_and_extension(&claimant.manifest, &mut stored).await
     };
     let wanted: BTreeMap<&str, u32> =
         desired.topics.iter().map(|(name, topic)| (name.as_str(), topic.replication_factor)).collect();
@@ -123,7 +123,8 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
         }
     }
     let mut claims = claims?;
-    observed.extension_mut().baselines = baselines;
+    observed.extension_mut().baselines = stored.baselines;
+    observed.extension_mut().last_applied = stored.last_applied;
     observe_authorization(cluster, desired, &mut observed, &claims).await?;
     observe_removed(cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))

@@ -69,8 +69,9 @@ pub(crate) fn compare(
     }
     view.transfer_shared(findings);
     view.purge(findings);
-    keep_referenced(observed, findings);
     view.release_external(findings);
+    findings.retain_selected(desired);
+    keep_referenced(observed, findings);
     view.warn_of_name_conflict(findings);
     view.warn_of_environments(findings);
     view.warn_of_unowned(findings);

@@ -103,6 +103,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
 pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
     let mut findings = Findings::default();
     order::diff(desired, observed, claims, &mut findings);
+    findings.retain_selected(desired);
     let planned = ownership::compare(desired, observed, claims, &mut findings);
     findings.into_plan(desired, observed, claims, planned)
 }
@@ -120,6 +121,11 @@ impl Plan {
             || !self.mended.is_empty()
             || !self.external_uses.is_empty()
             || self.notices.iter().any(is_open)
+    }
+
+    /// Whether the plan is limited to some resources.
+    pub fn is_partial(&self) -> bool {
+        self.notices.iter().any(|notice| matches!(notice, Notice::Partial { .. }))
     }
 
     /// Whether the plan has problems, so that `apply` refuses it.
@@ -199,6 +205,7 @@ impl Findings {
         mut planned: Vec<PlannedClaim>,
     ) -> Plan {
         visibility::report(desired, observed, claims, &mut self);
+        self.retain_selected(desired);
         let dropped = acl::risk::assess(desired, observed, &mut self);
         planned.retain(|claim| !dropped.contains(&claim.step));
         self.steps.sort_by_key(|step| step.change.phase());

@@ -13,6 +13,7 @@ use super::drift::baselines::ACL;
 use super::drift::unreadable::Unreadable;
 use super::drift::{Drift, Drifted};
 use super::plan::Plan;
+use super::runs::revisions::revision_risk;
 use crate::model::config::override_text;
 use crate::model::drift::Fate;
 use crate::model::problem::Problem;
@@ -53,6 +54,9 @@ impl Plan {
         for change in self.external_use_changes() {
             line(&mut text, 0, change);
         }
+        if let Some(risk) = revision_risk(self) {
+            line(&mut text, 0, format!("{} {risk}", paint.change("! risk:")));
+        }
         if !text.is_empty() {
             text.push('\n');
         }
@@ -75,6 +79,10 @@ impl Plan {
     }
 
     fn summary(&self, paint: Paint) -> String {
+        self.totals(paint) + if self.is_partial() { " The plan is partial." } else { "" }
+    }
+
+    fn totals(&self, paint: Paint) -> String {
         if self.is_blocked() {
             let count = self.problems.len();
             let problems = if count == 1 { "1 problem".into() } else { format!("{count} problems") };
@@ -86,6 +94,9 @@ impl Plan {
         }
         if let Some(run) = self.undoes.as_ref().filter(|_| self.steps.is_empty()) {
             return format!("Nothing to undo: no remaining change of run {run} can be reverted.");
+        }
+        if self.steps.is_empty() && self.is_partial() {
+            return "No changes to the selected resources.".into();
         }
         if self.steps.is_empty() && self.destroys {
             return "Nothing to destroy: this manifest owns no existing resources.".into();

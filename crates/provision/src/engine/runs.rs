@@ -5,6 +5,7 @@
 
 pub(super) mod log;
 pub(super) mod lease;
+pub(crate) mod revisions;
 mod process;
 #[cfg(test)]
 mod tests;

@@ -150,6 +150,15 @@ pub enum Error {
         /// The run id.
         run: RunId,
     },
+    /// The manifest is not known to contain the last applied commit.
+    #[error("this revision was not applied, and nothing was changed. {risk}")]
+    #[non_exhaustive]
+    Revision {
+        /// How the two commits relate.
+        risk: String,
+        /// What to do.
+        help: String,
+    },
     /// A run id prefix matches no run, or several.
     #[error("{}", no_such_run(name, *count))]
     NoSuchRun {
@@ -328,7 +337,7 @@ impl Error {
             ),
             Self::Overtaken { .. } => "plan again and review the remaining changes".into(),
             Self::NoSuchRun { .. } => "`topology runs` lists the recorded runs".into(),
-            Self::UnreadableRun { help, .. } => help.clone(),
+            Self::UnreadableRun { help, .. } | Self::Revision { help, .. } => help.clone(),
             Self::SavedPlan { .. } => "plan again with this version of topology".into(),
         }
     }

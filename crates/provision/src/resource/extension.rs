@@ -10,9 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use super::acl::model::ObservedAuthorizer;
 use super::ownership::baseline::Baselines;
+use super::selection::Selection;
 use super::state::{Desired, Observed};
 use super::subject::deletion::DeletableSubjects;
 use super::subject::model::{DesiredSubject, Subject};
+use crate::model::revision::CommitId;
 
 /// Extends [`Desired`]. Its serialized form is part of the digest, so each field is skipped while it has its default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +23,9 @@ pub(crate) struct DesiredExtension {
     /// The earlier versions of managed subjects, by pinned subject.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) earlier_versions: BTreeMap<Subject, DesiredSubject>,
+    /// The resources to which the plan is limited. It is an option of the command.
+    #[serde(skip)]
+    pub(crate) selection: Option<Selection>,
     /// The subjects to delete permanently; empty for all that are deleted. It is an option of the command.
     #[serde(skip)]
     pub(crate) purge: Option<BTreeSet<String>>,
@@ -30,6 +35,9 @@ pub(crate) struct DesiredExtension {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ObservedExtension {
+    /// The last applied commit of the manifest, by environment.
+    #[serde(skip)]
+    pub(crate) last_applied: BTreeMap<String, CommitId>,
     /// Read together with the ownership records.
     #[serde(skip)]
     pub(crate) baselines: Baselines,

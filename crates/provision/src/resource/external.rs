@@ -165,7 +165,7 @@ impl Desired {
     }
 }
 
-fn subject_names(topology: &Topology, topic: &Topic) -> BTreeSet<String> {
+pub(super) fn subject_names(topology: &Topology, topic: &Topic) -> BTreeSet<String> {
     let of_side = |side| {
         let schemas = topology.named(topic, side).into_iter().filter(move |_| !topic.is_unframed(side));
         schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))

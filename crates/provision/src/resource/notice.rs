@@ -20,6 +20,11 @@ pub enum Notice {
     },
     /// The plan creates ACLs on a cluster whose operator deletes them again.
     AclsOfStrimzi,
+    /// The plan is limited to some resources and their dependencies.
+    Partial {
+        /// The values of `--target`.
+        targets: Vec<String>,
+    },
     /// This principal may not read the configs of these topics. They are left alone.
     SettingsNotCompared {
         /// Their names, sorted.

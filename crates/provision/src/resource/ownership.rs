@@ -215,12 +215,12 @@ impl ClaimLog {
         if let Self::Told(claims) = self { Some(claims) } else { None }
     }
 
-    /// The resources that this manifest owns and no longer declares.
+    /// The resources that this manifest owns and no longer declares. A partial plan sees only the selected ones.
     pub(crate) fn removed<'l>(&'l self, desired: &'l Desired) -> impl Iterator<Item = (&'l Claimed, &'l Claim)> {
         let manifest = desired.claimant.as_ref().map(|claimant| claimant.manifest.as_str());
         let is_ours = move |claim: &Claim| manifest == Some(claim.manifest.as_str());
         self.available().into_iter().flatten().filter(move |(claimed, claim)| {
-            is_ours(claim) && !claimed.is_declared(desired) && !desired.is_external(claimed)
+            is_ours(claim) && !claimed.is_declared(desired) && !desired.is_external(claimed) && desired.selects(claimed)
         })
     }
 }

@@ -54,6 +54,11 @@ impl RefusalMarks {
         }
     }
 
+    /// Drops the marks of the processors that a partial plan does not affect.
+    pub(crate) fn retain(&mut self, is_affected: impl Fn(&str) -> bool) {
+        self.0.retain(|marks| is_affected(&marks.processor));
+    }
+
     /// The processors that the marks stop.
     pub fn processors(&self) -> impl Iterator<Item = &str> {
         self.0.iter().map(|marks| marks.processor.as_str())

@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 
+use super::queue::Admission;
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
 use crate::client::cluster::ownership_log::{LogEntry, LogWriter, is_unauthorized};
@@ -60,6 +61,7 @@ impl LeaseGuard {
     pub(crate) async fn take(
         cluster: &Cluster,
         invocation: &Invocation,
+        admission: Admission,
         emit: &(dyn Fn(Event<'_>) + Send + Sync),
     ) -> Result<(Self, RunLog), Error> {
         cluster.ensure_ownership_log().await?;
@@ -69,7 +71,7 @@ impl LeaseGuard {
         let writer = writer.map_err(|error| failed("store the run record", error))?;
         let mut lease_guard =
             Self { run: RunId::random(), has_queued: false, writer, until: Deadline::after(lease.lasts()), lease };
-        match lease_guard.wait(cluster, emit).await {
+        match lease_guard.wait(cluster, admission, emit).await {
             Ok(run_log) => Ok((lease_guard, run_log)),
             Err(error) => {
                 // If the tombstone cannot be written, the lease expires instead.
@@ -81,7 +83,12 @@ impl LeaseGuard {
     }
 
     /// Waits until no earlier lease request belongs to a run that may be alive.
-    async fn wait(&mut self, cluster: &Cluster, emit: &(dyn Fn(Event<'_>) + Send + Sync)) -> Result<RunLog, Error> {
+    async fn wait(
+        &mut self,
+        cluster: &Cluster,
+        admission: Admission,
+        emit: &(dyn Fn(Event<'_>) + Send + Sync),
+    ) -> Result<RunLog, Error> {
         let ticket = self.writer.write(vec![self.entry()]).await;
         let ticket = ticket.map_err(|error| failed("store the run record", error))?;
         self.lease = self.lease.renewed(ticket);
@@ -93,7 +100,8 @@ impl LeaseGuard {
             let run_log = reader.run_log();
             if let Some(contenders) = contenders(&run_log, &self.run) {
                 let known = seen.len();
-                let Some(contender) = first_alive(&contenders, &self.lease.invocation, &mut seen)? else {
+                let exclusive = (admission == Admission::Exclusive).then_some(&self.lease.invocation);
+                let Some(contender) = first_alive(&contenders, exclusive, &mut seen)? else {
                     break run_log;
                 };
                 self.has_queued = true;
@@ -168,16 +176,16 @@ impl LeaseGuard {
     }
 }
 
-/// The first contender that may be alive. Fails if a run of the same manifest renews its lease, and so is alive.
+/// The first contender that may be alive. Fails if a run of the `exclusive` manifest renews its lease, and so is alive.
 fn first_alive<'r>(
     contenders: &'r [Contender],
-    own: &Invocation,
+    exclusive: Option<&Invocation>,
     seen: &mut BTreeMap<RunId, (i64, Instant)>,
 ) -> Result<Option<&'r Contender>, Error> {
     let mut first = None;
     for contender in contenders {
         let (offset, since) = seen.entry(contender.run.clone()).or_insert_with(|| (contender.offset, Instant::now()));
-        if *offset != contender.offset && contender.invocation.manifest != own.manifest {
+        if *offset != contender.offset && exclusive.is_none_or(|own| contender.invocation.manifest != own.manifest) {
             (*offset, *since) = (contender.offset, Instant::now());
         } else if *offset != contender.offset {
             let Contender { run, invocation, lasts, .. } = contender.clone();

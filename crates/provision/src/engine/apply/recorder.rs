@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 
+use serde::Serialize;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
@@ -14,6 +15,7 @@ use crate::client::cluster::ownership_log::{LogEntry, now};
 use crate::engine::plan::Plan;
 use crate::engine::runs::lease::earlier;
 use crate::engine::runs::log::{End, Entry, Key, PlannedStep, RunLog, to_bytes};
+use crate::engine::runs::revisions;
 use crate::model::error::Error;
 use crate::model::run::Invocation;
 use crate::resource::change::Change;
@@ -138,7 +140,8 @@ impl RunWriter {
     fn first_entries(&mut self, plan: &Plan, invocation: &Invocation, run_log: &RunLog) -> Vec<LogEntry> {
         let (by, registry) = (invocation.clone(), plan.registry.clone());
         let began = Entry::Began { invocation: by, at: now(), registry, steps: plan.steps.len() };
-        let mut entries = vec![self.entry(&began)];
+        let mut entries = vec![self.entry(&revisions::with_provenance(began, plan))];
+        entries.extend(revisions::update(plan, &invocation.manifest));
         let mut chunk: Vec<PlannedStep> = Vec::new();
         let mut size = 0;
         for step in planned(plan) {
@@ -161,7 +164,7 @@ impl RunWriter {
         entries
     }
 
-    fn entry(&mut self, entry: &Entry) -> LogEntry {
+    fn entry(&mut self, entry: &impl Serialize) -> LogEntry {
         let key = Key::Run(self.lease_guard.run.clone(), self.entries);
         self.entries += 1;
         (key.to_bytes(), Some(to_bytes(entry)))

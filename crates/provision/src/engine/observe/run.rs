@@ -49,8 +49,7 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
         observed.set_authorizer(authorizer);
     }
     order::observe_kinds_of(&cluster, &Vec::from_iter(&touched), &mut observed).await?;
-    let mut claims =
-        cluster.claims_and_baselines(&run.errand.manifest, &mut observed.extension_mut().baselines).await?;
+    let mut claims = cluster.claims_and_extension(&run.errand.manifest, observed.extension_mut()).await?;
     let created = run.steps.iter().filter_map(|step| match &step.change {
         Change::CreateTopic(change) => {
             let topic = observed.topics.get(change.topic.as_str())?;

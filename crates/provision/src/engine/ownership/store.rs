@@ -14,6 +14,7 @@ use crate::engine::runs::lease::RecordPosition;
 use crate::engine::runs::log::{Key, RunLog, StoredRecord};
 use crate::model::error::Error;
 use crate::resource::Claimed;
+use crate::resource::extension::ObservedExtension;
 use crate::resource::ownership::baseline::Baselines;
 use crate::resource::ownership::external::{ExternalUse, ExternalUses};
 use crate::resource::ownership::{Claim, ClaimLog, ClaimRecord, Claims};
@@ -24,14 +25,14 @@ const STORE: &str = "store the ownership records";
 impl Cluster {
     /// Reads all ownership records, and the unfinished runs of a manifest.
     pub(crate) async fn claims(&self, manifest: &str) -> Result<Claims, Error> {
-        self.claims_and_baselines(manifest, &mut Baselines::default()).await
+        self.claims_and_extension(manifest, &mut ObservedExtension::default()).await
     }
 
-    /// Like [`Self::claims`], and also fills `baselines`.
-    pub(crate) async fn claims_and_baselines(
+    /// Like [`Self::claims`], and also stores the baselines and the last applied commits in `extension`.
+    pub(crate) async fn claims_and_extension(
         &self,
         manifest: &str,
-        baselines: &mut Baselines,
+        extension: &mut ObservedExtension,
     ) -> Result<Claims, Error> {
         if !self.has_ownership_log() {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
@@ -42,8 +43,8 @@ impl Cluster {
         match self.scan(|records| records.iter().for_each(|record| table.add(record))).await {
             Ok(consumer) => {
                 drop(consumer.close().await);
-                *baselines = std::mem::take(&mut table.baselines);
-                Ok(table.into_claims(manifest))
+                extension.baselines = std::mem::take(&mut table.baselines);
+                Ok(table.into_claims(manifest, extension))
             }
             Err(error) if is_unauthorized(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
             Err(error) => Err(failed("return the ownership records", error)),
@@ -113,8 +114,9 @@ impl ClaimTable {
     }
 
     /// The ownership records, with the unfinished runs of a manifest.
-    fn into_claims(self, manifest: &str) -> Claims {
+    fn into_claims(self, manifest: &str, extension: &mut ObservedExtension) -> Claims {
         let run_log = RunLog::new(self.runs.into_values(), now());
+        extension.last_applied = run_log.last_applied(manifest);
         let runs =
             Claims { unfinished: run_log.unfinished(manifest), last_run: run_log.last().cloned(), ..Claims::default() };
         if !self.later.is_empty() {

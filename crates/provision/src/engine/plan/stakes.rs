@@ -50,6 +50,24 @@ pub struct Unreviewed {
     pub why: String,
 }
 
+/// The steps that delete records whose loss `saved` has not shown. Records that cannot be counted may exist.
+pub fn unreviewed_losses(plan: &Plan, saved: Option<&Plan>) -> Vec<Unreviewed> {
+    let shown = saved.into_iter().flat_map(|saved| saved.stakes.iter().flatten());
+    let shown: BTreeMap<&str, &Stake> = shown.map(|stake| (stake.step.as_str(), stake)).collect();
+    let count = |stake: &Stake| stake.measured.as_ref().map(|measured| measured.records);
+    let unreviewed = |stake: &Stake| {
+        let why = match (count(stake), shown.get(stake.step.as_str()).copied().map(count)) {
+            (Some(0), _) | (None, Some(_)) => return None,
+            (Some(now), Some(Some(before))) if now <= before.saturating_mul(TOLERATED_GROWTH) => return None,
+            (Some(1), _) => "1 record".to_owned(),
+            (Some(now), _) => format!("about {now} records"),
+            (None, None) => "records that could not be counted".to_owned(),
+        };
+        Some(Unreviewed { step: stake.step.clone(), why })
+    };
+    plan.stakes.iter().flatten().filter(|stake| stake.scope != Scope::Unmeasured).filter_map(unreviewed).collect()
+}
+
 /// Adds its risks to each step, and returns the [`Stake`] of each step that has one.
 pub(super) fn assess(steps: &mut [Step], observed: &Observed, uses: &BTreeMap<String, TopicUse>) -> Vec<Stake> {
     let assessor = Assessor::new(steps, observed, uses);

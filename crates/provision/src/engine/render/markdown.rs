@@ -9,6 +9,7 @@ pub(crate) mod findings;
 use self::findings::Findings;
 use super::write_step;
 use crate::engine::plan::Plan;
+use crate::engine::runs::revisions::revision_risk;
 use crate::model::problem::Problem;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
@@ -53,7 +54,8 @@ impl Plan {
         findings: Option<Findings<'_>>,
     ) -> String {
         let mut text = self.header(review);
-        list(&mut text, "Risks and irreversible steps", self.steps.iter().flat_map(risks).collect(), WARNING_BYTES);
+        let all_risks = revision_risk(self).map(escape).into_iter().chain(self.steps.iter().flat_map(risks));
+        list(&mut text, "Risks and irreversible steps", all_risks.collect(), WARNING_BYTES);
         list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
         // The topics of other teams are not part of the change under review.
         let notices = self.notices.iter().filter(|notice| !matches!(notice, Notice::TopicsNotInManifest { .. }));

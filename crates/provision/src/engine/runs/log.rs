@@ -11,7 +11,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::lease::{Lease, RecordPosition};
+use super::revisions::{LastApplied, Provenance};
 use super::{Runs, Unreadable};
+use crate::model::revision::CommitId;
 use crate::model::run::{Invocation, Outcome, RunId};
 use crate::resource::change::Change;
 use crate::resource::run::{Fate, Owner, Run, RunState, RunStep};
@@ -34,6 +36,8 @@ pub(crate) enum Key {
     RunEnd(RunId),
     /// The lease request of a run.
     Lease(RunId),
+    /// The last applied commit of a manifest and an environment.
+    Revision(String, String),
 }
 
 /// An entry of a run. Steps are identified by their index in the plan.
@@ -97,6 +101,8 @@ pub(crate) struct StoredRecord {
 pub(crate) struct RunLog {
     runs: BTreeMap<RunId, RunRecords>,
     leases: BTreeMap<RunId, (Lease, RecordPosition)>,
+    /// The last applied commits, by manifest and environment.
+    commits: BTreeMap<String, BTreeMap<String, CommitId>>,
     now: i64,
 }
 
@@ -146,6 +152,11 @@ impl RunLog {
                 Ok(Key::RunEnd(run)) => run_log.runs.entry(run).or_default().end = Some(value),
                 // An unreadable lease is ignored, so its run does not block other runs.
                 Ok(Key::Lease(run)) => drop(read(&value).map(|lease| run_log.leases.insert(run, (lease, position)))),
+                Ok(Key::Revision(manifest, environment)) => {
+                    if let Ok(LastApplied { commit }) = read(&value) {
+                        run_log.commits.entry(manifest).or_default().insert(environment, commit);
+                    }
+                }
                 Err(_) => {}
             }
         }
@@ -174,6 +185,21 @@ impl RunLog {
     pub(crate) fn manifest(&self, run: &RunId) -> Option<String> {
         let (first, _) = self.runs.get(run)?.entries.get(&0)?;
         if let Ok(Entry::Began { invocation, .. }) = read(first) { Some(invocation.manifest) } else { None }
+    }
+
+    /// The environment and the revision of a run, if its first record can be read.
+    pub(super) fn provenance(&self, run: &RunId) -> Option<Provenance> {
+        read(&self.runs.get(run)?.entries.get(&0)?.0).ok()
+    }
+
+    /// The last applied commit of a manifest, by environment.
+    pub(crate) fn last_applied(&self, manifest: &str) -> BTreeMap<String, CommitId> {
+        self.commits.get(manifest).cloned().unwrap_or_default()
+    }
+
+    /// Whether the end of a run is recorded.
+    pub(crate) fn has_ended(&self, run: &RunId) -> bool {
+        self.runs.get(run).is_some_and(|stored| stored.end.is_some())
     }
 
     /// Every run, the newest first.

@@ -92,3 +92,16 @@ fn old_runs_are_deleted_completely() {
     assert_eq!(outdated.len(), 20);
     assert!(outdated.contains(&Key::RunEnd(name(9))) && !outdated.contains(&Key::RunEnd(name(10))), "{outdated:?}");
 }
+
+#[test]
+fn the_last_applied_commit_is_stored_for_each_manifest_and_environment() {
+    let record = |environment: &str, commit: &str| StoredRecord {
+        key: format!(r#"{{"revision":["shop","{environment}"]}}"#).into(),
+        value: format!(r#"{{"run_format":1,"commit":"{commit}"}}"#).into(),
+        position: RecordPosition { offset: 0, time: 0 },
+    };
+    let commit = "a".repeat(40);
+    let run_log = RunLog::new([record("prod", &commit), record("staging", "--no-hash")], 0);
+    assert_eq!(serde_json::json!(run_log.last_applied("shop")), serde_json::json!({ "prod": commit }));
+    assert!(run_log.last_applied("other").is_empty() && run_log.outdated().is_empty());
+}

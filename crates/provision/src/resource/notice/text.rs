@@ -14,6 +14,9 @@ impl Display for Notice {
             let noun = if topics.len() == 1 { "topic" } else { "topics" };
             format!("Ignored: {} {noun} of the cluster that this manifest does not declare (see `--format json`)", topics.len())
         }
+        Notice::Partial { targets } => {
+            format!("Partial plan: limited to {}, with dependencies. Other resources may differ from the manifest", in_line(targets))
+        }
         Notice::AclsOfStrimzi => "Strimzi's User Operator deletes ACLs that no KafkaUser declares. Deploy them with `topology export \
             kubernetes`, or list their users in the operator's STRIMZI_IGNORED_USERS_PATTERN"
             .to_owned(),
