@@ -8,6 +8,7 @@ mod external;
 mod flow_edits;
 mod frozen_broker;
 mod mutation_quota;
+mod overrides;
 mod ownership;
 mod partial;
 mod permissions;

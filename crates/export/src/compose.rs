@@ -258,8 +258,9 @@ impl System<'_> {
         for TopicSpec { name, partitions, replication_factor: replicas, config } in &self.resources.topics {
             let settings: String =
                 config.iter().map(|(key, value)| format!(" --config {}", quoted(&format!("{key}={value}")))).collect();
-            let replicas = if *replicas == 0 { String::new() } else { format!(" --replication-factor {replicas}") };
-            script += &format!("create {name} --partitions {partitions}{replicas}{settings}\n");
+            // The default of these brokers is 1, whereas that of the clusters of `up` is up to 3.
+            let replicas = if *replicas == 0 { self.brokers.min(3) } else { *replicas };
+            script += &format!("create {name} --partitions {partitions} --replication-factor {replicas}{settings}\n");
         }
         script
     }

@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 
 use codegen::crates::{ServiceCrates, service_crates};
 use topology::Topology;
-use topology::ir::{Language, PasswordSource, RuntimeSource, Service};
+use topology::ir::{Language, RuntimeSource, Service};
 
 pub use self::connect::connect;
 use crate::image::{ImagePattern, image, named};
@@ -134,10 +134,7 @@ pub fn secret_files(topology: &Topology) -> BTreeSet<String> {
         .flat_map(|own| [login::cluster(own, ""), login::registry(own, ""), login::connect(own)]);
     let variables: Vec<_> = logins.flatten().collect();
     let secret = login::files(&variables).filter(|file| matches!(file.kind, FileKind::Key | FileKind::Token));
-    let passwords = topology.access.iter().flat_map(|access| &access.users).filter_map(|user| match &user.password {
-        PasswordSource::File(path) => Some(path.clone()),
-        PasswordSource::Variable(_) => None,
-    });
+    let passwords = topology.password_files().into_iter().map(str::to_owned);
     secret.filter_map(LoginFile::literal_source).chain(passwords).filter(|path| !path.starts_with('/')).collect()
 }
 

@@ -102,6 +102,8 @@ impl<'t> Scopes<'t> {
             let Overrides { topics, services, connectors, .. } = &*environment.overrides;
             overrides.extend(topics.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
             overrides.extend(connectors.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
+            let settings = topology.environment_extension(environment).schemas.settings.iter();
+            overrides.extend(settings.map(|(id, entry)| (entry.location, topology[*id].declared)));
             overrides.extend(services.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
         }
         Self { topology, by_code, schemas, overrides }

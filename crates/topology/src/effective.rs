@@ -2,6 +2,9 @@
 //!
 //! Variables are shown by name and never substituted, and secrets are omitted.
 
+mod access;
+mod schemas;
+
 use std::num::NonZeroU32;
 
 use serde::Serialize;
@@ -13,7 +16,7 @@ use crate::ir::{
 };
 use crate::source::{Location, Sources, Spanned};
 
-/// The effective values of one environment. [`Resolved`] adds its connectors.
+/// The effective values of one environment. [`Resolved`] adds its connectors, schemas and access.
 #[derive(Clone, Debug, Serialize)]
 pub struct Effective {
     /// The version of this document's format.
@@ -30,7 +33,7 @@ pub struct Effective {
     pub services: Vec<Entry>,
 }
 
-/// The effective values of one environment, including its connectors.
+/// The effective values of one environment, including its connectors, schemas and access.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Resolved {
@@ -40,9 +43,21 @@ pub struct Resolved {
     /// The connectors, with the configuration that a worker gets.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub connectors: Vec<Entry>,
+    /// The schemas that have a `subject` or a registry setting.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub schemas: Vec<Entry>,
+    /// The grants and ACLs of each principal, without the ACLs that services need.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub acls: Vec<Entry>,
+    /// The SCRAM users.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub users: Vec<Entry>,
+    /// The client quotas.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub quotas: Vec<Entry>,
 }
 
-/// A topic, a service or a connector.
+/// A declaration, such as a topic or a service.
 #[derive(Clone, Debug, Serialize)]
 pub struct Entry {
     /// Its name.
@@ -91,19 +106,18 @@ impl Effective {
         self.yaml_with(&[])
     }
 
-    fn yaml_with(&self, connectors: &[Entry]) -> String {
+    fn yaml_with(&self, more: &[(&str, &[Entry])]) -> String {
         let mut text = format!("environment: {}\ncluster:\n", self.environment);
         write_values(&mut text, "  ", &self.cluster);
         let sections = [
             ("topics", self.topics.as_slice()),
             ("internal_topics", self.internal_topics.as_slice()),
             ("services", self.services.as_slice()),
-            ("connectors", connectors),
         ];
-        for (key, entries) in sections.into_iter().filter(|(_, entries)| !entries.is_empty()) {
+        for (key, entries) in sections.iter().chain(more).copied().filter(|(_, entries)| !entries.is_empty()) {
             text += &format!("{key}:\n");
             for entry in entries {
-                text += &format!("  {}:\n", entry.name);
+                text += &format!("  {}:\n", yaml_key(&entry.name));
                 write_values(&mut text, "    ", &entry.values);
             }
         }
@@ -117,12 +131,25 @@ impl Resolved {
         let effective = Effective::of(topology, environment, sources);
         let topology = &*topology.with_environment(Some(environment.name.as_str()));
         let builder = Builder { topology, environment, sources };
-        Self { effective, connectors: topology.connectors().map(|(id, it)| builder.connector(id, it)).collect() }
+        Self {
+            effective,
+            connectors: topology.connectors().map(|(id, it)| builder.connector(id, it)).collect(),
+            schemas: builder.schemas(),
+            acls: builder.acls(),
+            users: builder.users(),
+            quotas: builder.quotas(),
+        }
     }
 
     /// The values as YAML, each with its origin in a comment.
     pub fn to_yaml(&self) -> String {
-        self.effective.yaml_with(&self.connectors)
+        self.effective.yaml_with(&[
+            ("connectors", &self.connectors),
+            ("schemas", &self.schemas),
+            ("acls", &self.acls),
+            ("users", &self.users),
+            ("quotas", &self.quotas),
+        ])
     }
 }
 
@@ -135,8 +162,17 @@ impl Entry {
     }
 }
 
+/// Quotes a name if YAML would misread it. Principals and the resources of ACLs can have any name.
+fn yaml_key(name: &str) -> String {
+    let is_plain = name.starts_with(|first: char| first.is_alphanumeric() || "._-".contains(first))
+        && !name.contains(char::is_control)
+        && ![": ", " #", "- "].iter().any(|special| name.contains(special));
+    if is_plain { name.to_owned() } else { Json::from(name).to_string() }
+}
+
 fn write_values(text: &mut String, indent: &str, values: &[Setting]) {
-    let lines: Vec<String> = values.iter().map(|setting| format!("{}: {}", setting.key, setting.value)).collect();
+    let lines: Vec<String> =
+        values.iter().map(|setting| format!("{}: {}", yaml_key(&setting.key), setting.value)).collect();
     let width = lines.iter().map(|line| line.chars().count()).max().unwrap_or_default();
     for (line, setting) in lines.iter().zip(values) {
         *text += &format!("{indent}{line:width$}  # {}\n", setting.origin());

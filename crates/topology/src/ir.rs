@@ -11,6 +11,7 @@ mod layers;
 mod extension;
 mod namespace;
 mod replicas;
+mod schema_overrides;
 mod policy;
 mod value_rule;
 mod boundary;
@@ -66,6 +67,7 @@ use crate::source::{FileId, Location, Spanned};
 
 pub use crate::kafka::SaslMechanism;
 pub use crate::setting_kind::SettingKind;
+pub(crate) use access::overrides::{AccessOverride, EnvironmentAccess};
 pub use access::{Access, Grant, Granted};
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Ranking, Results, Window, WindowShape};
 pub use authentication::{
@@ -106,6 +108,7 @@ pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
 pub use retractions::Retractions;
 pub use rows::Gives;
 pub use schedule::Schedule;
+pub(crate) use schema_overrides::SchemaOverrides;
 pub use service::{
     Command, Consumer, Database, Functions, Guarantee, Implementation, Medium, OnError, Processor, Producer, Reading,
     Service, ServiceKind, Start, Then,
@@ -152,7 +155,7 @@ pub struct Topology {
     pub choices: Vec<Choice>,
     /// The declarations under `topics`.
     pub topics: Vec<Topic>,
-    /// The `access` section, if there is one.
+    /// The `access` of the selected environment, if it has any. Without a selection, the entries of all environments.
     pub access: Option<Access>,
     /// The cost budget, if there is one.
     pub budget: Option<Budget>,

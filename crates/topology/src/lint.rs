@@ -8,6 +8,7 @@ mod topic_users;
 mod usage;
 mod environments;
 mod namespaces;
+mod shared_access;
 mod topics;
 mod external;
 mod internal;
@@ -78,6 +79,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         let mut findings = Vec::new();
         let existing = &*view.without_prefix();
         environments::check(existing, topology, &mut findings);
+        environments::missing_subjects(existing, &mut findings);
         topics::check(existing, &mut findings);
         external::check(existing, &mut findings);
         internal::check(existing, &mut findings);
@@ -100,6 +102,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     policies.check_boundaries(topology, &mut findings);
     policies.finish(topology, &mut findings);
     namespaces::check(topology, &mut findings);
+    shared_access::check(topology, &mut findings);
     connectors::slots::check_environments(topology, &mut findings);
     settings::check(topology, &mut findings);
     renames::check(topology, &mut findings);

@@ -65,6 +65,7 @@ pub(crate) use price::prices;
 use connector::Connectors;
 use fields::{Field, Fields};
 use include::Included;
+use presence::Environments;
 use section::Roots;
 use service::Services;
 
@@ -131,16 +132,14 @@ fn resolve_with(
     let connectors = Connectors::resolve(&roots, (&declared, &services.declared), project.sources, findings);
     let targets =
         overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
-    let (mut environments, environment_extensions, environment_names) =
+    let (mut environments, mut extensions, indexes) =
         environment::resolve(&roots, &targets, name.location, project.sources, findings);
-    presence::resolve(
-        (&only_in, &services.only_in, &connectors.only_in),
-        &mut environments,
-        &environment_names,
-        findings,
-    );
+    let mut known =
+        Environments { roots: &roots, list: &mut environments, extensions: &mut extensions, names: &indexes };
+    presence::resolve((&only_in, &services.only_in, &connectors.only_in), known.list, &indexes, findings);
+    let schema_settings = contract::overrides::resolve(&contracts, &mut known, findings);
     let names = policy::Names {
-        environments: &environment_names,
+        environments: &indexes,
         schemas: &contracts.declared,
         topics: &declared,
         services: &services.declared,
@@ -150,8 +149,8 @@ fn resolve_with(
     let (policies, policy_extensions) =
         policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
     let exempt_principals = names.principals.into_inner();
-    let boundaries = delegation::resolve(&root, included, (project.sources, &environment_names), findings);
-    let access = access::resolve(&roots.fields("access"), &declared, project.sources, findings);
+    let boundaries = delegation::resolve(&root, included, (project.sources, &indexes), findings);
+    let (access, all_access) = access::resolve(&mut known, &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
     let contract::Contracts { schemas, files, avro, avro_files, .. } = contracts;
     let default_replicas = defaults.cluster_defaults(&settings, &environments);
@@ -180,12 +179,14 @@ fn resolve_with(
             topics: settings,
             services: services.settings,
             connectors: connectors.settings,
+            schemas: schema_settings,
+            access: all_access,
             default_replicas,
         }),
         extensions: Arc::new(Extensions {
             key_versions,
             services: services.extensions,
-            environments: environment_extensions,
+            environments: extensions,
             policies: policy_extensions,
             schemas: contracts.extensions,
         }),

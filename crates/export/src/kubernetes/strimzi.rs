@@ -6,12 +6,12 @@
 mod acls;
 mod login;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::access::{self, DeclaredAcl};
-use topology::ir::{Clients, Cluster, Environment, Limit, Security, SecurityProtocol, Trait, Usage};
+use topology::ir::{Clients, Cluster, Environment, Limit, Quota, Security, SecurityProtocol, Trait, Usage};
 use topology::name::PrincipalName;
 use topology::yaml::Document;
 
@@ -48,8 +48,16 @@ pub(super) struct Kafka {
     /// Whether the cluster is named after this topology, and so is exported with it.
     is_own: bool,
     brokers: u32,
-    /// The ACLs of the other environments that share this cluster under a different prefix.
-    shared_acls: Vec<DeclaredAcl>,
+    shared: SharedAccess,
+}
+
+/// The access of the other environments on this cluster.
+#[derive(Clone, Debug, Default)]
+struct SharedAccess {
+    acls: Vec<DeclaredAcl>,
+    quotas: Vec<Quota>,
+    /// Their principals, each with whether an environment manages its ACLs.
+    principals: BTreeMap<PrincipalName, bool>,
 }
 
 impl Kafka {
@@ -72,7 +80,7 @@ impl Kafka {
                 custom_listener: None,
                 is_own: true,
                 brokers,
-                shared_acls: Vec::new(),
+                shared: SharedAccess::default(),
             }));
         };
         // An address with variables is not known until deployment, so it identifies no cluster.
@@ -103,7 +111,7 @@ impl Kafka {
             custom_listener,
             is_own: is_internal && name == own,
             brokers,
-            shared_acls: shared_acls(topology, host),
+            shared: shared_access(topology, host),
         }))
     }
 
@@ -245,7 +253,7 @@ impl Kafka {
         acls::check_denials(topology)?;
         let (mut users, mut names) = (principals(topology, others), BTreeSet::new());
         // Environments on one cluster share a `KafkaUser`. Include their ACLs, or applying this one would revoke them.
-        for (principal, acls) in principals(topology, &self.shared_acls) {
+        for (principal, acls) in principals(topology, &self.shared.acls) {
             users.entry(principal).and_modify(|own| own.extend(acls));
         }
         for principal in users.keys() {
@@ -257,10 +265,10 @@ impl Kafka {
         users.chain(self.is_defined().then(|| Ok(self.administrator(topology, login)))).collect()
     }
 
-    /// Whether another environment on this cluster has ACLs for the `KafkaUser` with this name.
+    /// Whether another environment on this cluster has the `KafkaUser` with this name.
     pub(super) fn is_shared_user(&self, name: &str) -> bool {
-        let mut users = self.shared_acls.iter().filter_map(|known| known.acl.principal.parse::<PrincipalName>().ok());
-        self.login.is_some_and(|login| users.any(|user| login.user_name(&user).is_ok_and(|user| user == name)))
+        let mut users = self.shared.principals.keys();
+        self.login.is_some_and(|login| users.any(|user| login.user_name(user).is_ok_and(|user| user == name)))
     }
 
     /// The super user for `topology` commands.
@@ -316,17 +324,18 @@ impl Kafka {
     ) -> Result<Document, Error> {
         let mut spec = login.applied_to(json!({}));
         let (rules, reasons): (Vec<Value>, Vec<String>) = acls::rules(acls).unzip();
-        if topology.access.is_some() {
+        let has_acls = topology.access.is_some() || self.shared.principals.get(principal) == Some(&true);
+        if has_acls {
             spec["authorization"] = json!({ "type": "simple", "acls": rules });
         }
-        if let Some(quota) = quota(topology, principal) {
+        if let Some(quota) = quota(topology, &self.shared.quotas, principal) {
             if quota.values().filter_map(Value::as_f64).any(|limit| limit > f64::from(i32::MAX)) {
                 return Err(Error::QuotaTooLarge(principal.clone()));
             }
             spec["quotas"] = quota.into();
         }
         let mut document = Document::new(self.resource("KafkaUser", &login.user_name(principal)?, &spec));
-        if topology.access.is_some() {
+        if has_acls {
             for (index, reasons) in reasons.into_iter().enumerate() {
                 document = document.note(&format!("/spec/authorization/acls/{index}"), reasons);
             }
@@ -335,18 +344,23 @@ impl Kafka {
     }
 }
 
-/// The ACLs of the environments whose first broker is `host` and whose prefix differs from this one's.
-fn shared_acls(topology: &Topology, host: &str) -> Vec<DeclaredAcl> {
+/// The access of the environments whose first broker is `host` and whose prefix differs from this one's.
+fn shared_access(topology: &Topology, host: &str) -> SharedAccess {
     let is_shared = |other: &&Environment| {
         let Cluster::External(cluster) = &other.cluster else { return false };
         let address = cluster.bootstrap_servers.value.first().and_then(|address| address.split_once(':'));
         address.is_some_and(|(name, _)| name == host) && other.overrides.namespace.prefix() != topology.prefix()
     };
-    let mut acls = Vec::new();
+    let mut shared = SharedAccess::default();
     for other in topology.environments.iter().filter(is_shared) {
-        acls.extend(access::declared(&topology.with_environment(Some(other.name.as_str()))));
+        let other = topology.with_environment(Some(other.name.as_str()));
+        shared.acls.extend(access::declared(&other));
+        shared.quotas.extend(other.access.iter().flat_map(|access| &access.quotas).map(|quota| quota.value.clone()));
+        for principal in principals(&other, &[]).into_keys() {
+            *shared.principals.entry(principal).or_default() |= other.access.is_some();
+        }
     }
-    acls
+    shared
 }
 
 /// Annotates a resource so that it is not pruned when it is no longer exported.
@@ -373,10 +387,10 @@ fn clients(principal: &PrincipalName) -> Option<Clients> {
 }
 
 /// The user quota of a principal. Strimzi has no client id quotas.
-fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Map<String, Value>> {
+fn quota(topology: &Topology, shared: &[Quota], principal: &PrincipalName) -> Option<Map<String, Value>> {
     let clients = clients(principal)?;
-    let mut quotas = topology.access.iter().flat_map(|access| &access.quotas);
-    let quota = quotas.find(|quota| quota.value.clients == clients)?;
+    let own = topology.access.iter().flat_map(|access| &access.quotas).map(|quota| &quota.value);
+    let quota = own.chain(shared).find(|quota| quota.clients == clients)?;
     let limit = |(usage, limit): (&Usage, &Limit)| {
         let key = match usage {
             Usage::ProducerByteRate => "producerByteRate",
@@ -388,5 +402,5 @@ fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Map<String, V
         let number = if *usage == Usage::ControllerMutationRate { limit.get() } else { limit.get().ceil() };
         (key.to_owned(), number.to_string().parse::<i64>().map_or_else(|_| json!(number), Value::from))
     };
-    Some(quota.value.limits.iter().map(limit).collect())
+    Some(quota.limits.iter().map(limit).collect())
 }

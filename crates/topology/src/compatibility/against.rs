@@ -1,7 +1,7 @@
 //! Compares a topology with an earlier revision: the schema of every subject, and the order in which services must be
 //! deployed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use schema::Document;
@@ -70,6 +70,33 @@ pub fn compare(
     old_file: &mut dyn FnMut(FileId) -> FileId,
 ) -> Comparison {
     let (new, old) = (&*new.with_environment(None), &*old.with_environment(None));
+    let mut files = BTreeMap::new();
+    let mut old_file = |file: FileId| *files.entry(file).or_insert_with(|| old_file(file));
+    let mut found = with_registry_settings(new, old, |new, old| schema_changes(new, old, promise, &mut old_file));
+    let intact = |findings: Vec<Diagnostic>| findings.into_iter().filter(|finding| !new.damage.affects(finding));
+    found.extend(intact(removed(new, &Declared::of(new), &Declared::of(old))));
+    found.extend(super::formats::changes(new, old));
+    found.extend(super::topics::changes(new, old));
+    found.extend(intact(left_behind(new, old)));
+    found.extend(intact(state_changes(new, old)));
+    found.extend(intact(super::abandoned::topics(new, old)));
+    found.extend(intact(with_registry_settings(new, old, super::partitioning::changes)));
+    let hidden = super::inherited::hidden_errors(new, old, &found);
+    let allowed = allowance::suppressed(new, &found);
+    // A new entry for `STATE_CHANGED` may be meant for an edit that only `plan` can see.
+    let is_visible = |code: &str| code != crate::rule::STATE_CHANGED || super::inherited::has_entry(new, old);
+    let was_checked = |code: &str| new.damage.is_empty() && CODES.contains(&code) && is_visible(code);
+    let reported = allowance::remove_allowed(new, found, was_checked);
+    Comparison { findings: [reported, hidden].concat(), allowed }
+}
+
+/// Compares the schema of each subject with its earlier version.
+fn schema_changes(
+    new: &Topology,
+    old: &Topology,
+    promise: Promise,
+    old_file: &mut dyn FnMut(FileId) -> FileId,
+) -> Vec<Diagnostic> {
     let (now, before) = (Declared::of(new), Declared::with_external(old));
     let (audiences, predecessors) = (audiences(new), now.predecessors(&before));
     let mut found = Vec::new();
@@ -85,21 +112,20 @@ pub fn compare(
         let audience = audiences.get(&subject.name).cloned().unwrap_or_default();
         found.extend(changed(&new, &old, effective_settings, &audience, old_file));
     }
-    let intact = |findings: Vec<Diagnostic>| findings.into_iter().filter(|finding| !new.damage.affects(finding));
-    found.extend(intact(removed(new, &now, &Declared::of(old))));
-    found.extend(super::formats::changes(new, old));
-    found.extend(super::topics::changes(new, old));
-    found.extend(intact(left_behind(new, old)));
-    found.extend(intact(state_changes(new, old)));
-    found.extend(intact(super::abandoned::topics(new, old)));
-    found.extend(intact(super::partitioning::changes(new, old)));
-    let hidden = super::inherited::hidden_errors(new, old, &found);
-    let allowed = allowance::suppressed(new, &found);
-    // A new entry for `STATE_CHANGED` may be meant for an edit that only `plan` can see.
-    let is_visible = |code: &str| code != crate::rule::STATE_CHANGED || super::inherited::has_entry(new, old);
-    let was_checked = |code: &str| new.damage.is_empty() && CODES.contains(&code) && is_visible(code);
-    let reported = allowance::remove_allowed(new, found, was_checked);
-    Comparison { findings: [reported, hidden].concat(), allowed }
+    found
+}
+
+/// Runs a comparison that reads registry settings: once, or for each environment if they differ.
+fn with_registry_settings(
+    new: &Topology,
+    old: &Topology,
+    mut changes: impl FnMut(&Topology, &Topology) -> Vec<Diagnostic>,
+) -> Vec<Diagnostic> {
+    if new.has_schema_overrides() || old.has_schema_overrides() {
+        in_each_environment(new, old, changes)
+    } else {
+        changes(new, old)
+    }
 }
 
 /// The finding that gives the order in which to deploy services for a compatible change from `old` to `new`; `None` if
@@ -116,17 +142,25 @@ pub fn deployment_order(
 /// Reports the changes that invalidate state. Partition counts can differ between environments, so each environment is
 /// compared separately.
 fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
     let has_overrides = |topology: &Topology| topology.environments.iter().any(|known| !known.overrides.is_empty());
     if !has_overrides(new) && !has_overrides(old) {
         return super::state::changes(new, old);
     }
+    in_each_environment(new, old, super::state::changes)
+}
+
+fn in_each_environment(
+    new: &Topology,
+    old: &Topology,
+    mut changes: impl FnMut(&Topology, &Topology) -> Vec<Diagnostic>,
+) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
     // A new environment has no state yet, unless it is an earlier environment that was renamed. Any removed environment
     // is therefore treated as a possible predecessor.
     for (environment, earlier) in pairs(new, old, Evidence::Nothing) {
         let now = new.with_environment(Some(environment.name.as_str()));
         let before = old.with_environment(Some(earlier.name.as_str()));
-        found.push((environment, super::state::changes(&now.without_prefix(), &before.without_prefix())));
+        found.push((environment, changes(&now.without_prefix(), &before.without_prefix())));
     }
     crate::lint::merged(new, found.into_iter().map(|(environment, found)| (vec![&environment.name], found)))
 }

@@ -72,7 +72,9 @@ impl Topology {
 
 /// Whether the manifest manages ACLs, and lets the principal of a service read and write only the topics of its flow.
 fn has_only_derived_acls(topology: &Topology, service: &Service) -> bool {
-    let Some(access) = &topology.access else { return false };
+    // One build runs in all environments, so this must hold in each.
+    let is_managed = topology.environments.iter().all(|environment| topology.access_in(environment).is_some());
+    let Some(access) = topology.all_access().filter(|_| is_managed) else { return false };
     let own = topology.principal(service);
     let allows_topic = |Acl { principal, right, is_denial, .. }: &Acl| {
         !is_denial

@@ -4,7 +4,7 @@
 //! A change of `prefix` or `prefixed` leaves the resources with the old names unused. A change of `environments`
 //! removes a topic or a service from an environment.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Environment, Service, Topic, Topology};
@@ -30,7 +30,7 @@ const PREFIX: Rule = Rule {
 const EXCLUDED: Rule = Rule {
     code: NO_LONGER_DEPLOYED,
     severity: Severity::Warning,
-    summary: "A topic or a service whose `environments` omits an environment in which it existed in an earlier \
+    summary: "A declaration whose `environments` omits an environment in which it existed in an earlier \
               revision.",
     why: "In that environment it counts as removed from the manifest: a service is no longer launched or exported, \
           and `apply --delete` deletes the topics and ACLs.",
@@ -76,7 +76,22 @@ pub(super) fn changes((new, now): Selected<'_>, (old, before): Selected<'_>) -> 
         let service = &declared[*id];
         had_service(old, service).then(|| (format!("{} `{}`", service.noun(), service.name), *list))
     });
-    found.extend(topics.chain(services).map(|(subject, list)| {
+    let connectors = namespace.absent_connectors.iter().filter_map(|(id, list)| {
+        let name = &declared[*id].name;
+        let mut earlier = old.as_declared().existing_connectors();
+        let existed = earlier.any(|it| it.name == *name && !old.damage.is_broken(it.declared, &["environments"]));
+        existed.then(|| (format!("connector `{name}`"), *list))
+    });
+    let existing = old.schemas().filter(|(id, _)| old.subject_excluded_by(*id).is_none());
+    let existing = existing.filter_map(|(id, _)| old.declared_subject(id));
+    let existing: BTreeSet<_> = existing.map(|subject| (&subject.name.value, subject.version)).collect();
+    let subjects = new.environment_extension(now).schemas.absent.iter().filter_map(|(id, list)| {
+        let subject = new.declared_subject(*id).filter(|subject| !subject.is_external)?;
+        existing
+            .contains(&(&subject.name.value, subject.version))
+            .then(|| (format!("schema `{}`", new[*id].name), *list))
+    });
+    found.extend(topics.chain(services).chain(connectors).chain(subjects).map(|(subject, list)| {
         EXCLUDED
             .finding(format!("{subject} is no longer deployed"))
             .label(list, "it now exists only in these environments")

@@ -15,7 +15,7 @@ use crate::grammar::Symbol;
 use crate::load::ProjectFiles;
 use crate::name::{SchemaName, ServiceName, StageName, TopicName};
 use crate::source::{FileId, Location};
-use crate::syntax::{Tree, walk};
+use crate::syntax::{Kind, Tree, walk};
 
 /// Why a rename is refused, and what to do about it.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -194,7 +194,13 @@ impl Project {
         };
         let (Some(before), Some(after)) = (principal(self, old), principal(edited, new)) else { return Ok(()) };
         let mut named = None;
-        for (_, access) in trees.iter().filter_map(|(tree, _)| entry(tree.root()?, "access")) {
+        let mut parents: Vec<_> = trees.iter().filter_map(|(tree, _)| tree.root()).collect();
+        for (_, section) in trees.iter().filter_map(|(tree, _)| entry(tree.root()?, "environments")) {
+            if let Kind::Mapping(environments) = section.kind() {
+                parents.extend(environments.iter().map(|(_, environment)| environment));
+            }
+        }
+        for (_, access) in parents.into_iter().filter_map(|parent| entry(parent, "access")) {
             walk(access, &mut |value| {
                 if value.text() == before || before.strip_prefix("User:") == Some(value.text()) {
                     named = Some(value.location());

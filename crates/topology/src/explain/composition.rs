@@ -59,8 +59,8 @@ pub(super) const RULES: &[Rule] = &[
         code: "environment::misplaced-key",
         severity: Severity::Error,
         summary: "`profile`, `registry`, `defaults` or `kubernetes` of an environment outside the file that has its \
-                  `cluster`.",
-        why: "These keys affect the declarations of every file. Other files can add only overrides and settings.",
+                  `cluster`, or `environments` on an entry of an environment's `access`.",
+        why: "The former affect the declarations of every file. Other files can add only overrides and settings.",
         example: "",
         fix: "",
     },

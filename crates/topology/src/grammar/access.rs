@@ -1,5 +1,6 @@
 //! The keys of `access`.
 
+use super::environment::ONLY_IN;
 use super::{Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
 use crate::ir::ScramMechanism;
 use crate::kafka::acl::{Operation, Pattern};
@@ -27,6 +28,7 @@ pub(crate) const GRANT: Shape = Shape {
         key("read", TOPICS, "The topics that it may read: names, or prefixes such as `orders-*`."),
         key("write", TOPICS, "The topics that it may write: names, or prefixes such as `orders-*`."),
         key("group", Type::Text, "The consumer group that it may use: a name or a prefix."),
+        ONLY_IN,
     ],
     later: &["host"],
 };
@@ -45,6 +47,7 @@ pub(crate) const ACL: Shape = Shape {
         key("user", TEXTS, "User resources, for delegation tokens."),
         key("pattern", word::<Pattern>(), "The pattern type. Default: `prefixed` if the name ends with `*`."),
         key("host", TEXTS, "Client IP addresses. Default: any."),
+        ONLY_IN,
     ],
     later: &[],
 };
@@ -61,6 +64,7 @@ pub(crate) const USER: Shape = Shape {
         ),
         key("iterations", Type::Integer, "The SCRAM iteration count. Default: 4096."),
         key("revision", Type::Integer, "Increase this number to make `apply` set the password again."),
+        ONLY_IN,
     ],
     later: &["certificate"],
 };
@@ -74,6 +78,7 @@ pub(crate) const QUOTA: Shape = Shape {
         key("consumer_byte_rate", Type::Text, "Fetched bytes per second and broker, such as `10MiB`."),
         key("request_percentage", Type::Text, "The share of a broker's request threads, in percent of one thread."),
         key("controller_mutation_rate", Type::Text, "Partitions that may be created or deleted per second."),
+        ONLY_IN,
     ],
     later: &["ip"],
 };

@@ -1,8 +1,10 @@
 //! The keys of `environments`.
 
+use super::access::ACCESS;
 use super::connector::CONNECTOR_OVERRIDE;
 use super::internal::INTERNAL_TOPICS_KEY;
 use super::kubernetes::KUBERNETES_KEY;
+use super::schema::SCHEMA_OVERRIDE;
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
 use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
 use super::word::{Mechanism, Provider};
@@ -52,6 +54,16 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
             "Tasks, principals and configuration of connectors that differ in this environment.",
         ),
         key(
+            "schemas",
+            Type::Map(MapKey::Reference(Symbol::Schema), &Type::Mapping(&SCHEMA_OVERRIDE)),
+            "Registry settings of schemas that differ in this environment.",
+        ),
+        key(
+            "access",
+            Type::Mapping(&ACCESS),
+            "Grants and ACLs of only this environment, and users and quotas that differ in it.",
+        ),
+        key(
             "settings",
             Type::Map(MapKey::Reference(Symbol::Service), &TEXT_MAP),
             "Values for the settings of services, by service. They may contain `${VARIABLE}`.",
@@ -84,7 +96,7 @@ const PREFIXED: Key = key(
     "Whether the topic has the environment's `prefix`. Default: `true`, or `false` for an external topic.",
 );
 
-/// The `environments` key of a topic, a service or a connector.
+/// The `environments` key of a declaration.
 pub(super) const ONLY_IN: Key = key(
     "environments",
     Type::List(&Type::Reference(Symbol::Environment)),

@@ -3,8 +3,21 @@
 use schema::Format;
 use schema::compatibility::{Level, Policy};
 
-use super::{ALLOW, DOC, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
+use super::environment::ONLY_IN;
+use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
 use crate::ir::{Mode, RuleKind, RuleMode};
+
+const COMPATIBILITY: Key =
+    key("compatibility", word::<Level>(), "The compatibility level of its subjects. Default: the registry's.");
+const POLICY: Key =
+    key("policy", word::<Policy>(), "How JSON Schemas are checked for compatibility. Default: the registry's.");
+const GROUP: Key =
+    key("compatibility_group", Type::Text, "A `metadata` property. Only versions that agree in it are compared.");
+const MODE: Key = key("mode", word::<Mode>(), "The mode of its subjects. Default: unchanged.");
+const NORMALIZE: Key =
+    key("normalize", Type::Flag, "Whether schemas that differ only in notation count as one version.");
+const METADATA_KEY: Key = key("metadata", Type::Mapping(&METADATA), "Metadata that is stored with the schema.");
+const RULES_KEY: Key = key("rules", Type::Mapping(&RULES), "Data contract rules that are stored with the schema.");
 
 pub(crate) const SCHEMA: Shape = Shape {
     noun: "schema",
@@ -23,16 +36,23 @@ pub(crate) const SCHEMA: Shape = Shape {
         key("external", Type::Flag, "Whether another team manages `subject`. It is then verified, and never changed."),
         key("prefixed", Type::Flag, "Whether an external `subject` has the prefix of the environment. Default: false."),
         key("owner", Type::Text, "The team that is responsible for the schema."),
-        key("compatibility", word::<Level>(), "The compatibility level of its subjects. Default: the registry's."),
-        key("policy", word::<Policy>(), "How JSON Schemas are checked for compatibility. Default: the registry's."),
-        key("compatibility_group", Type::Text, "A `metadata` property. Only versions that agree in it are compared."),
-        key("mode", word::<Mode>(), "The mode of its subjects. Default: unchanged."),
-        key("normalize", Type::Flag, "Whether schemas that differ only in notation count as one version."),
-        key("metadata", Type::Mapping(&METADATA), "Metadata that is stored with the schema."),
-        key("rules", Type::Mapping(&RULES), "Data contract rules that are stored with the schema."),
+        COMPATIBILITY,
+        POLICY,
+        GROUP,
+        MODE,
+        NORMALIZE,
+        METADATA_KEY,
+        RULES_KEY,
+        Key { doc: "The environments in which its `subject` exists. Default: all.", ..ONLY_IN },
         DOC,
         ALLOW,
     ],
+    later: &[],
+};
+
+pub(crate) const SCHEMA_OVERRIDE: Shape = Shape {
+    noun: "the override of schema",
+    keys: &[COMPATIBILITY, POLICY, GROUP, MODE, NORMALIZE, METADATA_KEY, RULES_KEY],
     later: &[],
 };
 

@@ -1,5 +1,7 @@
 //! The `access` section of a manifest. [`access`](crate::access) derives the ACLs that services need.
 
+pub(super) mod overrides;
+
 use super::{Producer, Quota, Service, TopicId, Topology, User};
 use crate::kafka::acl::Acl;
 use crate::name::{GroupId, PrincipalName};

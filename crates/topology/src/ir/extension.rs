@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use super::{
-    DeclaredSubject, Environment, InternalKind, InternalRetention, KeyVersions, Policy, PolicyRules, Schema, Service,
-    Topology,
+    DeclaredSubject, Environment, EnvironmentAccess, InternalKind, InternalRetention, KeyVersions, Policy, PolicyRules,
+    Schema, SchemaOverrides, Service, Topology,
 };
 use crate::kafka::acl::Operation;
 use crate::name::{EnvironmentName, SchemaName, ServiceName};
@@ -52,6 +52,9 @@ pub(crate) struct EnvironmentExtension {
     pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
     /// Whether the manifest has connectors and the environment has `connect`, on which their ACLs depend.
     pub(crate) has_connect: bool,
+    /// Its access; `None` if all environments have the same.
+    pub(crate) access: Option<EnvironmentAccess>,
+    pub(crate) schemas: SchemaOverrides,
 }
 
 /// Extends a [`Policy`] and its rules.
@@ -70,8 +73,13 @@ pub(crate) struct PolicyExtension {
 impl EnvironmentExtension {
     /// Whether it overrides nothing.
     pub(crate) fn is_empty(&self) -> bool {
-        let Self { internal_retention, key_versions, services, has_connect } = self;
-        internal_retention.is_empty() && key_versions.is_empty() && services.is_empty() && !has_connect
+        let Self { internal_retention, key_versions, services, has_connect, access, schemas } = self;
+        internal_retention.is_empty()
+            && key_versions.is_empty()
+            && services.is_empty()
+            && !has_connect
+            && access.is_none()
+            && schemas.is_empty()
     }
 }
 

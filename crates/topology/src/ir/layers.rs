@@ -13,8 +13,8 @@ use indexmap::IndexMap;
 use serde::Serialize;
 
 use super::{
-    ConnectorId, ConnectorSettings, Environment, InternalRetention, Namespace, Service, ServiceId, Topic, TopicId,
-    Topology, Traffic, Workload,
+    Access, ConnectorId, ConnectorSettings, Environment, InternalRetention, Namespace, SchemaId, Service, ServiceId,
+    Settings, Topic, TopicId, Topology, Traffic, Workload,
 };
 use crate::name::PrincipalName;
 use crate::source::{Location, Spanned};
@@ -89,6 +89,10 @@ pub(crate) struct Layers {
     pub(crate) services: Vec<ServiceSettings>,
     /// The declared values of each connector, indexed by [`ConnectorId`].
     pub(crate) connectors: Vec<ConnectorSettings>,
+    /// The declared settings of the schemas that some environment overrides.
+    pub(crate) schemas: BTreeMap<SchemaId, Settings>,
+    /// The access of all environments together; `None` if they have the same.
+    pub(crate) access: Option<Access>,
     /// The location of each `replication_factor: -1`, also in environments.
     pub(crate) default_replicas: BTreeSet<Location>,
 }
@@ -117,7 +121,7 @@ impl Layers {
 }
 
 impl Topology {
-    /// Selects an environment: topics and services get its effective values, and the names that they have on its
+    /// Selects an environment: the declarations get its effective values, and the names that they have on its
     /// cluster. `None` restores the values without overrides.
     pub fn select(&mut self, environment: Option<&str>) {
         if !self.has_selected(environment) {
@@ -141,6 +145,8 @@ impl Topology {
             return;
         }
         self.selected = selected;
+        self.configure_access(selected);
+        self.configure_schemas(selected);
         let overrides = selected.map_or_else(Arc::default, |index| Arc::clone(&self.environments[index].overrides));
         for (index, topic) in self.topics.iter_mut().enumerate() {
             topic.configure(&self.layers.of_topic(TopicId(index), &overrides));

@@ -66,7 +66,7 @@ pub fn subject_relative_to(subject: &str, referrer: &str) -> String {
 
 impl DeclaredSubject {
     /// The name in a registry, and the prefix in it.
-    fn with_prefix<'p>(&self, prefix: &'p str) -> (String, &'p str) {
+    pub(crate) fn with_prefix<'p>(&self, prefix: &'p str) -> (String, &'p str) {
         let prefix = if self.is_prefixed { prefix } else { "" };
         let (context, name) = subject_context(&self.name.value);
         (format!("{context}{prefix}{name}"), prefix)

@@ -9,6 +9,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Granted, Topology};
 use crate::name::PrincipalName;
 use crate::rule::Rule;
+use crate::source::Location;
 
 const ALREADY_HELD: Rule = Rule {
     code: "access::already-held",
@@ -145,8 +146,17 @@ fn covered_transactions(needs: &[Need], findings: &mut Vec<Diagnostic>) {
 fn unused_principals(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let services = topology.services.iter().map(|it| (it.noun(), it.name.as_str(), &it.principal));
     let connectors = topology.existing_connectors().map(|it| ("connector", it.name.as_str(), &it.principal));
+    // A principal that no override sets is also that of the environments which have their own `access`.
+    let is_used_elsewhere = |principal: Location| {
+        topology.has_access_by_environment()
+            && topology.current_environments().all(|(_, environment)| {
+                let services = environment.overrides.services.values().map(|entry| entry.location);
+                let connectors = environment.overrides.connectors.values().map(|entry| entry.location);
+                !services.chain(connectors).any(|entry| entry.contains(principal))
+            })
+    };
     for (noun, name, principal) in services.chain(connectors) {
-        let Some(principal) = principal else { continue };
+        let Some(principal) = principal.as_ref().filter(|it| !is_used_elsewhere(it.location)) else { continue };
         findings.push(
             UNUSED_PRINCIPAL
                 .finding(format!("the principal of {noun} `{name}` gets no ACLs"))

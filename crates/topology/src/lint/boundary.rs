@@ -57,6 +57,8 @@ struct Target {
 
 struct Checker<'t> {
     topology: &'t Topology,
+    /// The index of the environment whose access and registry settings `topology` has, if those differ.
+    environment: Option<usize>,
     crossings: Vec<Crossing>,
 }
 
@@ -65,7 +67,7 @@ pub(super) fn crossings(topology: &Topology) -> Vec<Crossing> {
     if topology.includes.is_empty() {
         return Vec::new();
     }
-    let mut checker = Checker { topology, crossings: Vec::new() };
+    let mut checker = Checker { topology, environment: None, crossings: Vec::new() };
     let teams = TeamFiles::of(topology);
     for (index, environment) in topology.environments.iter().enumerate() {
         checker.overrides(index, environment);
@@ -73,6 +75,22 @@ pub(super) fn crossings(topology: &Topology) -> Vec<Crossing> {
     }
     checker.writes();
     checker.policies(&teams);
+    if !topology.has_access_by_environment() && !topology.has_schema_overrides() {
+        checker.crossings.extend(of_access_and_subjects(topology, None));
+        return checker.crossings;
+    }
+    // The view keeps all topics and services, because their names have the same owner in every environment.
+    let mut view = topology.clone();
+    for environment in (0..topology.environments.len()).map(Some) {
+        view.configure_access(environment);
+        view.configure_schemas(environment);
+        checker.crossings.extend(of_access_and_subjects(&view, environment));
+    }
+    checker.crossings
+}
+
+fn of_access_and_subjects(topology: &Topology, environment: Option<usize>) -> Vec<Crossing> {
+    let mut checker = Checker { topology, environment, crossings: Vec::new() };
     access::check(&mut checker);
     subjects::check(&mut checker);
     checker.crossings
@@ -175,6 +193,14 @@ impl Checker<'_> {
         for (id, entry) in &environment.overrides.connectors {
             self.check(effect("overrides", entry.location), &Target::of(topology, Declaration::Connector(*id)));
         }
+        let extension = topology.environment_extension(environment);
+        for (id, entry) in &extension.schemas.settings {
+            self.check(effect("overrides", entry.location), &Target::of(topology, Declaration::Schema(*id)));
+        }
+        for (declared, entry) in extension.access.iter().flat_map(|access| &access.overrides) {
+            let target = Target { declared: Some(*declared), ..Target::unowned(entry.target.clone()) };
+            self.check(Effect { action: Action::Grant, ..effect("overrides", entry.location) }, &target);
+        }
         for given in &environment.settings {
             let Some((id, _)) = topology.services().find(|(_, it)| it.name.as_str() == given.service) else { continue };
             if environment.overrides.services.get(&id).is_none_or(|entry| !entry.location.contains(given.declared)) {
@@ -257,6 +283,10 @@ impl Checker<'_> {
     /// Records a crossing, unless the file with the effect controls the target, or the root manifest delegates the
     /// effect to that file.
     fn check(&mut self, effect: Effect<'_>, target: &Target) {
+        if self.environment.zip(effect.environment).is_some_and(|(own, other)| own != other) {
+            return;
+        }
+        let effect = Effect { environment: effect.environment.or(self.environment), ..effect };
         let (topology, file) = (self.topology, effect.location.file);
         let owner = target.declared.map_or(topology.root_file(), |declared| declared.file);
         let is_delegated = |delegation: &Delegation| self.delegates(delegation, effect, target);

@@ -226,6 +226,16 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         settings(schema, findings);
         rules(schema, findings);
     }
+    for (id, entry) in topology.environments.iter().flat_map(|it| &topology.environment_extension(it).schemas.settings)
+    {
+        let schema = Schema { settings: entry.value.clone(), ..topology[*id].clone() };
+        let mut found = Vec::new();
+        settings(&schema, &mut found);
+        rules(&schema, &mut found);
+        // A declared setting that an override disables still has an effect in the other environments.
+        found.retain(|finding| finding.labels.first().is_some_and(|label| entry.location.contains(label.location)));
+        findings.extend(found);
+    }
 }
 
 /// Records the first schema that is registered under each subject.

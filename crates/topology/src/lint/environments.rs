@@ -4,11 +4,13 @@
 //! is reported once, with its usual message. The message of any other finding names the affected environments.
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
 use indexmap::{IndexMap, IndexSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Cluster, Environment, Topic, Topology};
+use crate::ir::{Cluster, Environment, Topic, TopicId, Topology};
 use crate::name::EnvironmentName;
 use crate::rule::Rule;
 use crate::source::Location;
@@ -16,9 +18,10 @@ use crate::source::Location;
 const COMPILED_SETTING: Rule = Rule {
     code: "environment::compiled-setting",
     severity: Severity::Error,
-    summary: "An environment that changes a topic's compaction or `max.message.bytes`.",
+    summary: "An environment that changes a topic's compaction, or a `max.message.bytes` that a service relies on.",
     why: "One build of a service runs in all environments. Compaction determines whether a value can be a tombstone, and \
-          `max.message.bytes` limits the records that a service accepts, so both must be the same everywhere.",
+          `max.message.bytes` limits the records that a generated service writes to the topic, or copies from it to an \
+          internal topic.",
     example: "\
 environments: { prod: { cluster: { provider: embedded }, topics: { prices: { cleanup: compact } } } }
 topics: { prices: { key: string, value: long } }
@@ -33,10 +36,29 @@ consumers: { shelf: { topics: [prices] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[COMPILED_SETTING];
+const MISSING_SUBJECT: Rule = Rule {
+    code: "environment::missing-subject",
+    severity: Severity::Error,
+    summary: "A subject that an environment lacks, although one of its topics or schemas needs it.",
+    why: "A registry accepts a schema only if the subjects of its references exist.",
+    example: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {} } }
+schemas:
+  note: { file: titled.json, subject: note, environments: [dev] }
+  page: { file: refers.json, subject: page }
+",
+    fix: "\
+environments: { dev: { cluster: {} }, prod: { cluster: {} } }
+schemas:
+  note: { file: titled.json, subject: note, environments: [dev] }
+  page: { file: refers.json, subject: page, environments: [dev] }
+",
+};
 
-/// The key by which equal findings are merged: the code, the message and the locations.
-type Identity = (&'static str, String, Vec<Location>);
+pub(super) const RULES: &[Rule] = &[COMPILED_SETTING, MISSING_SUBJECT];
+
+/// The key by which equal findings are merged: the code, whether it is an error, the message and the locations.
+type Identity = (&'static str, bool, String, Vec<Location>);
 
 /// Calls `check` with the values of each environment, and merges the findings.
 pub(super) fn in_each(topology: &Topology, mut check: impl FnMut(&Topology) -> Vec<Diagnostic>) -> Vec<Diagnostic> {
@@ -62,8 +84,12 @@ pub(crate) fn merged<'t>(
     let mut merged: IndexMap<Identity, (Diagnostic, IndexSet<&EnvironmentName>)> = IndexMap::new();
     for (environments, findings) in found {
         for finding in findings {
-            let key =
-                (finding.code, finding.message.clone(), finding.labels.iter().map(|label| label.location).collect());
+            let key = (
+                finding.code,
+                finding.severity == Severity::Error,
+                finding.message.clone(),
+                finding.labels.iter().map(|label| label.location).collect(),
+            );
             merged.entry(key).or_insert((finding, IndexSet::new())).1.extend(&environments);
         }
     }
@@ -106,10 +132,12 @@ pub(super) fn share_cluster(one: &Environment, other: &Environment) -> bool {
 /// the topology without overrides.
 pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Diagnostic>) {
     let limit = |topic: &Topic| topic.config.get("max.message.bytes").map(|limit| limit.value.clone());
-    for (topic, declared) in topology.topics.iter().zip(&base.topics).filter(|(topic, _)| topic.exists) {
+    let compiled = LazyCell::new(|| compiled_limits(topology));
+    for (id, topic) in topology.topics() {
+        let declared = &base[id];
         let differences = [
             ("cleanup.policy", "compaction", topic.tombstones != declared.tombstones),
-            ("max.message.bytes", "`max.message.bytes`", limit(topic) != limit(declared)),
+            ("max.message.bytes", "`max.message.bytes`", limit(topic) != limit(declared) && compiled.contains(&id)),
         ];
         for (key, what, _) in differences.into_iter().filter(|(.., differs)| *differs) {
             let Some(setting) = topic.config.get(key) else { continue };
@@ -123,4 +151,34 @@ pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Dia
             );
         }
     }
+}
+
+/// The topics whose `max.message.bytes` a generated service relies on. It limits its own records by that of the topics
+/// that it writes, and its internal topics inherit that of its inputs. Reading alone works with any limit.
+fn compiled_limits(topology: &Topology) -> BTreeSet<TopicId> {
+    let mut topics = BTreeSet::new();
+    for service in topology.services.iter().filter(|service| service.is_generated()) {
+        let copies_inputs = !Topology::internal_topic_names(service).is_empty();
+        topics.extend(service.writes().chain(service.reads().filter(|_| copies_inputs)).map(|topic| topic.value));
+    }
+    topics
+}
+
+/// Checks that nothing in the current environment needs a subject whose `environments` exclude it.
+pub(super) fn missing_subjects(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    if !topology.current_environments().any(|(_, environment)| topology.lacks_subjects(environment)) {
+        return;
+    }
+    findings.extend(topology.subject_versions().into_iter().filter_map(|found| {
+        let schema = found.subject.schema?;
+        let list = topology.subject_excluded_by(schema)?;
+        topology.declared_subject(schema).filter(|declared| declared.name.value == found.subject.name)?;
+        Some(
+            MISSING_SUBJECT
+                .finding(format!("the subject of schema `{}` is needed, but does not exist", topology[schema].name))
+                .label(list, "the subject exists only in these environments")
+                .label(found.subject.location, "this needs it")
+                .help("add the environment to the list, or give the topic or schema that needs it the same list"),
+        )
+    }));
 }

@@ -69,13 +69,13 @@ producers: { shop: { topics: [charges] } }
 ",
 };
 
-const OVERLAP: Rule = Rule {
+pub(super) const OVERLAP: Rule = Rule {
     code: "environment::overlap",
     severity: Severity::Warning,
     summary: "Two environments on one cluster whose prefixes do not separate them.",
     why: "If one prefix begins with the other, or an environment has no prefix, their names can collide, and a \
           prefixed or wildcard ACL of one environment can match the names of the other. `prefixed: false` and `was` \
-          can also name a topic of the other environment.",
+          can also name a topic of the other environment. Users and quotas never have a prefix.",
     example: "\
 environments:
   dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }

@@ -205,13 +205,19 @@ pub(super) fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Decl
     }
     if let Some(rules) = &policy.schemas {
         let foreign = external_schemas(topology);
-        let schemas = topology.schemas().filter(|(id, _)| !foreign.contains(id));
+        let schemas = topology.schemas().filter(|(id, _)| !foreign.contains(id) && is_registered(topology, *id));
         selected.extend(schemas.map(|(id, _)| (Declaration::Schema(id), rules)));
     }
     selected.retain(|(declaration, rules)| {
         rules.matching.as_ref().is_none_or(|names| names.value.is_match(breach::describe(topology, *declaration).1))
     });
     selected
+}
+
+/// Whether a schema has a subject in the selected environment, as far as its `environments` decide that.
+fn is_registered(topology: &Topology, schema: SchemaId) -> bool {
+    let mut payloads = topology.managed_topics().flat_map(|topic| [topic.key.value, topic.value.value]);
+    topology.subject_excluded_by(schema).is_none() || payloads.any(|it| topology.schemas_of(it).contains(&schema))
 }
 
 fn cleanup(topic: &Topic) -> &str {

@@ -9,6 +9,7 @@ mod formats;
 mod lookups;
 mod namespaces;
 mod ordering;
+mod overrides;
 mod platforms;
 mod policies;
 mod updates;

@@ -1,46 +1,23 @@
 //! Resolves `access`.
 //!
-//! This module reads `grants`; the submodules read `acls`, `users` and `quotas`.
+//! This module reads `grants`; the submodules read `acls`, `users` and `quotas`, and [`sections`] combines them for
+//! each environment.
 
 mod acls;
 mod quotas;
 mod users;
+mod sections;
 
+pub(super) use self::sections::resolve;
 use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened};
-use super::section::Section;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::grammar::access::{ACCESS, GRANT};
-use crate::ir::{Access, Grant, Granted, TopicId};
+use crate::grammar::access::GRANT;
+use crate::ir::{Grant, Granted, TopicId};
 use crate::name::{GroupId, TopicName};
-use crate::source::{Sources, Spanned};
-use crate::syntax::{Items, Kind};
-
-/// Reads the `access` of all files. Even an empty section means that the manifest manages ACLs.
-pub(super) fn resolve<'t>(
-    sections: &[Field<'t>],
-    topics: &Declared<'t, TopicId>,
-    sources: &Sources,
-    findings: &mut Findings,
-) -> Option<Access> {
-    let sections: Vec<Fields<'t>> =
-        sections.iter().filter_map(|field| Fields::read(&ACCESS, None, field.key, field.value, findings)).collect();
-    let all = |key: &str| sections.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
-    let mut grants = Vec::new();
-    for list in all("grants") {
-        let items = list.items("a list of grants", findings).into_iter().flat_map(Items::iter);
-        grants.extend(items.filter_map(|value| grant(&Field { value, ..list }, topics, findings)));
-    }
-    let users = Section::merge(&all("users"), ("users", "user"), findings);
-    Some(Access {
-        declared: sections.first()?.place,
-        grants,
-        acls: all("acls").iter().flat_map(|field| acls::resolve(field, findings)).collect(),
-        users: users.entries.iter().filter_map(|entry| users::user(entry, sources, findings)).collect(),
-        quotas: quotas::resolve(&all("quotas"), findings),
-    })
-}
+use crate::source::Spanned;
+use crate::syntax::Kind;
 
 fn grant<'t>(item: &Field<'t>, declared: &Declared<'t, TopicId>, findings: &mut Findings) -> Option<Grant> {
     let Kind::Mapping(entries) = item.value.kind() else {
@@ -75,7 +52,9 @@ fn topics<'t>(
             if value.text().contains(['*', '?']) {
                 return prefix_pattern::<TopicName, _>(&item, "topic", findings);
             }
-            declared.find(&item, findings).map(|id| Spanned::new(Granted::One(id.value), id.location))
+            let other = "if another team manages the topic, declare it with `external: true`";
+            let id = declared.find_with_help(&item, other, findings)?;
+            Some(Spanned::new(Granted::One(id.value), id.location))
         };
         items.iter().filter_map(topic).collect()
     });

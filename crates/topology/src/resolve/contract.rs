@@ -7,6 +7,7 @@
 //! * `file`: paths and file contents.
 //! * [`draft`]: an entry of `schemas`, read but not parsed.
 //! * [`settings`], [`rules`]: the registry settings of a subject; [`subject`]: its name, version and owner.
+//! * [`overrides`]: the settings and subjects that differ by environment.
 //! * [`references`]: resolves references to files; [`self_reference`]: self-references.
 //! * [`root`]: Avro roots without a name, such as `"string"`.
 //! * [`avro`], [`document`]: parses schemas to types.
@@ -16,6 +17,7 @@ mod draft;
 mod settings;
 mod rules;
 mod subject;
+pub(super) mod overrides;
 mod references;
 mod self_reference;
 mod root;

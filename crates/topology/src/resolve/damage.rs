@@ -108,7 +108,9 @@ impl<'t> Assessor<'_, 't> {
 
     fn environments(&mut self) {
         for entry in self.at(&["environments", "*"]) {
-            let is_own = |key: &&str| !["defaults", "topics", "services", "connectors", "settings"].contains(key);
+            let is_own = |key: &&str| {
+                !["defaults", "topics", "services", "connectors", "schemas", "access", "settings"].contains(key)
+            };
             if starts_in(&self.errors, entry.0) || self.broken_keys(entry).iter().any(is_own) {
                 self.damage.has_broken_environment = true;
                 self.damage.add(extent(entry));
@@ -129,14 +131,20 @@ impl<'t> Assessor<'_, 't> {
         let parses =
             |schema: &&Schema| !schema.document_files.iter().chain([&schema.source]).any(|id| files.contains(id));
         let sound: BTreeSet<Location> = self.topology.schemas.iter().filter(parses).map(|it| it.declared).collect();
+        let mut overridden: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for entry in self.at(&["environments", "*", "schemas", "*"]) {
+            overridden.entry(entry.0.text()).or_default().extend(self.broken_keys(entry));
+        }
         for entry @ (name, _) in self.at(&["schemas", "*"]) {
+            let mut keys = self.broken_keys(entry);
+            keys.extend(overridden.get(name.text()).into_iter().flatten());
             if !sound.contains(&name.location()) {
                 self.broken_names.insert(name.text());
                 self.damage.lacks_references = true;
-            } else if self.broken_keys(entry).is_empty() {
+            } else if keys.is_empty() {
                 continue;
             }
-            self.damage.broken_keys.insert(name.location(), owned(&self.broken_keys(entry)));
+            self.damage.broken_keys.insert(name.location(), owned(&keys));
             self.damage.add(extent(entry));
         }
     }
@@ -221,12 +229,13 @@ impl<'t> Assessor<'_, 't> {
     }
 
     fn others(&mut self) {
-        for entry in [self.at(&["access"]), self.at(&["policies", "*"]), self.at(&["cost"])].concat() {
-            if self.has_error(entry) {
+        let access = [self.at(&["access"]), self.at(&["environments", "*", "access"])].concat();
+        for entry in [access.clone(), self.at(&["policies", "*"]), self.at(&["cost"])].concat() {
+            if self.has_error(entry) && !self.damage.covers(entry.0.location()) {
                 self.damage.add(extent(entry));
             }
         }
-        self.damage.lacks_references |= self.at(&["access"]).into_iter().any(|entry| self.has_error(entry));
+        self.damage.lacks_references |= access.into_iter().any(|entry| self.has_error(entry));
     }
 
     fn add_topic_keys(&mut self, (name, _): Entry<'t>, keys: &[&str]) {

@@ -57,6 +57,26 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         Some(Spanned::new(id, text.location))
     }
 
+    /// Like [`Declared::find`], with a second remedy for a name that is not declared.
+    pub(super) fn find_with_help(
+        &self,
+        field: &Field<'t>,
+        other: &str,
+        findings: &mut Findings,
+    ) -> Option<Spanned<Id>> {
+        let name = field.text(&format!("the name of a {}", self.noun), findings)?.value;
+        if !self.is_known || self.names.contains_key(name) {
+            return self.find(field, findings);
+        }
+        let mut finding = self.unresolved(name, field, &[], findings);
+        if finding.fix.is_none() {
+            let joined = |help: String| format!("{help}{} {other}", if help.ends_with('?') { " Or," } else { ";" });
+            finding.help = finding.help.map(joined);
+        }
+        findings.push_absence(finding);
+        None
+    }
+
     /// Resolves a name. `words` are the keywords that are also valid in this position, and are included in suggestions.
     pub(super) fn find_or(
         &self,

@@ -117,7 +117,8 @@ fn defining<'p, 't>(
                     .label(field.key.location(), "this applies to the whole environment")
                     .label(first.key.location(), "the environment is defined here")
                     .note(
-                        "Other files can add only `topics`, `services`, `connectors` and `settings` to an environment.",
+                        "Other files can add only `topics`, `services`, `connectors`, `schemas`, `access` and `settings` \
+                         to an environment.",
                     )
                     .help("move the key to the file that defines the environment"),
             );

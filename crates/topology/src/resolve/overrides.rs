@@ -38,6 +38,7 @@ pub(super) fn resolve<'t>(
         key_versions: BTreeMap::new(),
         services: BTreeMap::new(),
         has_connect: !targets.connectors.list.is_empty() && !all("connect").is_empty(),
+        ..EnvironmentExtension::default()
     };
     for entry in Section::merge(&all("topics"), ("topics", TOPIC_OVERRIDE.noun), findings).entries {
         let id = targets.topic_names.find_key(&entry, findings);
@@ -87,7 +88,7 @@ pub(super) fn resolve<'t>(
 
 /// The location of an entry, from its key to the end of its value. If the value is a YAML alias, the location ends at
 /// the alias rather than at its anchor.
-fn whole(entry: &Field<'_>) -> Location {
+pub(super) fn whole(entry: &Field<'_>) -> Location {
     entry.key.location().to(entry.value.alias().unwrap_or(entry.value.location()))
 }
 

@@ -1,16 +1,65 @@
-//! Resolves the key `environments` of topics, services and connectors, once the environments are known.
+//! Resolves the key `environments` of declarations, once the environments are known.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::damage::children;
 use super::declared::Declared;
-use super::fields::Field;
+use super::fields::{Field, Subject};
 use super::policy::non_empty;
+use super::section::Roots;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{ConnectorId, Environment, ServiceId, TopicId};
+use crate::ir::{ConnectorId, Environment, EnvironmentExtension, ServiceId, TopicId};
+use crate::name::EnvironmentName;
 
 /// The declarations that have `environments`, each with that field.
 pub(super) type OnlyIn<'t, Id> = Vec<(Id, Field<'t>)>;
+
+/// The environments, for the sections that are resolved after them.
+pub(super) struct Environments<'s, 't> {
+    pub(super) roots: &'s Roots<'t>,
+    pub(super) list: &'s mut [Environment],
+    pub(super) extensions: &'s mut BTreeMap<EnvironmentName, EnvironmentExtension>,
+    pub(super) names: &'s Declared<'t, usize>,
+}
+
+impl<'t> Environments<'_, 't> {
+    /// The field with this key in each file's entry for an environment.
+    pub(super) fn fields(&self, environment: usize, wanted: &str) -> Vec<Field<'t>> {
+        let entries = self.roots.fields("environments").into_iter().flat_map(|section| children(section.value));
+        let own = entries.filter(|(name, _)| name.text() == self.list[environment].name.as_str());
+        let fields = own.filter_map(|(name, entry)| {
+            let (key, value) = children(entry).find(|(key, _)| key.text() == wanted)?;
+            Some(Field { subject: Subject { noun: "environment", name: Some(name.text()) }, key, value })
+        });
+        fields.collect()
+    }
+
+    /// The indexes of the environments that an `environments` field omits.
+    pub(super) fn excluded_by(&self, field: &Field<'t>, findings: &mut Findings) -> Vec<usize> {
+        excluded(field, (self.names, self.list.len()), findings)
+    }
+
+    /// The extension of an environment, which the caller must add something to.
+    pub(super) fn extension_mut(&mut self, index: usize) -> &mut EnvironmentExtension {
+        let environment = &mut self.list[index];
+        Arc::make_mut(&mut environment.overrides).namespace.has_extension = true;
+        self.extensions.entry(environment.name.clone()).or_default()
+    }
+}
+
+fn excluded<'t>(
+    field: &Field<'t>,
+    (names, count): (&Declared<'t, usize>, usize),
+    findings: &mut Findings,
+) -> Vec<usize> {
+    let items = non_empty(field, "a list of environments", findings);
+    let found: Vec<_> = items.iter().map(|item| Some(names.find(item, findings)?.value)).collect();
+    // Ignore a list that has an error, so that it causes no further findings.
+    let is_valid = !found.is_empty() && !found.contains(&None);
+    (0..count).filter(|index| is_valid && !found.contains(&Some(*index))).collect()
+}
 
 /// Records in each environment which declarations it lacks.
 pub(super) fn resolve<'t>(
@@ -20,13 +69,7 @@ pub(super) fn resolve<'t>(
     findings: &mut Findings,
 ) {
     let count = environments.len();
-    let mut lacking = |field: &Field<'t>| -> Vec<usize> {
-        let items = non_empty(field, "a list of environments", findings);
-        let found: Vec<_> = items.iter().map(|item| Some(names.find(item, findings)?.value)).collect();
-        // Ignore a list that has an error, so that it causes no further findings.
-        let is_valid = !found.is_empty() && !found.contains(&None);
-        (0..count).filter(|index| is_valid && !found.contains(&Some(*index))).collect()
-    };
+    let mut lacking = |field: &Field<'t>| excluded(field, (names, count), findings);
     for (id, field) in topics {
         for index in lacking(field) {
             Arc::make_mut(&mut environments[index].overrides).namespace.absent_topics.insert(*id, field.location());

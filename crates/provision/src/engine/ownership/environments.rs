@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use topology::access::{Pattern, Resource, Right};
+
 use super::Ownership;
 use crate::resource::Claimed;
 use crate::resource::change::Change;
@@ -39,6 +41,9 @@ impl Ownership<'_> {
                 step.risks
                     .push(format!("This has no prefix, and also changes for environment {names} on the same cluster."));
             }
+            if let Change::GrantRight(acl) = &step.change {
+                step.risks.extend(self.shared_topic_risk(&acl.right));
+            }
             let Change::CreateTopic(created) = &step.change else { continue };
             let Some((old, claim)) =
                 created.topic.as_str().strip_prefix(&own.prefix).and_then(|name| earlier.get(name))
@@ -52,6 +57,24 @@ impl Ownership<'_> {
                 own.name
             ));
         }
+    }
+
+    /// The risk of a new ACL, which may be meant for this environment alone, on a topic that another one has applied.
+    fn shared_topic_risk(&self, right: &Right) -> Option<String> {
+        let own =
+            self.desired.environment.as_ref().filter(|own| own.has_own_access && right.resource == Resource::Topic)?;
+        let start = if right.name == "*" { "" } else { right.name.as_str() };
+        let is_exact = right.pattern == Pattern::Literal && !start.is_empty();
+        let is_covered = |name: &str| if is_exact { name == start } else { name.starts_with(start) };
+        let records = self.records.range(Claimed::Topic(start.to_owned())..).map(|(claimed, _)| claimed);
+        let topics = records.take_while(|claimed| matches!(claimed, Claimed::Topic(name) if is_covered(name)));
+        let mut environments = topics.filter_map(|topic| self.own_record(topic)).flat_map(|claim| &claim.environments);
+        let other = environments.find(|name| own.has_other(name))?;
+        Some(format!(
+            "Environment `{other}` has the same topic on this cluster, so the ACL applies there too. To separate `{}`, give it \
+             a `prefix` of its own.",
+            own.name
+        ))
     }
 
     /// Rewords deletions where the manifest may still declare the resource, for other environments.

@@ -57,8 +57,10 @@ pub struct DesiredEnvironment {
     pub(crate) others: BTreeSet<(String, String)>,
     /// Whether several of the `peers` have an external cluster, which may be the same cluster.
     pub(crate) may_share: bool,
-    /// Whether it lacks topics or services that other environments have.
+    /// Whether it may lack declarations that other environments have.
     pub(crate) is_partial: bool,
+    /// Whether its access may differ from that of other environments.
+    pub(crate) has_own_access: bool,
 }
 
 impl DesiredEnvironment {
@@ -70,7 +72,10 @@ impl DesiredEnvironment {
         let others = others.filter(|(other, _)| *other != prefix);
         Self {
             others: others.map(|(other, name)| (format!("{other}{}", topology.name.value), name.to_string())).collect(),
-            is_partial: environment.overrides.namespace.is_partial(),
+            is_partial: environment.overrides.namespace.is_partial()
+                || topology.lacks_subjects(environment)
+                || topology.has_access_by_environment(),
+            has_own_access: topology.has_access_by_environment(),
             name: environment.name.to_string(),
             topology: topology.name.value.to_string(),
             prefix: prefix.to_owned(),

@@ -69,7 +69,8 @@ impl<'t> Walk<'t> {
             texts: BTreeMap::new(),
             conflicts: Vec::new(),
         };
-        let declared: Vec<_> = topology.schemas().filter_map(|(id, _)| Some((id, walk.declaration(id)?))).collect();
+        let existing = topology.schemas().filter(|(id, _)| topology.subject_excluded_by(*id).is_none());
+        let declared: Vec<_> = existing.filter_map(|(id, _)| Some((id, walk.declaration(id)?))).collect();
         for (id, pending) in &declared {
             walk.declared.entry(pending.name.clone()).or_default().entry(pending.version).or_insert(*id);
         }

@@ -2,13 +2,14 @@
 //! false`.
 //!
 //! A shared topic exists only once on the cluster, so the values and ACLs that one environment applies affect all the
-//! environments that share the topic.
+//! environments that share the topic. So does an ACL of one environment for any other resource without a prefix.
 
 use std::collections::BTreeSet;
 
 use super::{Violation, all_violations};
 use crate::ir::{Constraint, Declaration, Environment, Policy, Required, TopicId, Topology};
 use crate::lint::environments::{share_cluster, suffix};
+use crate::lint::shared_access::unconfined;
 
 /// The violations on shared topics, for a policy that applies only to environments other than the current ones.
 pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation> {
@@ -20,18 +21,26 @@ pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation>
     for (_, own) in topology.current_environments() {
         for other in policy.environments.iter().flatten().map(|index| &topology.environments[*index]) {
             let shared = shared_topics(topology, own, other);
-            if shared.is_empty() {
+            let acls: BTreeSet<_> = unconfined(topology, own, other).into_iter().map(|acl| acl.place).collect();
+            if shared.is_empty() && acls.is_empty() {
                 continue;
             }
             // Use the same message as the check of `other`, so that a value in both environments gives one finding.
             let mut all = all_violations(topology, policy, &suffix(&[format!("`{}`", other.name)]));
             all.retain(|violation| !protections.contains(&violation.rule));
-            for mut violation in all.into_iter().filter(|it| it.exempt_as.iter().any(|one| shared.contains(one))) {
+            for mut violation in all {
+                let noun = if violation.exempt_as.iter().any(|one| shared.contains(one)) {
+                    "topic"
+                } else if violation.finding.labels.first().is_some_and(|label| acls.contains(&label.location)) {
+                    "resource"
+                } else {
+                    continue;
+                };
                 let (finding, name) = (&mut violation.finding, &own.name);
                 finding.note =
-                    Some(format!("{} Environment `{name}` uses the same topic on the cluster.", policy.reason));
+                    Some(format!("{} Environment `{name}` uses the same {noun} on the cluster.", policy.reason));
                 if let Some(label) = finding.labels.first_mut() {
-                    label.text = format!("environment `{name}` applies this to the shared topic");
+                    label.text = format!("environment `{name}` applies this to the shared {noun}");
                 }
                 found.push(violation);
             }

@@ -11,12 +11,7 @@ use crate::kafka::acl::{Acl, Operation, Pattern, Resource, Right};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
-pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<Acl>> {
-    let Some(items) = field.items("a list of ACLs", findings) else { return Vec::new() };
-    items.iter().filter_map(|value| entry(&Field { value, ..*field }, findings)).flatten().collect()
-}
-
-fn entry(item: &Field<'_>, findings: &mut Findings) -> Option<Vec<Spanned<Acl>>> {
+pub(super) fn entry(item: &Field<'_>, findings: &mut Findings) -> Option<Vec<Spanned<Acl>>> {
     let Kind::Mapping(entries) = item.value.kind() else {
         return item.mismatch("a mapping such as `{ principal: \"User:ops\", allow: read, topic: NAME }`", findings);
     };

@@ -19,24 +19,7 @@ const DEFAULT_ENTITY: &str = "*";
 /// catch several extra zeros.
 const MAX_LIMIT: f64 = 1e6;
 
-pub(super) fn resolve(lists: &[Field<'_>], findings: &mut Findings) -> Vec<Spanned<Quota>> {
-    let lists = lists.iter().filter(|list| list.items("a list of quotas", findings).is_some());
-    let items: Vec<Field<'_>> = lists.flat_map(Field::one_or_many).collect();
-    let mut known: BTreeMap<Clients, Location> = BTreeMap::new();
-    let mut quotas = Vec::new();
-    for item in &items {
-        let Some(quota) = quota(item, findings) else { continue };
-        if let Some(first) = known.get(&quota.value.clients) {
-            findings.push(duplicate_quota(&quota, *first));
-            continue;
-        }
-        known.insert(quota.value.clients.clone(), quota.location);
-        quotas.push(quota);
-    }
-    quotas
-}
-
-fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
+pub(super) fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
     let Kind::Mapping(entries) = item.value.kind() else {
         return item.mismatch("a mapping such as `{ user: analytics, consumer_byte_rate: 10MiB }`", findings);
     };
@@ -119,7 +102,7 @@ fn bytes(field: &Field<'_>, findings: &mut Findings) -> Option<f64> {
     None
 }
 
-fn duplicate_quota(quota: &Spanned<Quota>, first: Location) -> Diagnostic {
+pub(super) fn duplicate_quota(quota: &Spanned<Quota>, first: Location) -> Diagnostic {
     Diagnostic::error("access::quota-twice", format!("{} has two quotas", quota.value.clients))
         .label(quota.location, "the second quota")
         .label(first, "the first quota")

@@ -12,7 +12,8 @@ use crate::syntax::Kind;
 /// The iteration counts that Kafka accepts.
 const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=16384;
 
-pub(super) fn user(entry: &Field<'_>, sources: &Sources, findings: &mut Findings) -> Option<User> {
+/// Reads a user. If the entry overrides `base`, that has the values of the omitted keys.
+pub(super) fn user(entry: &Field<'_>, base: Option<&User>, sources: &Sources, findings: &mut Findings) -> Option<User> {
     let declared = entry.key.location();
     let name = name("user", entry.key.text(), declared, findings);
     if let Kind::Scalar(_) = entry.value.kind() {
@@ -20,19 +21,25 @@ pub(super) fn user(entry: &Field<'_>, sources: &Sources, findings: &mut Findings
         findings.conceal(entry.value.location());
     }
     let fields = Fields::of_named(&USER, entry.key, entry.value, findings)?;
-    let password = password(&fields, sources.get(declared.file).directory(), findings);
+    let password = match base.filter(|_| fields.get("password").is_none() && fields.get("password_file").is_none()) {
+        Some(base) => Some(base.password.clone()),
+        None => password(&fields, sources.get(declared.file).directory(), findings),
+    };
     let mechanisms = match fields.get("mechanism") {
         Some(field) => mechanisms(&field, findings),
-        None => Some(vec![ScramMechanism::Sha512]),
+        None => {
+            Some(base.map_or_else(|| vec![ScramMechanism::Sha512], |base| base.credentials.keys().copied().collect()))
+        }
     };
     let iterations = fields.get("iterations").and_then(|field| field.number(ITERATIONS, findings));
-    let iterations = iterations.map_or(*ITERATIONS.start(), |iterations| iterations.value);
+    let inherited = base.and_then(|base| base.credentials.values().next()).copied().unwrap_or(*ITERATIONS.start());
+    let iterations = iterations.map_or(inherited, |iterations| iterations.value);
     let revision = fields.get("revision").and_then(|field| field.number(1..=u32::MAX, findings));
     Some(User {
-        name: Spanned::new(name?, declared),
+        name: Spanned::new(name?, base.map_or(declared, |base| base.name.location)),
         password: password?,
         credentials: mechanisms?.into_iter().map(|mechanism| (mechanism, iterations)).collect(),
-        revision: revision.map(|revision| revision.value),
+        revision: revision.map(|revision| revision.value).or_else(|| base?.revision),
     })
 }
 

@@ -35,9 +35,8 @@ fn subject(fields: &Fields<'_>, findings: &mut Findings) -> Option<DeclaredSubje
         }
         return None;
     };
-    for setting in SETTINGS.iter().filter_map(|key| fields.get(key)).filter(|_| version.is_some()) {
-        let help = "move it to the schema with the current version of the subject, which has no `version`";
-        findings.push(misplaced(&setting, "cannot be used with `version`").help(help));
+    if version.is_some() {
+        check_version(fields, findings);
     }
     let expected = "a subject name without control characters or surrounding spaces";
     let text = field.text(expected, findings)?;
@@ -53,7 +52,15 @@ fn subject(fields: &Fields<'_>, findings: &mut Findings) -> Option<DeclaredSubje
     })
 }
 
-fn misplaced(field: &Field<'_>, why: &str) -> Diagnostic {
+/// Reports the settings that an earlier version of a subject cannot have.
+pub(super) fn check_version(fields: &Fields<'_>, findings: &mut Findings) {
+    for setting in SETTINGS.iter().filter_map(|key| fields.get(key)) {
+        let help = "move it to the schema with the current version of the subject, which has no `version`";
+        findings.push(misplaced(&setting, "cannot be used with `version`").help(help));
+    }
+}
+
+pub(super) fn misplaced(field: &Field<'_>, why: &str) -> Diagnostic {
     let message = format!("`{}` of {} {why}", field.key_name(), field.subject);
     Diagnostic::error("schema::misplaced-key", message).label(field.key.location(), "this key")
 }
