@@ -7,6 +7,7 @@ pub(super) mod log;
 pub(super) mod lease;
 pub(crate) mod revisions;
 mod process;
+mod retention;
 #[cfg(test)]
 mod tests;
 

@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::lease::{Lease, RecordPosition};
+use super::retention::{Retention, RunSummary};
 use super::revisions::{LastApplied, Provenance};
 use super::{Runs, Unreadable};
 use crate::model::revision::CommitId;
@@ -22,10 +23,6 @@ use crate::resource::run::{Fate, Owner, Run, RunState, RunStep};
 ///
 /// It is not called `format_version`, which earlier releases would read as the version of an ownership record.
 const RUN_FORMAT: u32 = 1;
-
-/// The maximum number of retained runs across all manifests, and of their steps.
-const MAX_RUNS: usize = 50;
-const MAX_STEPS: usize = 20_000;
 
 /// The key of a run record. Its serialized form must never change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -228,13 +225,9 @@ impl RunLog {
         let mut ended: Vec<(&RunId, &RunRecords)> =
             self.runs.iter().filter(|(run, stored)| stored.end.is_some() && !self.leases.contains_key(run)).collect();
         ended.sort_by_key(|(_, stored)| std::cmp::Reverse(stored.entries.get(&0).map(|(_, offset)| *offset)));
-        let mut steps = 0;
-        let is_retained = |(rank, (_, stored)): &(usize, (&RunId, &RunRecords))| {
-            steps += stored.steps();
-            *rank < MAX_RUNS && (*rank == 0 || steps <= MAX_STEPS)
-        };
-        let old = ended.into_iter().enumerate().skip_while(is_retained);
-        old.flat_map(|(_, (run, stored))| {
+        let mut retention = Retention::at(self.now);
+        let old = ended.into_iter().filter(|(_, stored)| !retention.admits(stored.summary()));
+        old.flat_map(|(run, stored)| {
             let entries = stored.entries.keys().map(|number| Key::Run(run.clone(), *number));
             // The first entry is deleted after the other entries, so that a partly deleted run can still be read.
             entries.rev().chain([Key::RunEnd(run.clone())])
@@ -276,10 +269,9 @@ impl RunLog {
 }
 
 impl RunRecords {
-    /// The number of steps of the run; 0 if its first entry cannot be read.
-    fn steps(&self) -> usize {
-        let first = self.entries.get(&0).and_then(|(value, _)| read::<Entry>(value).ok());
-        if let Some(Entry::Began { steps, .. }) = first { steps } else { 0 }
+    /// The summary of the run; an empty one if its first entry cannot be read.
+    fn summary(&self) -> RunSummary {
+        self.entries.get(&0).and_then(|(value, _)| read(value).ok()).unwrap_or_default()
     }
 }
 

@@ -105,3 +105,33 @@ fn the_last_applied_commit_is_stored_for_each_manifest_and_environment() {
     assert_eq!(serde_json::json!(run_log.last_applied("shop")), serde_json::json!({ "prod": commit }));
     assert!(run_log.last_applied("other").is_empty() && run_log.outdated().is_empty());
 }
+
+#[test]
+fn other_manifests_and_environments_do_not_displace_a_run() {
+    // The manifest, environment, purpose and size of some runs, their number, and how many are retained.
+    let histories = [
+        ("quiet", "prod", "apply", 30_000, 1, 1),
+        ("preview", "prod", "apply", 1, 2, 0),
+        ("preview", "prod", "destroy", 1, 1, 0),
+        ("large", "prod", "apply", 400, 5, 2),
+        ("shop", "prod", "apply", 1, 12, 10),
+        ("shop", "dev", "apply", 1, 70, 50),
+    ];
+    let name = |history: i64, number: i64| format!("{history:04x}{number:04x}").parse::<RunId>().unwrap();
+    let mut records = Vec::new();
+    let mut expected = Vec::new();
+    for (history, (manifest, environment, purpose, steps, count, retained)) in (0..).zip(histories) {
+        let first =
+            json!({ "manifest": manifest, "environment": environment, "purpose": purpose, "at": 0, "steps": steps });
+        for number in 0..count {
+            let run = name(history, number);
+            records.push(record(&Key::Run(run.clone(), 0), to_bytes(&first), history * 100 + number, 0));
+            records.push(record(&Key::RunEnd(run), to_bytes(&End { at: 0, found_by: None }), 0, 0));
+        }
+        expected.extend((0..count - retained).map(|number| Key::RunEnd(name(history, number))));
+    }
+    let mut outdated = RunLog::new(records, 31 * 24 * 60 * MINUTE).outdated();
+    outdated.retain(|key| matches!(key, Key::RunEnd(_)));
+    outdated.sort();
+    assert_eq!(outdated, expected);
+}
