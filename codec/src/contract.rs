@@ -55,6 +55,10 @@ pub struct Contract {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reference {
     /// The reference name, which is also its subject.
+    ///
+    /// If the manifest declares another subject or a version, up to three fields follow, each after a tab: the subject,
+    /// the declared version, and the subject relative to the registry context of the referring schema. In them,
+    /// `${prefix}` stands for the prefix of the environment. `refers_to` has the same strings.
     pub name: &'static str,
     /// The schema text that is registered.
     pub text: &'static str,

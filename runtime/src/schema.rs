@@ -11,6 +11,7 @@ pub(crate) mod format;
 pub(crate) mod id_header;
 pub(crate) mod prefix;
 pub(crate) mod protobuf;
+pub(crate) mod reference;
 pub(crate) mod registry;
 pub(crate) mod resolution;
 mod spare;

@@ -91,6 +91,23 @@ def binding(url: str, **variables: str) -> Binding[None, str]:
     return topic.bind(config(SCHEMA_REGISTRY_URL=url, KAFKA_PREFIX="dev.", **variables))
 
 
+def test_a_reference_is_looked_up_under_its_declared_subject(server: MockServer) -> None:
+    unit = Reference("Unit\t:.eu:${prefix}unit\t\t${prefix}unit", "true")
+    money = Reference("Money\t:.eu:money\t1", "true", [unit.name])
+    schema = JsonSchema(Contract("Text", "{}", [money.name], [unit, money]), STRING)
+    server.responses = {
+        "/subjects/%3A.eu%3Adev.unit": (200, {"version": 3}),
+        "/subjects/%3A.eu%3Amoney": (200, {"version": 4}),
+        "/subjects/dev.t-value": (200, {"id": 1}),
+    }
+    topic = Topic[None, str]("t", "nothing", [("t-value", schema)])
+    topic.bind(config(SCHEMA_REGISTRY_URL=server.url, KAFKA_PREFIX="dev.")).encode_value("x")
+    assert [json.loads(body)["references"] for _, _, body in server.requests[1:]] == [
+        [{"name": "Unit", "subject": "dev.unit", "version": 3}],
+        [{"name": "Money", "subject": ":.eu:money", "version": 4}],
+    ]
+
+
 def test_a_schema_is_looked_up_with_its_references_and_never_registered(server: MockServer) -> None:
     bound = binding(server.url.replace("//", "//a:h%75sh@"), SCHEMA_REGISTRY_HEADERS="pool=7")
     with pytest.raises(RegistryError, match="run `topology apply`"):

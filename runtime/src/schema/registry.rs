@@ -115,7 +115,7 @@ impl Registry {
             let (mut versions, prefix) = (BTreeMap::new(), super::prefix::of_references(&subject));
             for reference in contract.references {
                 let lookup_body = lookup_body(contract.format, reference.text, reference.refers_to, &versions, prefix);
-                let path = format!("/subjects/{}", encoded(&format!("{prefix}{}", reference.name)));
+                let path = format!("/subjects/{}", encoded(&super::reference::subject(reference.name, prefix)));
                 let body = this.request(&path, Some(lookup_body))?;
                 let version = body["version"].as_i64().ok_or_else(|| this.unexpected("a version"))?;
                 versions.insert(reference.name, version);
@@ -246,7 +246,8 @@ fn lookup_body(
     if !refers_to.is_empty() {
         let references = refers_to.iter().map(|name| {
             let version = versions.get(name).copied().unwrap_or(1);
-            json!({ "name": name, "subject": format!("{prefix}{name}"), "version": version })
+            let subject = super::reference::relative_subject(name, prefix);
+            json!({ "name": super::reference::name(name), "subject": subject, "version": version })
         });
         lookup_body["references"] = references.collect();
     }

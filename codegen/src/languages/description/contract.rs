@@ -1,12 +1,15 @@
 //! A schema in the form in which `apply` registers it, and in which services look up its id.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use schema::Format;
 use topology::Topology;
-use topology::ir::{SchemaFile, SchemaId, SchemaKind};
+use topology::ir::{SchemaId, SchemaKind, SubjectReference, subject_relative_to};
 use topology::source::FileId;
+
+/// Stands for the prefix of the environment, which a service knows only when it runs.
+const PREFIX: &str = "${prefix}";
 
 /// A registered schema.
 #[derive(Clone, Debug)]
@@ -30,7 +33,7 @@ pub struct Contract<'t> {
 /// A schema that another schema refers to.
 #[derive(Clone, Debug)]
 pub struct Reference<'t> {
-    /// The name of the reference.
+    /// The name of the reference, with its subject if that differs; see `topology_codec::Reference::name`.
     pub name: &'t str,
     /// The registered text.
     pub text: Arc<str>,
@@ -46,42 +49,69 @@ impl<'t> Contract<'t> {
             SchemaKind::Avro { .. } | SchemaKind::Json { .. } => &[],
         };
         let definition = schema.avro_root().map(|root| topology.avro.self_contained(&schema::avro::Type::Named(root)));
-        let mut files = with_references(topology, schema.source);
-        let refers_to = files.pop().map(|(_, file)| names(file)).unwrap_or_default();
-        let references = files.into_iter().map(|(name, file)| {
-            let owner = topology.schemas().find(|(_, schema)| topology.files[&schema.source].path == file.path);
-            let text = owner.map_or_else(|| file.text.clone(), |(id, _)| topology.registered_text(id));
-            Reference { name, text, refers_to: names(file) }
-        });
+        let direct = links(topology, schema.source, "", PREFIX);
         Self {
             format: schema.format(),
             name: topology.record_name(id).unwrap_or_default(),
             text: topology.registered_text(id),
-            refers_to,
-            references: references.collect(),
+            refers_to: names(&direct),
+            references: transitive(topology, direct),
             indexes,
             definition: definition.unwrap_or_default(),
         }
     }
 }
 
-fn names(file: &SchemaFile) -> Vec<&str> {
-    file.references.iter().map(|reference| reference.name.as_str()).collect()
+/// A reference, with its [`Reference::name`].
+type Link<'t> = (&'t str, SubjectReference<'t>);
+
+fn links<'t>(topology: &'t Topology, file: FileId, referrer: &str, prefix: &'t str) -> Vec<Link<'t>> {
+    let links = topology.subject_references(file, referrer, prefix).into_iter().map(|to| {
+        let subject = &to.subject;
+        let name = to.reference.name.as_str();
+        let relative = subject_relative_to(subject, referrer);
+        let version = to.version.map(|version| version.to_string()).unwrap_or_default();
+        let name = if relative != *subject {
+            format!("{name}\t{subject}\t{version}\t{relative}")
+        } else if to.version.is_some() {
+            format!("{name}\t{subject}\t{version}")
+        } else if subject.strip_prefix(PREFIX) == Some(name) {
+            return (name, to);
+        } else {
+            format!("{name}\t{subject}")
+        };
+        (interned(name), to)
+    });
+    links.collect()
 }
 
-/// A file and its transitive references in dependency order. The file itself is last, and unnamed.
-fn with_references(topology: &Topology, root: FileId) -> Vec<(&str, &SchemaFile)> {
+/// The released [`Reference`] can only borrow its name, so each name that the topology does not contain is leaked once.
+fn interned(name: String) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    let name = names.get(name.as_str()).copied().unwrap_or_else(|| name.leak());
+    names.insert(name);
+    name
+}
+
+fn names<'t>(links: &[Link<'t>]) -> Vec<&'t str> {
+    links.iter().map(|(name, _)| *name).collect()
+}
+
+/// These references and all that they lead to, in dependency order.
+fn transitive<'t>(topology: &'t Topology, direct: Vec<Link<'t>>) -> Vec<Reference<'t>> {
     let mut found = Vec::new();
     let mut seen = BTreeSet::new();
-    let mut work = vec![("", root, false)];
-    while let Some((name, id, is_expanded)) = work.pop() {
-        let Some(file) = topology.files.get(&id) else { continue };
-        if is_expanded {
-            found.push((name, file));
+    let mut work: Vec<_> = direct.into_iter().rev().map(|link| (link, None)).collect();
+    while let Some(((name, to), expanded)) = work.pop() {
+        let Some(file) = topology.files.get(&to.reference.file) else { continue };
+        if let Some(refers_to) = expanded {
+            let text = to.schema.map_or_else(|| file.text.clone(), |id| topology.registered_text(id));
+            found.push(Reference { name, text, refers_to });
         } else if seen.insert(name) {
-            work.push((name, id, true));
-            let inner = file.references.iter().rev();
-            work.extend(inner.map(|reference| (reference.name.as_str(), reference.file, false)));
+            let inner = links(topology, to.reference.file, &to.subject, to.prefix);
+            work.push(((name, to), Some(names(&inner))));
+            work.extend(inner.into_iter().rev().map(|link| (link, None)));
         }
     }
     found

@@ -49,21 +49,21 @@ class HttpRegistry:
         self._headers = {**headers, "Accept": f"{_MEDIA_TYPE}, application/json", "Content-Type": _MEDIA_TYPE}
 
     def look_up(self, subject: str, schema: Schema, prefix: str) -> int:
-        versions: dict[str, int] = {}
+        resolved: dict[str, dict[str, Any]] = {}
 
         def find(subject: str, text: str, refers_to: Sequence[str]) -> dict[str, Any]:
             body: dict[str, Any] = {"schema": text}
             if schema.kind != "AVRO":
                 body["schemaType"] = schema.kind
             if refers_to:
-                body["references"] = [
-                    {"name": name, "subject": prefix + name, "version": versions.get(name, 1)} for name in refers_to
-                ]
+                body["references"] = [resolved[name] for name in refers_to]
             return self._request(f"/subjects/{quote(subject, safe='')}", body)
 
         for reference in schema.contract.references:
-            found = find(prefix + reference.name, reference.text, reference.refers_to)
-            versions[reference.name] = self._member(found, "version", int)
+            name, *declared = reference.name.replace("${prefix}", prefix).split("\t")
+            subjects = declared[::2] or [prefix + name]
+            version = self._member(find(subjects[0], reference.text, reference.refers_to), "version", int)
+            resolved[reference.name] = {"name": name, "subject": subjects[-1], "version": version}
         return int(self._member(find(subject, schema.contract.text, schema.contract.refers_to), "id", int))
 
     def writer_schema(self, schema_id: int, subjects: Sequence[str]) -> WriterSchema:

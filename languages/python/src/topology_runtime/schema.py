@@ -16,6 +16,7 @@ class Reference:
     """A schema that another schema refers to."""
 
     name: str
+    """Also its subject, unless tabs add the subject, a version, and the subject relative to the referrer's context."""
     text: str
     refers_to: Sequence[str] = ()
 

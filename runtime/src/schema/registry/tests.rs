@@ -70,6 +70,24 @@ async fn looks_up_references_before_their_schema() {
     assert_eq!(questions, expected.map(|(path, body)| (path.to_owned(), body)));
 }
 
+#[tokio::test]
+async fn looks_up_a_reference_under_its_declared_subject() {
+    const UNIT: &str = "Unit\t:.eu:${prefix}unit\t\t${prefix}unit";
+    const MONEY: &str = "Money\t:.eu:money\t1";
+    const CONTRACT: Contract = Contract {
+        refers_to: &[MONEY],
+        references: &[
+            Reference { name: UNIT, text: "unit", refers_to: &[] },
+            Reference { name: MONEY, text: "money", refers_to: &[UNIT] },
+        ],
+        ..Contract::avro("Bill", "root")
+    };
+    let (_, questions) = look_up(&CONTRACT).await;
+    assert_eq!(questions[0].0, "/subjects/%3A.eu%3Aunit");
+    assert_eq!(questions[1].1["references"], json!([{ "name": "Unit", "subject": "unit", "version": 10 }]));
+    assert_eq!(questions[2].1["references"], json!([{ "name": "Money", "subject": ":.eu:money", "version": 20 }]));
+}
+
 #[test]
 fn distinguishes_a_missing_schema_from_a_wrong_url() {
     let registry = Registry::new(None);

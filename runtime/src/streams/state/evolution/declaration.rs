@@ -6,6 +6,7 @@ use topology_codec::{Contract, Event, SchemaFormat};
 
 use super::function::StoredFunction;
 use crate::schema::prefix;
+use crate::schema::reference;
 use crate::schema::resolution::UnknownSymbols;
 
 /// The size limit of a schema record. Brokers accept about twice this size by default.
@@ -169,7 +170,7 @@ fn definition(contract: &Contract) -> Definition {
         format: contract.format.as_str().to_owned(),
         name: contract.name.to_owned(),
         text: text.to_owned(),
-        references: references.iter().map(|one| (one.name.to_owned(), one.text.to_owned())).collect(),
+        references: references.iter().map(|one| (reference::name(one.name).to_owned(), one.text.to_owned())).collect(),
     }
 }
 

@@ -62,7 +62,8 @@ final class RegistryClient implements Registry {
         Map<String, Integer> versions = new HashMap<>();
         try {
             for (Contract.Source reference : contract.references()) {
-                JsonNode found = lookUp(prefix + reference.name(), query(contract, reference, versions, prefix));
+                ReferenceName name = ReferenceName.parse(reference.name(), prefix);
+                JsonNode found = lookUp(name.subject(), query(contract, reference, versions, prefix));
                 versions.put(reference.name(), number(found, "version"));
             }
             return number(lookUp(subject, query(contract, contract.source(), versions, prefix)), "id");
@@ -133,6 +134,15 @@ final class RegistryClient implements Registry {
         }
     }
 
+    /** The fields of {@link Contract.Source#name}. */
+    private record ReferenceName(String name, String subject, String relativeSubject) {
+        static ReferenceName parse(String text, String prefix) {
+            String[] fields = text.replace("${prefix}", prefix).split("\t", -1);
+            String subject = fields.length > 1 ? fields[1] : prefix + text;
+            return new ReferenceName(fields[0], subject, fields.length > 3 ? fields[3] : subject);
+        }
+    }
+
     /** The registry finds a schema only if its references and their versions match. */
     private static JsonNode query(
             Contract contract, Contract.Source source, Map<String, Integer> versions, String prefix) {
@@ -144,10 +154,11 @@ final class RegistryClient implements Registry {
             ArrayNode references = query.putArray("references");
             for (String name : source.refersTo()) {
                 int version = versions.getOrDefault(name, 1);
+                ReferenceName reference = ReferenceName.parse(name, prefix);
                 references
                         .addObject()
-                        .put("name", name)
-                        .put("subject", prefix + name)
+                        .put("name", reference.name())
+                        .put("subject", reference.relativeSubject())
                         .put("version", version);
             }
         }

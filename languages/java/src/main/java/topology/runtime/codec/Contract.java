@@ -25,7 +25,8 @@ public record Contract(
     /**
      * The text of a schema.
      *
-     * @param name the name by which other schemas refer to it
+     * @param name the name by which other schemas refer to it. It is also the subject, unless tabs add the subject,
+     *     a version, and the subject relative to the referrer's context
      * @param refersTo the names of its direct references
      */
     public record Source(String name, String text, List<String> refersTo) {}
