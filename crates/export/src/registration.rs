@@ -1,5 +1,7 @@
 //! Builds a script that registers the manifest's schemas, for deployments that do not run `topology apply`.
 
+mod versions;
+
 use std::collections::BTreeSet;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -52,6 +54,22 @@ pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
     for (pin, subject) in &resources.pins {
         commands += &format!("pin {} {}\n", encoded(pin), encoded(subject));
     }
+    if topology.declares_subjects() {
+        script += versions::FUNCTIONS;
+        commands += &versions::commands(topology, resources, &mut parts);
+    } else {
+        commands += &latest_versions(topology, resources, &mut parts);
+    }
+    if encoded_size(&script) + encoded_size(&commands) > PART_BYTES {
+        commands = format!("commands=$({})\neval \"$commands\"\n", split("commands", &commands, &mut parts));
+    }
+    parts.push(Part { name: "register.sh".to_owned(), text: script + &commands });
+    parts
+}
+
+/// The commands that register one version of each subject, with references to the latest versions.
+fn latest_versions(topology: &Topology, resources: &Resources, parts: &mut Vec<Part>) -> String {
+    let mut commands = String::new();
     // The topology lists referenced subjects first. `resources` has an external subject only if it needs a stand-in.
     let mut seen = BTreeSet::new();
     for subject in topology.external_subjects().into_iter().chain(topology.subjects()) {
@@ -70,15 +88,11 @@ pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
                 commands += &format!("ask {method} {path} {name}\n");
                 parts.push(Part { name, text });
             } else {
-                commands += &format!("{} | ask {method} {path} -\n", split(&name, &text, &mut parts));
+                commands += &format!("{} | ask {method} {path} -\n", split(&name, &text, parts));
             }
         }
     }
-    if encoded_size(&script) + encoded_size(&commands) > PART_BYTES {
-        commands = format!("commands=$({})\neval \"$commands\"\n", split("commands", &commands, &mut parts));
-    }
-    parts.push(Part { name: "register.sh".to_owned(), text: script + &commands });
-    parts
+    commands
 }
 
 /// Splits a string over several files, and returns the command that concatenates them.

@@ -9,16 +9,16 @@ use topology::ir::{Cluster, Environment, Topic};
 
 /// The topics and subjects that `apply` would create.
 pub(super) fn of(topology: &Topology, environment: &Environment) -> Resources {
-    let Desired { topics, subjects, partitioning, .. } = Desired::for_environment(topology, environment);
+    let Desired { topics, subjects, partitioning, external, .. } = Desired::for_environment(topology, environment);
     let topics = topics.into_iter().map(|(name, topic)| TopicSpec {
         name: name.to_string(),
         partitions: topic.partitions,
         replication_factor: topic.replication_factor,
         config: topic.config,
     });
-    let subjects = subjects.iter().map(|(name, subject)| {
-        (name.as_str().to_owned(), SubjectSpec { config: config(subject), version: json!(version(subject)) })
-    });
+    // Without the ownership records, a type that external topics use too counts as another team's.
+    let subjects = subjects.iter().filter(|(name, _)| !external.subjects.contains_key(*name));
+    let subjects = subjects.map(|(name, subject)| (name.to_string(), spec(subject)));
     let pins = partitioning.pins.iter().flat_map(|(pin, subjects)| {
         subjects.iter().map(move |subject| (pin.as_str().to_owned(), subject.as_str().to_owned()))
     });
@@ -41,8 +41,11 @@ pub(super) fn with_stand_ins(topology: &Topology, environment: &Environment) -> 
     };
     let mut owned = topology.with_environment(Some(environment.name.as_str())).into_owned();
     let external = Desired::of(&owned).external;
+    for (name, subject) in &Desired::subject_stand_ins(&owned).subjects {
+        resources.subjects.entry(name.to_string()).or_insert_with(|| spec(subject));
+    }
     owned.topics.iter_mut().for_each(|topic| topic.external = None);
-    let Resources { topics, subjects, .. } = of(&owned, environment);
+    let topics = of(&owned, environment).topics;
     for mut topic in topics.into_iter().filter(|topic| external.has_topic(&topic.name)) {
         topic.replication_factor = topic.replication_factor.min(brokers);
         topic.config.retain(|key, _| Topic::CLIENT_CONFIG.contains(&key.as_str()));
@@ -50,16 +53,19 @@ pub(super) fn with_stand_ins(topology: &Topology, environment: &Environment) -> 
         topic.config.insert("retention.ms".to_owned(), "-1".to_owned());
         resources.topics.push(topic);
     }
-    resources.subjects.extend(subjects.into_iter().filter(|(name, _)| external.subjects.contains_key(name.as_str())));
     resources
+}
+
+fn spec(subject: &DesiredSubject) -> SubjectSpec {
+    SubjectSpec { config: config(subject), version: json!(version(subject)) }
 }
 
 fn version(subject: &DesiredSubject) -> NewSchema {
     let references = subject.references.iter().map(|to| SchemaReference {
         name: to.name.clone(),
         subject: to.subject.as_str().to_owned(),
-        // The latest version; referenced subjects are registered first.
-        version: -1,
+        // Unless it is pinned, the latest version; referenced subjects are registered first.
+        version: to.subject.pin().map_or(-1, u32::cast_signed),
     });
     NewSchema {
         schema: subject.schema.clone(),
