@@ -17,6 +17,7 @@ mod prefixes;
 mod replicas;
 mod risks;
 mod sequences;
+mod subjects;
 mod target;
 mod throttles;
 mod users;
