@@ -38,7 +38,10 @@ impl<'t> Payloads<'_, 't> {
             "string" => Payload::String,
             "int" => Payload::Int,
             "long" => Payload::Long,
-            name => Payload::Schema(self.contracts.declared.find_or(name, field, &PAYLOAD_WORDS, findings)?),
+            name => {
+                let id = self.contracts.declared.find_or(name, field, &PAYLOAD_WORDS, findings)?;
+                Payload::Schema(self.contracts.with_root(id, field, findings)?)
+            }
         };
         Some(Spanned::new(payload, text.location))
     }
@@ -77,6 +80,7 @@ impl<'t> Payloads<'_, 't> {
     /// Resolves a name in a list of `count` schemas, which readers tell apart by the names of their roots.
     fn alternative(&self, name: &str, field: &Field<'t>, count: usize, findings: &mut Findings) -> Option<SchemaId> {
         let id = self.contracts.declared.find_or(name, field, &[], findings)?;
+        let id = self.contracts.with_root(id, field, findings)?;
         let schema = &self.contracts.schemas[id.index()];
         if count == 1 || schema.avro_root().is_none_or(|root| self.contracts.avro.wrapped(root).is_none()) {
             return Some(id);
