@@ -59,10 +59,11 @@ fn max_message_bytes(topic: &Topic) -> Option<TokenStream> {
     Some(quote!(.with_max_message_bytes(#bytes)))
 }
 
-/// The builder call that lists the subjects of the keys or values, unless they use the topic name strategy.
+/// The builder call that lists the subjects of the keys or values, unless they have one type and the default subject.
 fn subjects(names: &Names<'_>, topic: &Topic, side: Side) -> Option<TokenStream> {
     let payload = topic.payload(side).value;
-    if topic.strategy(side) == SubjectNameStrategy::Topic || topic.is_unframed(side) {
+    let is_default = topic.strategy(side) == SubjectNameStrategy::Topic && !matches!(payload, Payload::OneOf(_));
+    if is_default || topic.is_unframed(side) {
         return None;
     }
     let schemas = match payload {

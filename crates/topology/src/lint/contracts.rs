@@ -248,7 +248,14 @@ struct Claims<'t, 'f> {
 impl Claims<'_, '_> {
     fn side(&mut self, topic: &Topic, side: Side) {
         let payload = topic.payload(side);
-        if let (Payload::OneOf(_), SubjectNameStrategy::Topic) = (payload.value, topic.strategy(side)) {
+        // The messages of one Protobuf file are one registered schema; the indexes in a record select the message.
+        let is_one_file = self.topology.schemas_of(payload.value).windows(2).all(|pair| {
+            let [one, other] = [pair[0], pair[1]].map(|id| &self.topology[id]);
+            one.format() == Format::Protobuf && one.source == other.source && one.kind != other.kind
+        });
+        if let (Payload::OneOf(_), SubjectNameStrategy::Topic, false) =
+            (payload.value, topic.strategy(side), is_one_file)
+        {
             self.findings.push(several(topic, side));
             return;
         }
