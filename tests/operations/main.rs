@@ -1,4 +1,4 @@
-//! Tests `topic`, `offsets`, `replay`, `dlq`, `console` and `cost`. Each test has its own cluster and registry.
+//! Tests `topic`, `offsets`, `replay`, `dlq`, `console`, `import` and `cost`. Each test has its own cluster and registry.
 //!
 //! Snapshots record whole runs: exit code, stdout and stderr. Timestamps are filtered out.
 
@@ -7,6 +7,7 @@ mod console;
 mod cost;
 mod dlq;
 mod gaps;
+mod import;
 mod input;
 mod offsets;
 mod project;

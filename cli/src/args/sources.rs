@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use topology::convert::Tool;
+use topology::import::internal::Pattern;
 
 use super::{Endpoints, Format};
 
@@ -30,6 +31,13 @@ pub(crate) struct ImportProjectArgs {
     /// Format of the report of skipped items.
     #[arg(long, value_enum, default_value_t = Format::Human, requires = "from")]
     pub(crate) format: Format,
+    /// Import only the topics and subjects that match, such as 'sales.*'. Can be repeated. An exact name also imports
+    /// a topic of another tool.
+    #[arg(long, value_name = "PATTERN", value_delimiter = ',', conflicts_with = "from")]
+    pub(crate) include: Vec<Pattern>,
+    /// Skip the topics and subjects that match. Can be repeated, and overrides `--include`.
+    #[arg(long, value_name = "PATTERN", value_delimiter = ',', conflicts_with = "from")]
+    pub(crate) exclude: Vec<Pattern>,
     /// Kafka Connect cluster whose connectors to import, instead of the environment's.
     #[arg(long, value_name = "URL", conflicts_with = "from")]
     pub(crate) connect_url: Option<provision::connection::Url>,

@@ -1,21 +1,24 @@
 //! `import`: creates a project from a cluster and its registry, or from the files of another tool.
 //!
 //! * `files`: the files of other tools; `siblings`: the files that Terraform reads implicitly.
+//! * `survey`: the topics and subjects of a cluster; `access`, `connectors`: its other resources.
 
 mod files;
 mod siblings;
 
+mod survey;
 mod access;
 mod connectors;
 
 use std::path::Path;
 
 use codegen::File;
+use codegen::project::internal::provisioning_workflow;
 use operate::internal::{connect, import, plan};
 use operate::plan::PlanReport;
 use provision::Connection;
-use provision::registry::{Archive, Client};
-use topology::import::{Details, Found, Place, import_detailed};
+use topology::import::internal::{Catalog, import_surveyed};
+use topology::import::{Details, Found, Place};
 use topology::ir::Cluster;
 
 use crate::args::{Endpoints, Format, Global, ImportProjectArgs};
@@ -23,6 +26,13 @@ use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::{interrupt, planning, project, scaffold};
+
+/// An environment of another manifest, which the new manifest copies.
+struct CopiedEnvironment {
+    name: String,
+    /// The text of the whole `environments` section.
+    section: String,
+}
 
 pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     if let Some(tool) = args.from {
@@ -40,40 +50,44 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
         (connection, written) = (connection.with_connect_at(url.clone(), connect::lookup), None);
     }
     let mut observed = interrupt::block_on(async { provision::everything(&connection).await.map_err(Failure::from) })?;
-    let archive = match &connection.registry {
-        Some(endpoint) => {
-            let client = Client::of(endpoint, &connection)?;
-            client.archive("").map_err(|refusal| Failure::from(client.error("list its contents", refusal)))?
-        }
-        None => Archive::default(),
+    let mut catalog = import::catalog(&connection)?;
+    if written.is_none() && enter_only_context(&mut connection, &catalog) {
+        catalog = import::catalog(&connection)?;
+    }
+    let (environment, place) = match written {
+        Some(CopiedEnvironment { name, section }) => (name, Place::Written(section)),
+        None => ("live".to_owned(), import::place(&connection, &observed)),
     };
-    let environment = written.as_ref().and(scope.global.env.clone());
-    let place = written.map_or_else(|| import::place(&connection, &observed), Place::Written);
     let (access, acls) = access::found(observed.access.take(), std::mem::take(&mut observed.clients), terminal);
     let mut details = Details::default();
-    (details.acls, details.unreadable) = (acls, import::withheld(&observed).collect());
+    details.acls = acls;
+    details.unreadable = import::withheld(&observed);
     connectors::read(&connection, &mut details)?;
     let of_workers = import::worker_topics(&observed);
-    let (topics, own) = import::topics(observed);
-    let mut subjects = import::subjects(archive);
-    subjects.retain(|subject, _| {
-        !own.iter().any(|topic| subject.strip_prefix(&**topic).is_some_and(|rest| rest.starts_with('-')))
-    });
-    let imported = import_detailed(&name, &place, &Found { topics, subjects, access, ..Found::default() }, &details);
-    let files: Vec<File> = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text)).collect();
-    scaffold::write(folder, &files, terminal)?;
-    if !own.is_empty() {
-        terminal.info(&format!("skipped the internal topics of stream processors: {}", own.join(", ")));
+    let mut topics = import::topics(observed);
+    for pattern in survey::unmatched(&args.exclude, &topics, &catalog) {
+        terminal.report(&format!("warning: `--exclude {pattern}` matches no topic or subject"));
     }
+    let (survey, omitted) = survey::take(args, &connection, &mut topics, catalog)?;
+    details.unreadable.retain(|topic| topics.contains_key(topic));
+    let (imported, remarks) =
+        import_surveyed(&name, &place, (&Found { topics, access, ..Found::default() }, &details), &survey);
+    let workflow = provisioning_workflow(&name, &environment, &imported.files["topology.yaml"]);
+    let files = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text));
+    scaffold::write(folder, &files.chain([workflow]).collect::<Vec<_>>(), terminal)?;
+    survey::report_omitted("topics", &omitted, terminal);
+    survey::report_omitted("subjects", &remarks.omitted, terminal);
     if !of_workers.is_empty() {
         terminal.info(&format!("skipped the internal topics of Kafka Connect: {}", of_workers.join(", ")));
     }
     for (subject, why) in &imported.left_out {
-        terminal.info(&format!("skipped: subject `{subject}`, because {why}"));
+        terminal.report(&format!("skipped: subject `{subject}`, because {why}"));
     }
     for (who, why) in &imported.unnamed {
         terminal.info(&format!("skipped: {who}, because {why}"));
     }
+    survey::report_warnings(&survey, &remarks, terminal);
+    drop(survey);
     let connection = connectors::with_secrets(connection, &details, terminal);
     if !details.unreadable.is_empty() {
         terminal.report(&format!(
@@ -86,9 +100,16 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     compare(folder, environment, &connection, scope)
 }
 
-/// Connects to the cluster of `--bootstrap-servers`, or to that of a manifest. For a manifest, also returns the text of
-/// its `environments`.
-fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Option<String>), Failure> {
+/// Adds a context to the URL of the registry if it has all subjects, and returns whether it did.
+fn enter_only_context(connection: &mut Connection, catalog: &Catalog) -> bool {
+    let registry = connection.registry.as_mut().filter(|registry| import::url_context(&registry.url).is_none());
+    let Some((registry, context)) = registry.zip(import::only_context(catalog)) else { return false };
+    registry.url += &format!("/contexts/{context}");
+    true
+}
+
+/// Connects to the cluster of `--bootstrap-servers`, or to that of a manifest.
+fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Option<CopiedEnvironment>), Failure> {
     if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| scope.global.manifest.is_none()) {
         return Ok((connect::named(servers, endpoints.registry_url.as_ref())?, None));
     }
@@ -106,7 +127,8 @@ fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Optio
     }
     let text = project::read_file(&project.root.join(&project.manifest));
     let text = text.map_err(|error| Failure::usage("the manifest could not be read").because(&error))?;
-    Ok((connection, environments(&String::from_utf8_lossy(&text))))
+    let copy = |section| CopiedEnvironment { name: environment.name.to_string(), section };
+    Ok((connection, environments(&String::from_utf8_lossy(&text)).map(copy)))
 }
 
 /// The lines of `environments`, up to the next top-level key.
@@ -119,13 +141,9 @@ fn environments(manifest: &str) -> Option<String> {
 }
 
 /// Shows the plan of the new project, which is empty if the manifest can express everything on the cluster.
-fn compare(
-    folder: &Path,
-    environment: Option<String>,
-    connection: &Connection,
-    scope: &Scope,
-) -> Result<ExitStatus, Failure> {
-    let global = Global { manifest: Some(folder.join("topology.yaml")), env: environment, ..scope.global.clone() };
+fn compare(folder: &Path, environment: String, connection: &Connection, scope: &Scope) -> Result<ExitStatus, Failure> {
+    let global =
+        Global { manifest: Some(folder.join("topology.yaml")), env: Some(environment), ..scope.global.clone() };
     let project = global.project()?;
     let topology = project.checked(scope.terminal)?;
     let environment = global.environment(topology)?;

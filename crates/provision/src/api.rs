@@ -217,6 +217,7 @@ pub mod error {
 /// For the crates of this workspace. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::backup::inventory::{SubjectInventory, applications, subjects};
     pub use crate::engine::apply::apply_admitted;
     pub use crate::engine::apply::queue::Admission;
     pub use crate::engine::plan::stakes::unreviewed_losses;

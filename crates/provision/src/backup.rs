@@ -6,6 +6,7 @@
 mod identity;
 mod plan;
 mod transfer;
+pub(crate) mod inventory;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;

@@ -3,7 +3,9 @@
 //! [`import`] is a pure function of the contents of a cluster and its registry. An item that a manifest cannot express
 //! is skipped with a reason if omitting it changes nothing on the cluster, and is otherwise marked as unresolved.
 //!
-//! * `schemas`: converts subjects to schemas and their files.
+//! * `catalog`: the subjects of a registry; `sample`: what the records of a topic show.
+//! * `tools`: the topics of other tools; `selection`: what is imported.
+//! * `inference`: the types of a topic; `schemas`: schemas and their files; `payloads`: both, for a whole manifest.
 //! * `settings`: converts topic configs to manifest keys.
 //! * `services`: the known producers and consumers; `connectors`: sources and sinks.
 //! * `clients`: users and quotas; `acls`: grants and ACLs.
@@ -12,7 +14,13 @@
 mod clients;
 mod acls;
 mod unresolved;
+mod catalog;
+mod sample;
+mod tools;
+mod selection;
+mod inference;
 mod schemas;
+mod payloads;
 mod settings;
 mod services;
 mod connectors;
@@ -28,10 +36,34 @@ pub use self::clients::FoundAccess;
 pub use self::connectors::FoundConnector;
 pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS};
 
-use self::schemas::Schemas;
+use self::catalog::Catalog;
+use self::payloads::{Payloads, Remarks, Survey};
 use crate::access::Acl;
 use crate::name::TopologyName;
 use crate::yaml::{Style, Yaml};
+
+/// What only the other crates of this workspace use. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use glob::Pattern;
+
+    pub use super::catalog::{Catalog, CatalogSubject, CatalogVersion, VersionKey, split_context};
+    pub use super::payloads::{Remarks, Survey};
+    pub use super::sample::{SideSample, TopicSample, WriterSchema};
+    pub use super::selection::{Omission, Omissions, Patterns};
+    pub use super::tools::resembles_internal;
+    use super::{Details, Found, Imported, Place, TopologyName};
+
+    /// Like [`import_detailed`](super::import_detailed), with the subjects and the samples of a survey.
+    pub fn import_surveyed(
+        name: &TopologyName,
+        place: &Place,
+        (found, details): (&Found, &Details),
+        survey: &Survey,
+    ) -> (Imported, Remarks) {
+        super::project(name, place, (found, details, survey), &super::unreadable_settings(details))
+    }
+}
 
 /// The contents of a cluster and its registry, or the declarations of another tool.
 #[derive(Clone, Debug, Default)]
@@ -65,6 +97,12 @@ pub struct FoundTopic {
     pub owner: Option<String>,
     /// Whether it is protected from deletion.
     pub protected: bool,
+}
+
+impl FoundTopic {
+    fn is_compacted(&self) -> bool {
+        self.config.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
+    }
 }
 
 /// A service that consumes or produces topics.
@@ -148,12 +186,16 @@ pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
 
 /// Like [`import()`], with [`Details`].
 pub fn import_detailed(name: &TopologyName, place: &Place, found: &Found, details: &Details) -> Imported {
+    import_with_gaps(name, place, (found, details), &unreadable_settings(details))
+}
+
+fn unreadable_settings(details: &Details) -> Gaps {
     let mut gaps = Gaps::default();
     for topic in &details.unreadable {
         let why = "the import needs DescribeConfigs on this topic to read its settings".to_owned();
         gaps.topics.entry(topic.clone()).or_default().settings.insert(OTHER_SETTINGS.to_owned(), why);
     }
-    import_with_gaps(name, place, (found, details), &gaps)
+    gaps
 }
 
 /// Writes a project in which some values are unresolved.
@@ -163,15 +205,25 @@ pub(crate) fn import_with_gaps(
     (found, details): (&Found, &Details),
     gaps: &Gaps,
 ) -> Imported {
-    let mut schemas = Schemas::new(&found.subjects);
-    let mut left_out = Vec::new();
+    let survey = Survey { catalog: Catalog::of_latest(&found.subjects), ..Survey::default() };
+    project(name, place, (found, details, &survey), gaps).0
+}
+
+fn project(
+    name: &TopologyName,
+    place: &Place,
+    (found, details, survey): (&Found, &Details, &Survey),
+    gaps: &Gaps,
+) -> (Imported, Remarks) {
+    let Payloads { topics: mut payloads, mut schemas, skipped, mut remarks } = Payloads::of(&found.topics, survey);
+    remarks.warnings.retain(|(topic, _)| survey.samples.contains_key(topic));
     let defaults = Defaults::of(found, gaps);
     let mut topics: Vec<(String, Yaml)> = found
         .topics
         .iter()
         .map(|(name, topic)| {
             let mut fields = about(topic);
-            fields.extend(payloads(name, topic, &mut schemas, &mut left_out));
+            fields.extend(payloads.remove(name.as_str()).unwrap_or_default());
             fields.extend(defaults.others(topic));
             if let Some(gaps) = gaps.topics.get(name) {
                 gaps.mark(&mut fields);
@@ -179,8 +231,6 @@ pub(crate) fn import_with_gaps(
             (name.clone(), Yaml::Map(fields))
         })
         .collect();
-    let unused = schemas.unused().map(|subject| (subject.to_owned(), "no topic matches its name".to_owned()));
-    left_out.extend(unused);
     let names: BTreeSet<&str> = found.topics.keys().map(String::as_str).collect();
     let mut unnamed = Vec::new();
     let access = clients::section((&found.access, &details.acls), &names, &gaps.acls, &mut unnamed);
@@ -207,8 +257,11 @@ pub(crate) fn import_with_gaps(
         ("connectors", connectors),
         ("access", access),
     ];
+    let notes: Vec<_> =
+        remarks.warnings.iter().map(|(topic, text)| (format!("/{topic}"), format!("Review: {text}"))).collect();
     for (key, section) in sections.iter().filter(|(_, section)| !section.is_empty()) {
-        write!(text, "\n{key}:\n{}", Yaml::section(section)).expect("writing to a string cannot fail");
+        let section = Yaml::commented_section(section, if *key == "topics" { &notes } else { &[] });
+        write!(text, "\n{key}:\n{section}").expect("writing to a string cannot fail");
     }
     if !gaps.others.is_empty() {
         text += "\n# Declare each of these above, or delete its line if it is not needed.\n";
@@ -216,7 +269,7 @@ pub(crate) fn import_with_gaps(
     }
     let mut files = schemas.files;
     files.insert("topology.yaml".to_owned(), text);
-    Imported { files, left_out, unnamed }
+    (Imported { files, left_out: skipped.into_iter().collect(), unnamed }, remarks)
 }
 
 /// Writes an environment whose address the user must fill in.
@@ -236,42 +289,6 @@ fn about(topic: &FoundTopic) -> Vec<(String, Yaml)> {
     let text = |key: &str, text: &Option<String>| text.as_ref().map(|text| (key.to_owned(), Yaml::text(&**text)));
     let protected = topic.protected.then(|| ("protected".to_owned(), Yaml::Literal(true.into())));
     [text("doc", &topic.doc), text("owner", &topic.owner), protected].into_iter().flatten().collect()
-}
-
-/// The `key` and `value` entries of a topic.
-fn payloads(
-    topic: &str,
-    found: &FoundTopic,
-    schemas: &mut Schemas<'_>,
-    left_out: &mut Vec<(String, String)>,
-) -> Vec<(String, Yaml)> {
-    let mut side = |subject: String| {
-        if !schemas.has(&subject) {
-            return None;
-        }
-        schemas.of_records(&subject).map_err(|why| left_out.push((subject, why))).ok().map(Yaml::Text)
-    };
-    let [key, value] = ["key", "value"].map(|part| side(format!("{topic}-{part}")));
-    let plain = |word: &Option<String>| Yaml::text(word.as_deref().unwrap_or("bytes"));
-    let key = ("key".to_owned(), key.unwrap_or_else(|| plain(&found.key)));
-    if let Some(value) = value {
-        return vec![key, ("value".to_owned(), value)];
-    }
-    let mut several = Vec::new();
-    for subject in schemas.by_record(topic) {
-        match schemas.of_records(subject) {
-            Ok(name) => several.push(Yaml::Text(name)),
-            Err(why) => left_out.push((subject.to_owned(), why)),
-        }
-    }
-    if several.is_empty() {
-        return vec![key, ("value".to_owned(), plain(&found.value))];
-    }
-    vec![
-        key,
-        ("value".to_owned(), Yaml::List(several)),
-        ("subject_name_strategy".to_owned(), Yaml::text("topic_record")),
-    ]
 }
 
 /// The topic `defaults`: the most common values among the topics. A count is 0 if any topic uses the broker default.

@@ -79,7 +79,12 @@ impl Yaml {
 
     /// Writes the indented entries of a top-level section of a manifest.
     pub(crate) fn section(entries: &[(String, Self)]) -> String {
-        let mut writer = Writer { style: Style::Manifest, notes: &[], out: String::new() };
+        Self::commented_section(entries, &[])
+    }
+
+    /// Like [`Self::section`], with comments, each with the JSON pointer of the entry that it precedes.
+    pub(crate) fn commented_section(entries: &[(String, Self)], notes: &[(String, String)]) -> String {
+        let mut writer = Writer { style: Style::Manifest, notes, out: String::new() };
         writer.mapping(entries, "", 2);
         writer.out
     }

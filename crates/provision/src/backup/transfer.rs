@@ -58,7 +58,7 @@ impl Client {
     }
 
     /// Fetches every version, in one listing if the registry supports that.
-    fn every_version(&self, prefix: &str) -> Result<Vec<SchemaVersion>, Refusal> {
+    pub(super) fn every_version(&self, prefix: &str) -> Result<Vec<SchemaVersion>, Refusal> {
         let listing = Listing { prefix: Some(prefix), deleted: true, aliases: true, latest_only: false };
         match self.schemas(listing) {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => {}
@@ -205,7 +205,7 @@ fn imported(version: &SchemaVersion) -> NewSchema {
 
 /// Runs a request for each input on a few threads. Returns the responses in input order, or the first error, after
 /// which no request is started. Async callers that need every response use [`Client::concurrently`].
-fn try_concurrently<I: Sync, R: Send>(
+pub(super) fn try_concurrently<I: Sync, R: Send>(
     inputs: &[I],
     request: impl Fn(&I) -> Result<R, Refusal> + Sync,
 ) -> Result<Vec<(&I, R)>, Refusal> {

@@ -1,179 +1,237 @@
-//! Converts registry subjects to the schemas of a manifest and their files.
+//! Converts versions of subjects to the schemas of a manifest and their files.
+//!
+//! References belong to a file, so each version has its own. Only equal schemas that nothing but topics use share one.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use heck::ToKebabCase as _;
-use schema::json::{self, JsonKind};
-use schema::{Document, Format, Referenced, Source, Strictness, layout};
+use heck::{ToKebabCase as _, ToSnakeCase as _};
+use schema::{Format, json, layout};
+use serde_json::Value;
 
-use super::FoundSubject;
+use super::catalog::{Catalog, CatalogVersion, VersionKey};
 use crate::grammar::word::PAYLOAD_WORDS;
 use crate::yaml::Yaml;
 
-/// The subjects that have been added to the manifest so far.
+/// The longest name of a schema, without its suffixes. It is also the name of a file.
+const MAX_NAME_CHARS: usize = 100;
+
+/// The versions that have been added to the manifest so far.
 pub(super) struct Schemas<'a> {
-    subjects: &'a BTreeMap<String, FoundSubject>,
-    /// The manifest's schema name for each subject; empty if the subject cannot be declared.
-    names: BTreeMap<&'a str, String>,
-    /// The subjects that have an entry, by their schema text.
-    written: BTreeMap<&'a str, Vec<&'a str>>,
-    /// The names of the entries.
-    taken: BTreeSet<String>,
-    /// The subjects that other subjects reference.
-    referred: BTreeSet<&'a str>,
+    catalog: &'a Catalog,
+    /// The current version of each subject that a topic uses. Keys may be behind the latest version.
+    of_topics: BTreeMap<&'a str, u32>,
+    /// The subjects that the manifest may reference, but does not manage.
+    external: BTreeSet<&'a str>,
+    /// The referenced subjects, each with a name by which it is referenced.
+    referenced: BTreeMap<&'a str, &'a str>,
+    declared: BTreeMap<VersionKey<'a>, Declaration>,
+    /// The declared versions that others may share, by their text.
+    shareable: BTreeMap<&'a str, Vec<VersionKey<'a>>>,
+    names: BTreeSet<String>,
+    /// The paths of the files, in lower case, because some file systems ignore case.
+    paths: BTreeSet<String>,
     pub(super) entries: Vec<(String, Yaml)>,
     pub(super) files: BTreeMap<String, String>,
 }
 
+/// The file of a version, and its entries.
+struct Declaration {
+    /// The keys that all its entries have.
+    fields: Vec<(String, Yaml)>,
+    /// The record name of an entry without `type`.
+    record: Option<String>,
+    /// The name of the entry for each record name.
+    entries: BTreeMap<Option<String>, String>,
+}
+
 impl<'a> Schemas<'a> {
-    pub(super) fn new(subjects: &'a BTreeMap<String, FoundSubject>) -> Self {
-        let referred = subjects.values().flat_map(|subject| &subject.references);
+    pub(super) fn new(
+        catalog: &'a Catalog,
+        mut of_topics: BTreeMap<&'a str, u32>,
+        external: BTreeSet<&'a str>,
+    ) -> Self {
+        let mut referenced = BTreeMap::new();
+        for (subject, found) in &catalog.subjects {
+            let references =
+                found.versions.keys().flat_map(|it| catalog.references((subject, *it)).unwrap_or_default());
+            for (name, (target, version)) in references.filter(|(_, key)| !catalog.version(*key).is_deleted) {
+                referenced.insert(target, name);
+                // A reference can be pinned only to a version before the current one.
+                of_topics.entry(target).and_modify(|current| *current = version.max(*current));
+            }
+        }
         Self {
-            subjects,
-            names: BTreeMap::new(),
-            written: BTreeMap::new(),
-            taken: BTreeSet::new(),
-            referred: referred.map(|(_, subject)| subject.as_str()).collect(),
+            catalog,
+            of_topics,
+            external,
+            referenced,
+            declared: BTreeMap::new(),
+            shareable: BTreeMap::new(),
+            names: BTreeSet::new(),
+            paths: BTreeSet::new(),
             entries: Vec::new(),
             files: BTreeMap::new(),
         }
     }
 
-    /// The subjects of a topic that follow the topic-record name strategy.
-    pub(super) fn by_record(&self, topic: &str) -> Vec<&'a str> {
-        let prefix = format!("{topic}-");
-        let of_topic = self.subjects.range(prefix.clone()..).take_while(|(name, _)| name.starts_with(&prefix));
-        let is_record = |name: &str| {
-            self.document(name).and_then(|document| document.record_name()).as_deref() == name.strip_prefix(&prefix)
-        };
-        of_topic.map(|(name, _)| name.as_str()).filter(|name| is_record(name)).collect()
-    }
-
-    pub(super) fn has(&self, subject: &str) -> bool {
-        self.subjects.contains_key(subject)
-    }
-
-    /// The subjects that no topic uses and no other subject references.
-    pub(super) fn unused(&self) -> impl Iterator<Item = &'a str> {
-        let subjects = self.subjects.keys().map(String::as_str);
-        subjects.filter(|name| !self.names.contains_key(name) && !self.referred.contains(name))
-    }
-
-    /// The manifest name of the schema in a key or value subject, or the reason why it cannot be declared.
-    pub(super) fn of_records(&mut self, name: &str) -> Result<String, String> {
-        let Some((name, subject)) = self.subjects.get_key_value(name) else {
-            return Err("it has no versions".to_owned());
-        };
-        if subject.format == Format::Avro && !is_record(&subject.schema) {
-            self.names.insert(name, String::new());
-            return Err("its schema is not a record".to_owned());
+    /// Declares the current version of a subject, and returns the name of its entry, or why it cannot be declared.
+    pub(super) fn declare(&mut self, subject: &'a str, message: Option<&str>) -> Result<String, String> {
+        let key = self.current(subject).ok_or("it has no versions")?;
+        if self.needs_subject(subject) {
+            return self.entry(key, message);
         }
-        let entry = self.entry(name);
-        if entry.is_err() {
-            self.names.insert(name, String::new());
-        }
-        entry
+        let catalog = self.catalog;
+        let content = |key: VersionKey<'a>| (catalog.version(key), &catalog.subjects[key.0].settings);
+        let twins = self.shareable.entry(&catalog.version(key).schema).or_default();
+        let twin = twins.iter().copied().find(|other| content(*other) == content(key));
+        twins.extend(twin.is_none().then_some(key));
+        self.entry(twin.unwrap_or(key), message)
     }
 
-    fn entry(&mut self, subject: &'a str) -> Result<String, String> {
-        if let Some(name) = self.names.get(subject).filter(|name| !name.is_empty()) {
+    /// The referenced subjects that have an entry.
+    pub(super) fn dependencies(&self) -> BTreeSet<&'a str> {
+        self.declared.keys().map(|(subject, _)| *subject).filter(|it| self.referenced.contains_key(it)).collect()
+    }
+
+    fn current(&self, subject: &'a str) -> Option<VersionKey<'a>> {
+        self.of_topics.get(subject).map(|version| (subject, *version)).or_else(|| self.catalog.latest(subject))
+    }
+
+    fn needs_subject(&self, subject: &str) -> bool {
+        self.referenced.contains_key(subject) || !self.of_topics.contains_key(subject)
+    }
+
+    /// The entry for a message of a version. Without a message, any entry of the version will do.
+    fn entry(&mut self, key: VersionKey<'a>, message: Option<&str>) -> Result<String, String> {
+        if !self.declared.contains_key(&key) {
+            let declaration = self.declaration(key, message)?;
+            self.declared.insert(key, declaration);
+        }
+        let declaration = &self.declared[&key];
+        let record = message.map(str::to_owned).or_else(|| declaration.record.clone());
+        let any = declaration.entries.values().next().filter(|_| message.is_none());
+        if let Some(name) = declaration.entries.get(&record).or(any) {
             return Ok(name.clone());
         }
-        let found =
-            self.subjects.get(subject).ok_or_else(|| format!("it references `{subject}`, which does not exist"))?;
-        let twins = self.written.get(found.schema.as_str()).into_iter().flatten();
-        let twins = twins.filter(|other| self.subjects[**other] == *found);
-        if let Some(name) = twins.map(|other| &self.names[other]).find(|name| !name.is_empty()).cloned() {
-            self.names.insert(subject, name.clone());
-            return Ok(name);
+        let name = self.free_name(record.as_deref(), key);
+        let mut fields = declaration.fields.clone();
+        if let Some(message) = message.filter(|_| record != declaration.record) {
+            fields.insert(1, ("type".to_owned(), Yaml::text(message)));
         }
-        let document = self.document(subject).ok_or("its schema cannot be read")?;
-        let mut references = Vec::new();
-        for (name, other) in &found.references {
-            if name != other {
-                return Err(format!(
-                    "it references `{name}` in subject `{other}`; a manifest would register that schema as `{name}`"
-                ));
-            }
-            if found.format == Format::Avro {
-                references.push((name.clone(), Yaml::Text(self.entry(other)?)));
-            } else {
-                self.imported(other)?;
-            }
-        }
-        let name = self.free_name(document.record_name().as_deref(), subject);
-        let (extension, text) = match found.format {
-            Format::Avro => ("avsc", layout::avro(&found.schema).unwrap_or_else(|_| found.schema.clone())),
-            Format::Json => (
-                "json",
-                json::read(&found.schema)
-                    .map_or_else(|_| found.schema.clone(), |value| layout::json(&found.schema, &value)),
-            ),
-            Format::Protobuf => ("proto", found.schema.clone()),
-        };
-        let file = format!("schemas/{name}.{extension}");
-        let mut entry = vec![("file".to_owned(), Yaml::text(&*file))];
-        entry.extend(found.settings.iter().map(|(key, value)| (key.clone(), Yaml::text(&**value))));
-        if !references.is_empty() {
-            entry.push(("references".to_owned(), Yaml::Map(references)));
-        }
-        let entry = if entry.len() == 1 { Yaml::text(&*file) } else { Yaml::Map(entry) };
+        let entry = if fields.len() == 1 { fields.remove(0).1 } else { Yaml::Map(fields) };
         self.entries.push((name.clone(), entry));
-        self.taken.insert(name.clone());
-        self.written.entry(&found.schema).or_default().push(subject);
-        self.files.insert(file, text);
-        self.names.insert(subject, name.clone());
+        self.names.insert(name.clone());
+        self.declared.get_mut(&key).expect("it is declared above").entries.insert(record, name.clone());
         Ok(name)
     }
 
-    /// Writes a referenced Protobuf or JSON schema, and its own references, to the paths that their imports name.
-    fn imported(&mut self, name: &'a str) -> Result<(), String> {
-        let is_path = !name.contains([':', '\\']) && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
-        let found = self.subjects.get(name).filter(|_| is_path);
-        let found = found.ok_or_else(|| format!("it references `{name}`, which cannot be used as a file path"))?;
-        self.files.insert(format!("schemas/{name}"), found.schema.clone());
-        found.references.iter().try_for_each(|(_, other)| self.imported(other))
+    /// Declares the references of a version, and writes its file.
+    fn declaration(&mut self, key: VersionKey<'a>, message: Option<&str>) -> Result<Declaration, String> {
+        let catalog = self.catalog;
+        let (subject, number) = key;
+        let version = catalog.version(key);
+        let record = catalog.declarable(key)?.record_name();
+        let mut references = Vec::new();
+        for (name, target) in catalog.references(key)? {
+            let entry = self.entry(target, None).map_err(|why| format!("it references `{}`: {why}", target.0))?;
+            references.push((name.to_owned(), Yaml::Text(entry)));
+        }
+        let name = self.free_name(message.or(record.as_deref()), key);
+        let mut fields = vec![("file", Yaml::Text(self.write(key, &name)))];
+        let is_current = self.current(subject) == Some(key);
+        fields.extend(is_union_of_one(version).then(|| ("type", Yaml::text("union"))));
+        fields.extend(self.needs_subject(subject).then(|| ("subject", Yaml::text(subject))));
+        fields.extend((!is_current).then(|| ("version", Yaml::Literal(number.into()))));
+        if self.external.contains(subject) {
+            fields.push(("external", Yaml::Literal(true.into())));
+        } else {
+            let settings = catalog.subjects[subject].settings.iter().filter(|_| is_current);
+            fields.extend(settings.map(|(key, value)| (key.as_str(), setting(value))));
+            fields.extend(version.metadata.as_ref().and_then(metadata).map(|it| ("metadata", it)));
+            fields.extend(version.rules.as_ref().and_then(rules).map(|it| ("rules", it)));
+        }
+        fields.extend((!references.is_empty()).then_some(("references", Yaml::Map(references))));
+        let fields = fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        Ok(Declaration { fields, record, entries: BTreeMap::new() })
+    }
+
+    /// Writes the file of a version, and returns its path. An imported file is where other tools look for it.
+    fn write(&mut self, key: VersionKey<'a>, name: &str) -> String {
+        let CatalogVersion { format, schema, .. } = self.catalog.version(key);
+        let (extension, text) = match format {
+            Format::Avro => (".avsc", layout::avro(schema).ok()),
+            Format::Json => (".json", json::read(schema).ok().map(|value| layout::json(schema, &value))),
+            Format::Protobuf => (".proto", None),
+        };
+        let import = self.referenced.get(key.0).and_then(|name| name.strip_suffix(extension));
+        let import = import.filter(|stem| is_own_path(stem) && self.current(key.0) == Some(key));
+        let numbered = (2..=u32::MAX).map(|number| format!("{name}-{number}"));
+        let stems = import.into_iter().chain([name]).map(str::to_owned).chain(numbered);
+        let mut paths = stems.map(|stem| format!("schemas/{stem}{extension}"));
+        let path =
+            paths.find(|path| self.paths.insert(path.to_lowercase())).expect("there are fewer files than suffixes");
+        self.files.insert(path.clone(), text.unwrap_or_else(|| schema.clone()));
+        path
     }
 
     /// A unique schema name, derived from the record name, or from the subject if that name is taken.
-    fn free_name(&self, record: Option<&str>, subject: &str) -> String {
-        let is_taken = |name: &str| PAYLOAD_WORDS.contains(&name) || self.taken.contains(name);
-        let simple = record.and_then(|record| record.rsplit('.').next()).map(str::to_kebab_case);
-        let subject = subject.to_kebab_case();
-        let names = simple.into_iter().filter(|name| !name.is_empty()).chain([subject.clone()]);
-        let numbered = (2..).map(|number| format!("{subject}-{number}"));
-        names.chain(numbered).find(|name| !is_taken(name)).expect("the range of suffixes is unbounded")
-    }
-
-    fn document(&self, subject: &str) -> Option<Document> {
-        let found = self.subjects.get(subject)?;
-        let mut references = Vec::new();
-        self.gather(found, &mut references, 0)?;
-        let source = Source { format: found.format, text: Arc::from(&*found.schema), references };
-        Document::parse(&source, Strictness::Lenient).document
-    }
-
-    /// Collects the references of a subject in dependency order.
-    fn gather(&self, subject: &FoundSubject, found: &mut Vec<Referenced>, depth: usize) -> Option<()> {
-        for (name, other) in &subject.references {
-            let other = self.subjects.get(other).filter(|_| depth < 64)?;
-            self.gather(other, found, depth + 1)?;
-            if !found.iter().any(|referenced| &*referenced.name == name) {
-                let [name, text] = [name, &other.schema].map(|text| Arc::from(text.as_str()));
-                found.push(Referenced { subject: Arc::clone(&name), name, version: 1, text });
-            }
-        }
-        Some(())
+    fn free_name(&self, record: Option<&str>, key: VersionKey<'a>) -> String {
+        let suffix = if self.current(key.0) == Some(key) { String::new() } else { format!("-v{}", key.1) };
+        let name = |text: &str| {
+            let ascii: String = text.chars().filter(char::is_ascii).take(MAX_NAME_CHARS).collect();
+            Some(ascii.to_kebab_case()).filter(|name| !name.is_empty()).map(|name| name + &suffix)
+        };
+        let simple = record.and_then(|record| record.rsplit('.').next()).and_then(name);
+        let subject = name(key.0).unwrap_or_else(|| "schema".to_owned());
+        let numbered = (2..=u32::MAX).map(|number| format!("{subject}-{number}"));
+        let mut names = simple.into_iter().chain([subject.clone()]).chain(numbered);
+        let is_free = |name: &String| !PAYLOAD_WORDS.contains(&name.as_str()) && !self.names.contains(name);
+        names.find(is_free).expect("there are fewer schemas than suffixes")
     }
 }
 
-/// Whether an Avro schema is a record, as key and value schemas must be.
-fn is_record(text: &str) -> bool {
-    let Ok(json) = json::read(text) else { return false };
-    let JsonKind::Object(members) = &json.kind else { return false };
-    members.iter().any(|member| {
-        member.key.as_str() == "type"
-            && matches!(&member.value.kind, JsonKind::String(kind) if kind.as_str() == "record")
-    })
+/// Whether the name of an import is a plain relative path. A file at the path of a well-known import would become a
+/// reference of the schemas that are registered without one.
+fn is_own_path(name: &str) -> bool {
+    let is_plain = |part: &str| {
+        part.starts_with(|first: char| first.is_ascii_alphanumeric())
+            && part.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
+    };
+    name.split('/').all(is_plain) && !name.starts_with("google/") && !name.starts_with("confluent/")
+}
+
+/// Whether a schema is a union that a manifest would otherwise take for its only branch.
+fn is_union_of_one(version: &CatalogVersion) -> bool {
+    version.format == Format::Avro
+        && version.references.is_empty()
+        && serde_json::from_str::<[Value; 1]>(&version.schema).is_ok()
+}
+
+fn setting(value: &str) -> Yaml {
+    value.parse::<bool>().map_or_else(|_| Yaml::text(value), |flag| Yaml::Literal(flag.into()))
+}
+
+/// The metadata of a version, unless it fixes the version's number, which would block the next one.
+fn metadata(metadata: &Value) -> Option<Yaml> {
+    let parts = ["tags", "properties", "sensitive"].into_iter().filter(|key| !metadata[key].is_null());
+    let parts: Vec<_> = parts.map(|key| (key.to_owned(), Yaml::from(&metadata[key]))).collect();
+    (!parts.is_empty() && metadata["properties"]["confluent:version"].is_null()).then_some(Yaml::Map(parts))
+}
+
+/// The rule set of a version, unless it has more than lists of rules. `apply` leaves undeclared rules alone.
+fn rules(set: &Value) -> Option<Yaml> {
+    let rule = |rule: &Value| {
+        let fields = rule.as_object().into_iter().flatten();
+        let fields = fields.filter(|(_, value)| !matches!(value, Value::Null | Value::Bool(false)));
+        let fields = fields.map(|(key, value)| match (key.as_str(), value) {
+            ("kind" | "mode", Value::String(word)) => (key.clone(), Yaml::Text(word.to_lowercase())),
+            _ => (key.to_snake_case(), Yaml::from(value)),
+        });
+        Yaml::Map(fields.collect())
+    };
+    let mut lists = Vec::new();
+    for (key, list) in set.as_object()?.iter().filter(|(_, list)| !list.is_null()) {
+        lists.push((key.strip_suffix("Rules")?.to_owned(), Yaml::List(list.as_array()?.iter().map(rule).collect())));
+    }
+    (!lists.is_empty()).then_some(Yaml::Map(lists))
 }

@@ -8,6 +8,7 @@ use schema::Format;
 use crate::access::{Acl, Operation, Pattern, Resource, Right, declared};
 use crate::ir::{Clients, Limit, Quota, ScramMechanism, Trait, Usage};
 
+use super::internal::{Catalog, Survey, import_surveyed};
 use super::{Details, Found, FoundAccess, FoundSubject, FoundTopic, Place, import, import_detailed};
 
 fn topic(partitions: u32, config: &[(&str, &str)]) -> FoundTopic {
@@ -122,4 +123,29 @@ fn the_manifest_declares_exactly_the_acls_that_were_found() {
     assert_eq!(loaded.diagnostics, []);
     let declared = declared(loaded.topology.as_ref().expect("the manifest resolves"));
     assert_eq!(declared.into_iter().map(|one| one.acl).collect::<BTreeSet<_>>(), BTreeSet::from_iter(acls));
+}
+
+#[test]
+fn a_subject_with_a_deleted_reference_or_an_error_is_skipped_with_the_reason() {
+    let mut found = found();
+    let wrong_default =
+        r#"{"type":"record","name":"Closed","namespace":"shop","fields":[{"name":"id","type":"int","default":"x"}]}"#;
+    found.subjects.insert("events-shop.Closed".to_owned(), subject(wrong_default));
+    let mut catalog = Catalog::of_latest(&found.subjects);
+    for version in catalog.subjects.values_mut().flat_map(|subject| subject.versions.values_mut()) {
+        version.is_deleted = version.schema.contains(r#""Money""#);
+        version.references.iter_mut().for_each(|reference| reference.2 = Some(1));
+    }
+    let survey = Survey { catalog, ..Survey::default() };
+    let name = "shop".parse().expect("the name is valid");
+    let (imported, _) = import_surveyed(&name, &Place::Here { brokers: 3 }, (&found, &Details::default()), &survey);
+    let skipped = BTreeMap::from_iter(imported.left_out);
+    assert_eq!(skipped["prices-value"], "it references version 1 of `shop.Money`, which was deleted");
+    assert!(skipped["events-shop.Closed"].starts_with("its schema has an error"), "{skipped:?}");
+    let manifest = &imported.files["topology.yaml"];
+    for text in
+        ["prices: { key: bytes, value: bytes", "events: { key: bytes, value: bytes", "subject: events-shop.Opened"]
+    {
+        assert!(manifest.contains(text), "{manifest}");
+    }
 }

@@ -118,7 +118,7 @@ impl Cluster {
     }
 
     /// The names of all groups whose coordinator responds.
-    async fn group_names(&self) -> Result<BTreeSet<String>, Error> {
+    pub(crate) async fn group_names(&self) -> Result<BTreeSet<String>, Error> {
         let responses = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
         let responses = responses.map_err(|error| failed("list its consumer groups", error))?;
         Ok(responses.into_values().flatten().flatten().map(|group| group.group_id).collect())

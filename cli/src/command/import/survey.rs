@@ -1,0 +1,86 @@
+//! Selects the topics and subjects of an import, samples their records, and reports what the user must review.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use operate::internal::import;
+use provision::Connection;
+use provision::plan::is_internal;
+use topology::import::FoundTopic;
+use topology::import::internal::{Catalog, Omission, Pattern, Patterns, Remarks, Survey, resembles_internal};
+
+use crate::args::ImportProjectArgs;
+use crate::failure::Failure;
+use crate::interrupt;
+use crate::terminal::Terminal;
+
+/// Removes the topics that are not imported, and samples the others. Also returns why each topic was removed.
+pub(super) fn take(
+    args: &ImportProjectArgs,
+    connection: &Connection,
+    topics: &mut BTreeMap<String, FoundTopic>,
+    catalog: Catalog,
+) -> Result<(Survey, BTreeMap<String, Omission>), Failure> {
+    if let Some(pattern) = unmatched(&args.include, topics, &catalog).next() {
+        return Err(Failure::usage(format!("`--include {pattern}` matches no topic or subject; nothing was written"))
+            .help("a pattern matches a whole name, and `*` matches any characters, as in `--include 'sales.*'`"));
+    }
+    interrupt::block_on(Box::pin(async {
+        let mut applications = BTreeSet::new();
+        if topics.keys().any(|name| resembles_internal(name)) {
+            applications = provision::internal::applications(connection).await?;
+        }
+        let patterns = Patterns { include: args.include.clone(), exclude: args.exclude.clone() };
+        let mut omitted = patterns.omissions(topics, &catalog, &applications);
+        omitted.topics.retain(|name, why| matches!(why, Omission::Tool(_)) || !is_internal(name));
+        topics.retain(|name, _| !is_internal(name) && !omitted.topics.contains_key(name));
+        let samples = import::sample(connection, topics, &catalog).await;
+        Ok((Survey { catalog, samples, omitted: omitted.subjects }, omitted.topics))
+    }))
+}
+
+/// The patterns that match no topic and no subject.
+pub(super) fn unmatched<'a>(
+    patterns: &'a [Pattern],
+    topics: &BTreeMap<String, FoundTopic>,
+    catalog: &Catalog,
+) -> impl Iterator<Item = &'a Pattern> {
+    patterns.iter().filter(|pattern| !topics.keys().chain(catalog.subjects.keys()).any(|name| pattern.matches(name)))
+}
+
+/// Lists the topics or the subjects of each tool, and counts those that the patterns omit.
+pub(super) fn report_omitted(kind: &str, omitted: &BTreeMap<String, Omission>, terminal: Terminal) {
+    let mut by_tool: BTreeMap<Option<&str>, Vec<&str>> = BTreeMap::new();
+    for (name, why) in omitted {
+        let tool = if let Omission::Tool(tool) = why { Some(*tool) } else { None };
+        by_tool.entry(tool).or_default().push(name);
+    }
+    for (tool, names) in by_tool {
+        terminal.info(&match tool {
+            Some(tool) => format!("skipped the {kind} of {tool}: {}", names.join(", ")),
+            None => format!("skipped the {kind} that the patterns do not select: {}", names.len()),
+        });
+    }
+}
+
+/// Warns about every declaration that the cluster does not confirm.
+pub(super) fn report_warnings(survey: &Survey, remarks: &Remarks, terminal: Terminal) {
+    let mut unread: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (topic, sample) in &survey.samples {
+        if let Some(why) = &sample.failure {
+            unread.entry(why).or_default().push(topic);
+        }
+    }
+    for (why, topics) in unread {
+        terminal.report(&format!(
+            "warning: cannot read the records of {}: {why}\n    \
+             help: without records, types come only from the names of subjects; review them, or import again",
+            topics.join(", ")
+        ));
+    }
+    for (topic, warning) in &remarks.warnings {
+        terminal.report(&format!("warning: topic `{topic}`: {warning}"));
+    }
+    for topic in survey.samples.keys().filter(|name| resembles_internal(name)) {
+        terminal.info(&format!("note: imported `{topic}`; if a stream processor manages it, use `--exclude {topic}`"));
+    }
+}

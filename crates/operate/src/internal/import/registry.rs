@@ -1,0 +1,76 @@
+//! Reads the subjects of all contexts of a registry.
+
+use provision::registry::{Client, Config, SchemaVersion};
+use provision::{Connection, Error};
+use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion, split_context};
+
+/// The contents of a connection's registry. The subjects in the context of its URL have unqualified names.
+pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
+    let mut catalog = Catalog::default();
+    let Some(endpoint) = &connection.registry else { return Ok(catalog) };
+    let client = Client::of(endpoint, connection)?;
+    let home = url_context(&endpoint.url).map(|context| format!(":{context}:")).unwrap_or_default();
+    let subjects = provision::internal::subjects(&client).map_err(|it| client.error("list its contents", it))?;
+    let mut aliases = Vec::new();
+    for (name, (config, versions)) in subjects {
+        let name = relative(&name, "", &home);
+        aliases.extend(config.alias.as_ref().map(|target| (name.clone(), relative(target, &name, &home))));
+        let versions = versions.into_iter().filter_map(|it| Some((it.version, version(it, &name, &home)?))).collect();
+        let subject = CatalogSubject { versions, is_alias: config.alias.is_some(), settings: settings(config) };
+        catalog.subjects.insert(name, subject);
+    }
+    for (alias, target) in aliases {
+        let versions = catalog.subjects.get(&target).map(|target| target.versions.clone()).unwrap_or_default();
+        catalog.subjects.entry(alias).or_default().versions = versions;
+    }
+    Ok(catalog)
+}
+
+/// The context that the URL of a registry selects, such as `.staging`.
+pub fn url_context(url: &str) -> Option<&str> {
+    url.rsplit_once("/contexts/").map(|(_, context)| context.trim_matches([':', '/']))
+}
+
+/// The context of all subjects, if they have the same one and it is not the default.
+pub fn only_context(catalog: &Catalog) -> Option<&str> {
+    let mut contexts = catalog.subjects.keys().map(|name| split_context(name).0.trim_matches(':'));
+    contexts.next().filter(|first| !first.is_empty() && contexts.all(|other| other == *first))
+}
+
+/// The name of a subject in the catalog. Without a qualifier, it is in the context of the subject `from`.
+fn relative(subject: &str, from: &str, home: &str) -> String {
+    match split_context(subject) {
+        ("", name) => format!("{}{name}", split_context(from).0),
+        (context, name) if context == home || (context == ":.:" && home.is_empty()) => name.to_owned(),
+        _ => subject.to_owned(),
+    }
+}
+
+/// `None` for a schema in an unknown format.
+fn version(version: SchemaVersion, subject: &str, home: &str) -> Option<CatalogVersion> {
+    let format = version.format()?;
+    let SchemaVersion { id, guid, schema, references, metadata, rule_set, deleted, .. } = version;
+    let references = references
+        .into_iter()
+        .map(|to| (to.name, relative(&to.subject, subject, home), u32::try_from(to.version).ok()));
+    Some(CatalogVersion {
+        id,
+        guid,
+        format,
+        schema,
+        references: references.collect(),
+        metadata,
+        rules: rule_set,
+        is_deleted: deleted,
+    })
+}
+
+fn settings(config: Config) -> Vec<(String, String)> {
+    let settings = [
+        ("compatibility", config.compatibility.map(|level| level.to_string().to_lowercase())),
+        ("compatibility_group", config.group),
+        ("policy", config.policy.map(|policy| format!("{policy:?}").to_lowercase())),
+        ("normalize", config.normalize.map(|normalize| normalize.to_string())),
+    ];
+    settings.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
+}

@@ -1,0 +1,43 @@
+//! Lists what `topology import` needs besides the resources of a cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::transfer::try_concurrently;
+use crate::client::cluster::Cluster;
+use crate::client::connection::Connection;
+use crate::client::registry::Client;
+use crate::client::registry::wire::{Config, Refusal, SchemaVersion, Scope};
+use crate::model::error::Error;
+use crate::resource::ownership::ClaimLog;
+
+/// The settings and the versions of each subject and alias.
+pub type SubjectInventory = BTreeMap<String, (Config, Vec<SchemaVersion>)>;
+
+/// Reads the subjects in the context of the client's URL, or else in all contexts. Unlike an archive, it has no modes,
+/// which halves the requests.
+pub fn subjects(client: &Client) -> Result<SubjectInventory, Refusal> {
+    let has_contexts = !client.url().contains("/contexts/") && client.contexts()?.iter().any(|context| context != ".");
+    let mut subjects = SubjectInventory::new();
+    for mut version in client.every_version(if has_contexts { ":*:" } else { "" })? {
+        for alias in std::mem::take(&mut version.aliases) {
+            subjects.entry(alias).or_default();
+        }
+        subjects.entry(version.subject.clone()).or_default().1.push(version);
+    }
+    let names: Vec<String> = subjects.keys().cloned().collect();
+    let configs = try_concurrently(&names, |name| client.config(Scope::Subject(name)))?;
+    for (subject, (_, config)) in subjects.values_mut().zip(configs) {
+        subject.0 = config.unwrap_or_default();
+    }
+    Ok(subjects)
+}
+
+/// The names of the consumer groups and the manifests that this principal can see.
+pub async fn applications(connection: &Connection) -> Result<BTreeSet<String>, Error> {
+    let cluster = Cluster::connect(connection).await?;
+    let mut names = cluster.group_names().await?;
+    if let ClaimLog::Told(claims) = cluster.claims("").await?.log {
+        names.extend(claims.into_values().map(|claim| claim.manifest));
+    }
+    Ok(names)
+}
