@@ -62,6 +62,9 @@ pub mod state_schema;
 pub mod state_identity;
 #[cfg(feature = "admin")]
 pub mod placement;
+#[cfg(feature = "dynamic")]
+#[doc(hidden)]
+pub mod internal;
 
 #[cfg(feature = "serde")]
 #[doc(hidden)]

@@ -33,9 +33,11 @@ pub fn files(topology: &Topology) -> Vec<File> {
 /// The package of one language, even if no service uses it, and the stubs of its services.
 pub fn files_in(topology: &Topology, language: Language) -> Vec<File> {
     let description = Description::new(topology, language);
+    // `Binding` is released, so this list accompanies the description's topics.
+    let key_versions: Vec<_> = topology.topics.iter().map(|topic| topology.key_version(topic)).collect();
     let type_names = description.type_names(topology);
     match language {
-        Language::Python => python::files(&description, &type_names),
-        Language::Java => java::files(&description, &type_names),
+        Language::Python => python::files(&description, &type_names, &key_versions),
+        Language::Java => java::files(&description, &type_names, &key_versions),
     }
 }

@@ -34,10 +34,10 @@ use crate::file::File;
 const SOURCES: &str = "generated/java/src/main/java";
 
 /// The files of `generated/java`, and the scaffolds in `services/`.
-pub(super) fn files(description: &Description<'_>, type_names: &[&str]) -> Vec<File> {
+pub(super) fn files(description: &Description<'_>, type_names: &[&str], key_versions: &[Option<u32>]) -> Vec<File> {
     let mut model = model::Model::new(description, type_names);
     let protobuf = protobuf::Protobuf::new(&description.proto_files, &mut model.packages);
-    let topics = topics::Topics::new(description, &mut model, &protobuf);
+    let topics = topics::Topics::new(description, key_versions, &mut model, &protobuf);
     let services = services::Services::new(description, &mut model.packages, &topics);
     let proto_files = protobuf.files();
     let mut files = maven::files(description, &model.packages, &proto_files);

@@ -31,7 +31,7 @@ use names::Names;
 const KAFKA_DEPENDENCY: &str = "confluent-kafka==2.16.2";
 const PROTOBUF_DEPENDENCY: &str = "protobuf==7.36.2";
 
-const RUNTIME: [(&str, &str); 37] = runtime_sources!(
+const RUNTIME: [(&str, &str); 39] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -51,6 +51,7 @@ const RUNTIME: [(&str, &str); 37] = runtime_sources!(
         "http.py",
         "id_header.py",
         "json_schema.py",
+        "key_version.py",
         "logs.py",
         "message.py",
         "metrics.py",
@@ -77,7 +78,7 @@ const RUNTIME: [(&str, &str); 37] = runtime_sources!(
 const PROTOBUF_RUNTIME: [(&str, &str); 1] = runtime_sources!("python/src/topology_runtime", ["protobuf.py"]);
 
 /// The files of `generated/python`, and the scaffolds in `services/`.
-pub(super) fn files(description: &Description<'_>, type_names: &[&str]) -> Vec<File> {
+pub(super) fn files(description: &Description<'_>, type_names: &[&str], key_versions: &[Option<u32>]) -> Vec<File> {
     let names = &Names::new(description, type_names);
     let has_protobuf = !description.proto_files.is_empty();
     let doc = format!("The types, topics and services of `{}`.", description.name);
@@ -86,7 +87,7 @@ pub(super) fn files(description: &Description<'_>, type_names: &[&str]) -> Vec<F
         ("py.typed".to_owned(), format!("# {HEADER}\n")),
         ("events.py".to_owned(), events::module(names)),
         ("_schemas.py".to_owned(), topics::schemas(names)),
-        ("topics.py".to_owned(), topics::module(names)),
+        ("topics.py".to_owned(), topics::module(names, key_versions)),
         ("services/__init__.py".to_owned(), source::module("One module for each service in Python.", &[], "")),
     ];
     if has_protobuf {

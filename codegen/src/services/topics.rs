@@ -30,9 +30,10 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let value = names.value_format(topic);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
+        let version = key_version(names, topic);
         let nulls = nulls(names, service, id);
         let limit = max_message_bytes(topic);
-        quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #nulls #limit;)
+        quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #version #nulls #limit;)
     });
     parse_quote! {
         #![doc = #title]
@@ -50,6 +51,12 @@ fn nulls(names: &Names<'_>, service: &Service, topic: TopicId) -> TokenStream {
     let key = topology.null_key_encoding(service, topic).map(|null| Literal::byte_string(&null)).into_iter();
     let value = topology.null_encoding(topology[topic].value.value).map(|null| Literal::byte_string(&null)).into_iter();
     quote!(#(.with_null_key(#key))* #(.with_null_value(#value))*)
+}
+
+/// Passes the topic's `key_version`, if the manifest sets it.
+pub(super) fn key_version(names: &Names<'_>, topic: &Topic) -> Option<TokenStream> {
+    let version = Literal::u32_unsuffixed(names.topology.key_version(topic)?);
+    Some(quote!(.with_key_version(#version)))
 }
 
 /// Passes the topic's `max.message.bytes`, if the manifest sets it, so that producers limit their batches.

@@ -46,8 +46,10 @@ pub(crate) struct Part {
 pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
     let (mut script, mut commands) = (SCRIPT_START.to_owned(), String::new());
     let mut parts = Vec::new();
-    if !resources.pins.is_empty() {
+    if !resources.pins.is_empty() || !topology.pinned_key_subjects().is_empty() {
         script += PIN_FUNCTIONS;
+    }
+    if !resources.pins.is_empty() {
         let body = json!({ "schema": resources.pin_schema.replace("\"ID\"", "@ID@") });
         parts.push(Part { name: "pin.json".to_owned(), text: format!("{body}\n") });
     }
@@ -69,6 +71,7 @@ pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
 
 /// The commands that register one version of each subject, with references to the latest versions.
 fn latest_versions(topology: &Topology, resources: &Resources, parts: &mut Vec<Part>) -> String {
+    let pinned_keys = topology.pinned_key_subjects();
     let mut commands = String::new();
     // The topology lists referenced subjects first. `resources` has an external subject only if it needs a stand-in.
     let mut seen = BTreeSet::new();
@@ -83,6 +86,9 @@ fn latest_versions(topology: &Topology, resources: &Resources, parts: &mut Vec<P
         ];
         for (method, path, body) in requests {
             let Some(body) = body else { continue };
+            if method == "POST" && pinned_keys.contains(&subject.name) {
+                commands += &unless_registered(&subject.name);
+            }
             let (name, text) = (format!("{}.json", parts.len() + 1), format!("{body}\n"));
             if encoded_size(&text) <= PART_BYTES {
                 commands += &format!("ask {method} {path} {name}\n");
@@ -93,6 +99,11 @@ fn latest_versions(topology: &Topology, resources: &Resources, parts: &mut Vec<P
         }
     }
     commands
+}
+
+/// The start of a command that runs only if a subject has no version.
+fn unless_registered(subject: &str) -> String {
+    format!("id=$(latest_id {})\n[ -n \"$id\" ] || ", encoded(subject))
 }
 
 /// Splits a string over several files, and returns the command that concatenates them.

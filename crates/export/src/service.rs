@@ -108,8 +108,8 @@ pub(crate) fn variables(
     if has_schemas(topology) {
         variables.extend(login::registry(environment, registry));
     }
-    let prefix = topology.prefix_variables().into_iter();
-    variables.extend(prefix.map(|(name, text)| Variable { name: name.to_owned(), value: Value::Literal(text) }));
+    let naming = topology.prefix_variables().into_iter().chain(topology.key_versions_variable());
+    variables.extend(naming.map(|(name, text)| Variable { name: name.to_owned(), value: Value::Literal(text) }));
     variables.extend(settings(environment, service));
     if !service.is_generated() {
         let described = client::service_variables(topology, service).into_iter();

@@ -86,12 +86,17 @@ pub fn known_settings<'e>(
     })
 }
 
-/// The environment variables that pass the selected environment's prefix to a child process. They override any prefix
-/// that the child would inherit.
+/// The environment variables that pass the selected environment's prefix and key versions to a child process. They
+/// override those that the child would inherit.
 pub fn prefix_variables(topology: &Topology) -> BTreeMap<String, String> {
-    let inherited = [Namespace::PREFIX_VARIABLE, Namespace::UNPREFIXED_VARIABLE].into_iter();
+    let inherited =
+        [Namespace::PREFIX_VARIABLE, Namespace::UNPREFIXED_VARIABLE, Namespace::KEY_VERSIONS_VARIABLE].into_iter();
     let cleared = inherited.filter(|name| std::env::var_os(name).is_some()).map(|name| (name, String::new()));
-    cleared.chain(topology.prefix_variables()).map(|(name, value)| (name.to_owned(), value)).collect()
+    cleared
+        .chain(topology.prefix_variables())
+        .chain(topology.key_versions_variable())
+        .map(|(name, value)| (name.to_owned(), value))
+        .collect()
 }
 
 /// Converts an error of `launch`. `message` names the operation that failed.

@@ -17,6 +17,7 @@ use crate::client::producer::Span;
 use crate::record::error::SendError;
 use crate::record::owned::OwnedRecord;
 use crate::schema::format::Format;
+use crate::schema::key_version::KeyVersion;
 use crate::schema::registry::RegistryError;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{Registered, SideSchemas, TopicSchemas};
@@ -164,7 +165,10 @@ impl Ids {
         if let Some(id) = self.0.get(&text) {
             return Ok(*id);
         }
-        let id = service.registry().look_up(schema["subject"].as_str().unwrap_or_default(), contract(schema)).await?;
+        let subject = schema["subject"].as_str().unwrap_or_default();
+        let version = schema["key_version"].as_u64().and_then(|version| u32::try_from(version).ok());
+        let pinned = version.map(|version| KeyVersion { subject: subject.to_owned(), version });
+        let id = service.registry().writer_id(subject, contract(schema), pinned.as_ref()).await?;
         self.0.insert(text, id);
         Ok(id)
     }
@@ -173,16 +177,22 @@ impl Ids {
 /// Describes the schema whose index is in `payload`, for a later registry lookup.
 fn described(side: &SideSchemas, payload: Option<&[u8]>) -> Option<Value> {
     let number = u32::from_be_bytes(payload?.get(ID)?.try_into().ok()?);
-    let Registered { subject, contract, .. } = side.registered().get(number as usize)?;
+    let Registered { subject, contract, key_version, .. } = side.registered().get(number as usize)?;
     let references = contract.references.iter();
     let references = references.map(|one| json!({ "name": one.name, "text": one.text, "refers_to": one.refers_to }));
-    Some(json!({
+    let mut schema = json!({
         "subject": subject,
         "format": contract.format.as_str(),
         "text": contract.text,
         "refers_to": contract.refers_to,
         "references": references.collect::<Vec<_>>(),
-    }))
+    });
+    if let Some(pinned) = key_version {
+        schema["key_version"] = pinned.version.into();
+        schema["name"] = contract.name.into();
+        schema["definition"] = contract.definition.into();
+    }
+    Some(schema)
 }
 
 /// Parses the output of `described`. The result is leaked, but only once per schema version in the outbox.
@@ -203,7 +213,8 @@ fn contract(schema: &Value) -> &'static Contract {
         format: format.unwrap_or(SchemaFormat::Avro),
         refers_to: list(&schema["refers_to"]),
         references: references.collect::<Vec<_>>().leak(),
-        ..Contract::avro("", text(&schema["text"]))
+        definition: text(schema.get("definition").unwrap_or(&schema["text"])),
+        ..Contract::avro(text(&schema["name"]), text(&schema["text"]))
     }))
 }
 

@@ -3,6 +3,7 @@
 //! No function retries; that is left to the caller. Requests run on tokio's blocking threads, so a slow registry delays
 //! only the caller.
 
+mod key_version;
 mod writer;
 
 use std::collections::BTreeMap;
@@ -76,6 +77,8 @@ pub(crate) enum RegistryError {
          restore the version that `topology apply` registered"
     )]
     UnknownPin { subject: &'static str },
+    #[error("`key_version` names version {version} of subject `{subject}`, which {problem}")]
+    KeyVersion { subject: String, version: u32, problem: &'static str },
     #[error("the request was not sent: {reason}")]
     NotAsked { reason: String },
 }
@@ -84,7 +87,11 @@ impl RegistryError {
     /// Whether retrying cannot succeed without a change by the operator.
     pub(crate) fn is_permanent(&self) -> bool {
         match self {
-            Self::NotConfigured | Self::NotFound { .. } | Self::Moved { .. } | Self::UnknownPin { .. } => true,
+            Self::NotConfigured
+            | Self::NotFound { .. }
+            | Self::Moved { .. }
+            | Self::UnknownPin { .. }
+            | Self::KeyVersion { .. } => true,
             Self::Refused { status, .. } => (400..500).contains(status) && !matches!(status, 408 | 425 | 429),
             Self::Credentials(_) | Self::Unreachable { .. } | Self::Unexpected { .. } | Self::NotAsked { .. } => false,
         }

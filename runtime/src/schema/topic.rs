@@ -4,6 +4,7 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use super::format::{Format, Unused};
+use super::key_version::KeyVersion;
 use super::prefix;
 
 /// A topic whose keys are written as `K` and whose values as `V`.
@@ -22,6 +23,9 @@ pub struct Topic<K: Format, V: Format> {
     key_subjects: &'static [&'static str],
     value_subjects: &'static [&'static str],
     partitioning_subjects: &'static [&'static str],
+    key_version: Option<u32>,
+    /// The name and the key subject of the topic that `key_version` belongs to, if it is another one.
+    key_source: Option<(&'static str, &'static str)>,
     max_message_bytes: Option<u32>,
     pub(super) null_key: Option<&'static [u8]>,
     pub(super) null_value: Option<&'static [u8]>,
@@ -38,6 +42,8 @@ impl<K: Format, V: Format> Topic<K, V> {
             key_subjects: &[],
             value_subjects: &[],
             partitioning_subjects: &[],
+            key_version: None,
+            key_source: None,
             max_message_bytes: None,
             null_key: None,
             null_value: None,
@@ -69,6 +75,19 @@ impl<K: Format, V: Format> Topic<K, V> {
     #[must_use]
     pub const fn with_partitioning_subjects(self, subjects: &'static [&'static str]) -> Self {
         Self { partitioning_subjects: subjects, ..self }
+    }
+
+    /// Writes keys with the id of this registered version of their subject, so that an edit of the key schema does not
+    /// move them to other partitions. `TOPOLOGY_KEY_VERSIONS` overrides it.
+    #[must_use]
+    pub const fn with_key_version(self, version: u32) -> Self {
+        Self { key_version: Some(version), ..self }
+    }
+
+    /// Makes the key version refer to another topic and its key subject, with which this topic is co-partitioned.
+    #[must_use]
+    pub const fn with_key_source(self, topic: &'static str, subject: &'static str) -> Self {
+        Self { key_source: Some((topic, subject)), ..self }
     }
 
     /// Sets the largest batch that the topic accepts (`max.message.bytes`). Default: 1,048,588, as on brokers.
@@ -103,6 +122,8 @@ impl<K: Format, V: Format> Topic<K, V> {
             key_subjects,
             value_subjects,
             partitioning_subjects,
+            key_version,
+            key_source,
             max_message_bytes,
             null_key,
             null_value,
@@ -114,6 +135,8 @@ impl<K: Format, V: Format> Topic<K, V> {
             key_subjects,
             value_subjects,
             partitioning_subjects,
+            key_version,
+            key_source,
             max_message_bytes,
             null_key,
             null_value,
@@ -129,6 +152,14 @@ impl<K: Format, V: Format> Topic<K, V> {
     /// The topic's name on the cluster. With a prefix this takes a lock, so do not call it for each record.
     pub(crate) fn cluster_name(&self) -> &'static str {
         if self.is_on_cluster { self.name } else { prefix::topic(self.name) }
+    }
+
+    pub(crate) fn key_version(&self) -> Option<KeyVersion> {
+        match (self.key_source, self.key_subjects) {
+            (Some((topic, subject)), _) => KeyVersion::of(topic, subject, self.key_version),
+            (None, [subject, ..]) => KeyVersion::of(self.name, subject, self.key_version),
+            (None, []) => KeyVersion::of(self.name, &format!("{}-key", self.name), self.key_version),
+        }
     }
 
     pub(crate) const fn key_subjects(&self) -> &'static [&'static str] {

@@ -16,6 +16,7 @@ use topology_codec::{Contract, ReadError, SchemaFormat};
 
 use super::format::Format;
 use super::id_header::DisplayId;
+use super::key_version::KeyVersion;
 use super::prefix;
 use super::protobuf::{self, Outline};
 use super::registry::WriterSchema;
@@ -166,6 +167,8 @@ pub struct SideSchemas {
 pub(crate) struct Registered {
     pub(crate) subject: String,
     pub(crate) contract: &'static Contract,
+    /// The version whose id is written in place of the schema's own.
+    pub(crate) key_version: Option<KeyVersion>,
     id: OnceLock<u32>,
     /// The bytes between the id and the body: the indexes of a Protobuf message.
     prefix: Vec<u8>,
@@ -177,7 +180,7 @@ impl Registered {
             SchemaFormat::Protobuf => protobuf::indexes_to_bytes(contract.indexes),
             SchemaFormat::Avro | SchemaFormat::Json => Vec::new(),
         };
-        Self { subject, contract, id: OnceLock::new(), prefix }
+        Self { subject, contract, key_version: None, id: OnceLock::new(), prefix }
     }
 
     /// Only Protobuf has a prefix, and `memcmp` is slow for an empty vector, whose pointer is dangling.
@@ -200,6 +203,14 @@ impl SideSchemas {
         let registered = contracts.iter().enumerate();
         let registered = registered.map(|(number, contract)| Registered::new(subject(number), contract)).collect();
         Self { name, registered, null: None, readings: RwLock::default() }
+    }
+
+    /// Pins the keys to a version, which is possible only if they have one schema.
+    pub(crate) fn with_key_version(mut self, version: Option<KeyVersion>) -> Self {
+        if let [only] = self.registered.as_mut_slice() {
+            only.key_version = version;
+        }
+        self
     }
 
     /// The name used in logs, such as `orders-value`.
@@ -381,7 +392,11 @@ impl TopicSchemas {
         Self {
             topic: name,
             declared: topic.name(),
-            key: Arc::new(side("key", K::CONTRACTS, topic.key_subjects()).with_null(topic.null_key)),
+            key: Arc::new(
+                side("key", K::CONTRACTS, topic.key_subjects())
+                    .with_null(topic.null_key)
+                    .with_key_version(topic.key_version()),
+            ),
             value: Arc::new(side("value", V::CONTRACTS, topic.value_subjects()).with_null(topic.null_value)),
             partitioning: Arc::new(Partitioning::new(subjects(topic.partitioning_subjects()))),
             max_message_bytes: topic.max_message_bytes(),

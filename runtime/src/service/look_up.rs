@@ -70,11 +70,11 @@ impl Service {
     }
 
     async fn look_up_one(&self, side: &SideSchemas, number: usize, timeout: Duration) -> Result<(), ServiceError> {
-        let Registered { subject, contract, .. } = &side.registered()[number];
+        let Registered { subject, contract, key_version, .. } = &side.registered()[number];
         let started_at = Instant::now();
         let mut backoff = Backoff::startup();
         while !self.shutdown.is_set() {
-            match self.registry.look_up(subject, contract).await {
+            match self.registry.writer_id(subject, contract, key_version.as_ref()).await {
                 Ok(id) => {
                     side.set_id(number, id);
                     tracing::debug!(subject, id, "schema id");

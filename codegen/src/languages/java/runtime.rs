@@ -31,6 +31,7 @@ pub(super) fn files(description: &Description<'_>) -> impl Iterator<Item = File>
             "Http.java",
             "HttpPort.java",
             "IdHeader.java",
+            "KeyEncoding.java",
             "Logging.java",
             "Message.java",
             "Metrics.java",

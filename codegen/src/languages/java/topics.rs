@@ -20,6 +20,7 @@ pub(super) struct Topic<'d> {
     pub(super) method: String,
     pub(super) key: Side,
     pub(super) value: Side,
+    key_version: Option<u32>,
 }
 
 /// The keys or the values of a topic.
@@ -41,7 +42,12 @@ pub(super) struct Topics<'d> {
 }
 
 impl<'d> Topics<'d> {
-    pub(super) fn new(description: &'d Description<'d>, model: &mut Model<'d>, protobuf: &Protobuf<'_>) -> Self {
+    pub(super) fn new(
+        description: &'d Description<'d>,
+        key_versions: &[Option<u32>],
+        model: &mut Model<'d>,
+        protobuf: &Protobuf<'_>,
+    ) -> Self {
         let schemas = description.schemas.as_slice();
         let classes = schemas.iter().map(|schema| match schema.root {
             Root::Definition(id) => model.boxed(&model.named(id)),
@@ -54,14 +60,16 @@ impl<'d> Topics<'d> {
         let written = description.topics.iter().map(|topic| topic.name);
         let constants = names::distinct(written.clone(), names::constant);
         let methods = names::distinct(written, names::capitalized);
-        for ((binding, constant), method) in description.topics.iter().zip(constants).zip(methods) {
+        for (((binding, &key_version), constant), method) in
+            description.topics.iter().zip(key_versions).zip(constants).zip(methods)
+        {
             let key = this.side(model, &binding.key, binding, &format!("{method}Key"));
             let mut value = this.side(model, &binding.value, binding, &method);
             if binding.tombstones {
                 value = Side { java: nullable(&value.java), format: value.format + ".orNull()" };
             }
             let constant = format!("‹{}.Topics›.{constant}", model.packages.root);
-            this.all.push(Topic { binding, constant, method, key, value });
+            this.all.push(Topic { binding, constant, method, key, value, key_version });
         }
         this
     }
@@ -176,7 +184,8 @@ impl Topic<'_> {
         let doc = comment(&doc_or(*doc, &format!("The topic <code>{name}</code>.")));
         let limit = max_message_bytes.and_then(|bytes| i32::try_from(bytes).ok());
         let limit = limit.map_or_else(|| "‹Topic›.DEFAULT_MAX_MESSAGE_BYTES".to_owned(), |bytes| bytes.to_string());
-        let arguments = parenthesized([literal(name), self.key.format.clone(), self.value.format.clone(), limit]);
+        let arguments = [literal(name), self.key.format.clone(), self.value.format.clone(), limit];
+        let arguments = parenthesized(arguments.into_iter().chain(self.key_version.map(|version| version.to_string())));
         let constant = self.constant.rsplit('.').next().unwrap_or_default();
         format!(
             "{doc}\npublic static final ‹Topic›{} {constant} = new ‹Topic›<>{arguments};\n\n",

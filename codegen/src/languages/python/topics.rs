@@ -9,15 +9,16 @@ use super::names::Names;
 use super::source::{self, doc_or, docstring, list, long_string, string};
 use crate::languages::description::{Binding, Codec, Contract, DefinitionId, Kind, Root, Schema, Type};
 
-pub(super) fn module(names: &Names<'_>) -> String {
+pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String {
     let mut body = String::new();
-    for index in 0..names.description.topics.len() {
+    for (index, key_version) in key_versions.iter().enumerate() {
         let (topic, name) = names.topic(index);
         let mut arguments = vec![string(topic.name)];
         arguments.push(format!("key={}", format(names, &topic.key)));
         arguments.push(format!("value={}", format(names, &topic.value)));
         arguments.extend(topic.tombstones.then(|| "tombstones=True".to_owned()));
         arguments.extend(topic.max_message_bytes.map(|bytes| format!("max_message_bytes={bytes}")));
+        arguments.extend(key_version.map(|version| format!("key_version={version}")));
         let (key, value) = types(names, topic);
         let open = format!("{}: _runtime.Topic[{key}, {value}] = _runtime.Topic(", name.to_uppercase());
         let doc = docstring(&doc_or(topic.doc, format!("The topic `{}`.", topic.name)), 0);

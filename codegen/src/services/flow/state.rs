@@ -100,6 +100,12 @@ impl Flow<'_> {
         let (constant, name) = (self.stages.constant(topic.role), topic.name.as_str());
         let pins = self.names.topology.partitioning_subjects(service, topic).into_iter().map(|(_, subject)| subject);
         let pins = (pins.len() > 0).then(|| quote!(.with_partitioning_subjects(&[#(#pins),*])));
+        let source = self.names.topology.pinned_source(service, topic).map(|source| {
+            let name = source.name.as_str();
+            let subject = self.names.topology.key_subject(source).unwrap_or_default();
+            let version = crate::services::topics::key_version(self.names, source);
+            quote!(.with_key_source(#name, #subject) #version)
+        });
         let (key, value, row) =
             (self.names.format(topic.key), self.names.format(topic.value), self.store_value_type(topic.value));
         let (stage, plain) = (topic.role.stage(), |value: TokenStream| quote!(format::Plain<#value>));
@@ -127,7 +133,7 @@ impl Flow<'_> {
         Some(quote! {
             #[doc = #doc]
             pub(crate) const #constant: topology_runtime::Topic<#key, #value> =
-                topology_runtime::Topic::new(#name) #(#subjects)* #pins;
+                topology_runtime::Topic::new(#name) #(#subjects)* #pins #source;
         })
     }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use topology::Topology;
 use topology::ir::{SubjectVersion, subject_relative_to};
 
-use super::{Part, encoded, split};
+use super::{Part, encoded, split, unless_registered};
 use crate::resources::Resources;
 
 /// Shell functions that read a schema of the subject `$1` from their input. `registered` prints its version. `earlier`
@@ -52,6 +52,7 @@ pub(super) fn commands(topology: &Topology, resources: &Resources, parts: &mut V
     let variables: BTreeMap<VersionKey<'_>, usize> = referenced.into_iter().zip(1..).collect();
     let mut print = |body: &Value| split(&format!("{}.json", parts.len() + 1), &format!("{body}\n"), parts);
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let pinned_keys = topology.pinned_key_subjects();
     let mut commands = String::new();
     for found in &versions {
         let spec = resources.subjects.get(&found.subject.name);
@@ -68,6 +69,9 @@ pub(super) fn commands(topology: &Topology, resources: &Resources, parts: &mut V
         let mut source = print(&body(topology, found, &used));
         for variable in used {
             source += &format!(r#" | sed "s/\"@{variable}@\"/$v{variable}/g""#);
+        }
+        if spec.is_some() && found.version.is_none() && pinned_keys.contains(&found.subject.name) {
+            commands += &unless_registered(&found.subject.name);
         }
         match (spec, found.version) {
             (Some(_), Some(_)) => commands += &format!("{source} | earlier {path} {count}\n"),

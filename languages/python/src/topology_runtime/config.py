@@ -12,6 +12,7 @@ from urllib.parse import unquote, urlsplit
 from . import logs, tokens
 from .errors import ConfigError
 from .http import HttpClient, Tls, public_url
+from .key_version import parse_overrides
 from .registry import HttpRegistry, Registry
 from .variables import KAFKA, Variables, duration
 
@@ -76,6 +77,8 @@ class Config:
         self.instance = env.get("TOPOLOGY_INSTANCE") or "0"
         self.prefix = env.parse(f"{KAFKA}PREFIX", "", _prefix, "letters, digits, `.`, `_` and `-`")
         self._unprefixed = {name.strip() for name in (env.get("TOPOLOGY_UNPREFIXED_TOPICS") or "").split(",")}
+        expected = "topics with versions, as in `guests=2,rooms=1`"
+        self.key_versions: dict[str, int] = env.parse("TOPOLOGY_KEY_VERSIONS", {}, parse_overrides, expected)
         self.overrides = _overrides(env)
         self.tokens: tokens.TokenSource | None = None
         self._connection = self._read_connection(env)

@@ -1,7 +1,6 @@
 """Protobuf, on the official library. Only the packages of projects with Protobuf schemas import this module."""
 
 import importlib
-import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
@@ -12,11 +11,10 @@ from google.protobuf.internal.enum_type_wrapper import EnumTypeWrapper
 from google.protobuf.message import Message
 
 from .errors import DecodeError
-from .schema import FRAME_LENGTH, Contract, Schema, WriterSchema, instance_of
+from .schema import FRAME_LENGTH, Contract, Schema, WriterSchema, instance_of, tokens
 
 _POOL: Any = descriptor_pool.Default()  # type: ignore[no-untyped-call, unused-ignore]
 _MAX_INDEXES = 100
-_TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[\w.]+|\S""", re.DOTALL)
 
 
 class Files:
@@ -123,9 +121,7 @@ def _outline(text: str) -> dict[tuple[int, ...], str]:
     names: dict[tuple[int, ...], str] = {}
     package, statement = "", list[str]()
     blocks: list[tuple[int, ...]] = [()]
-    for token in _TOKEN.findall(text):
-        if token.startswith(("//", "/*")):
-            continue
+    for token in tokens(text):
         if token not in ("{", "}", ";"):
             statement.append(token)
             continue

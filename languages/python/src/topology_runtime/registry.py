@@ -12,6 +12,7 @@ from uuid import UUID
 from .errors import RegistryError
 from .http import HttpClient, public_url
 from .id_header import guid_of
+from .key_version import encode_identically
 from .schema import Schema, WriterSchema
 from .tokens import TokenSource
 
@@ -26,10 +27,13 @@ class NotFoundError(RegistryError):
 
 
 class Registry(Protocol):
-    """The requests of a topic's binding. Both raise `RegistryError`."""
+    """The requests of a topic's binding. All raise `RegistryError`."""
 
     def look_up(self, subject: str, schema: Schema, prefix: str) -> int:
         """The id of a schema under `subject`. The subjects of its references have `prefix`."""
+
+    def pinned_id(self, subject: str, version: int, schema: Schema, prefix: str) -> int:
+        """The id of a version of `subject`, which must encode keys like `schema`."""
 
     def writer_schema(self, schema_id: int, subjects: Sequence[str]) -> WriterSchema:
         """The schema with this id, and all its references. `subjects` select the registry context."""
@@ -71,6 +75,29 @@ class HttpRegistry:
         body, subject = self._by_guid(guid) if guid else self._by_id(schema_id, subjects)
         references = self._references(body, subject, set())
         return WriterSchema(body.get("schemaType") or "AVRO", self._member(body, "schema", str), references)
+
+    def pinned_id(self, subject: str, version: int, schema: Schema, prefix: str) -> int:
+        body = self._version_or_only(subject, version)
+        schema_id: int = self._member(body, "id", int)
+        kind = body.get("schemaType") or "AVRO"
+        registered = WriterSchema(kind, self._member(body, "schema", str), self._references(body, subject, set()))
+        # A registry can store the same schema in a notation that the comparison does not recognise.
+        with suppress(NotFoundError):
+            if encode_identically(schema, registered) or self.look_up(subject, schema, prefix) == schema_id:
+                return schema_id
+        problem = "encodes keys differently from the service's key schema; build the service with that version's schema"
+        raise _unusable(subject, version, problem)
+
+    def _version_or_only(self, subject: str, version: int) -> dict[str, Any]:
+        """A version, even if it is soft-deleted. If it does not exist, the subject's only version stands in."""
+        path = f"/subjects/{quote(subject, safe='')}/versions"
+        with suppress(NotFoundError):
+            return self._request(f"{path}/{version}?deleted=true")
+        match self._send(path, None):
+            case [int(only)]:
+                return self._request(f"{path}/{only}")
+        problem = "does not exist; override it for this environment, which sets TOPOLOGY_KEY_VERSIONS"
+        raise _unusable(subject, version, problem)
 
     def _by_id(self, schema_id: int, subjects: Sequence[str]) -> tuple[dict[str, Any], str]:
         """A schema, and its subject as far as it is known."""
@@ -154,3 +181,8 @@ class HttpRegistry:
         if isinstance(self._login, TokenSource):
             return "Bearer", self._login.current().value
         return "Basic", base64.b64encode(":".join(self._login).encode()).decode() if self._login else ""
+
+
+def _unusable(subject: str, version: int, problem: str) -> RegistryError:
+    message = f"`key_version` names version {version} of subject `{subject}`, which {problem}"
+    return RegistryError(message, is_permanent=True)

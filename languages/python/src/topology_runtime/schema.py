@@ -1,5 +1,6 @@
 """A schema as the registry stores it, and the interface of the three formats."""
 
+import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -7,6 +8,8 @@ from typing import Any, ClassVar, TypeAlias
 
 FRAME_LENGTH = 5
 """The length of the zero byte and the schema id that precede a key or value."""
+
+_TOKEN = re.compile(r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[\w.]+|\S""", re.DOTALL)
 
 Convert: TypeAlias = Callable[[Any], Any]
 
@@ -75,6 +78,11 @@ class Schema(ABC):
     def may_read(self, writer: WriterSchema) -> bool:
         """Whether a record of `writer` is meant to have this schema, and not another one of its topic."""
         return True
+
+
+def tokens(text: str) -> list[str]:
+    """The words, strings and other characters of a Protobuf or JSON schema, without comments."""
+    return [token for token in _TOKEN.findall(text) if not token.startswith(("//", "/*"))]
 
 
 def mistyped(expected: str, value: object) -> TypeError:

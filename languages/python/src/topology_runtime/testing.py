@@ -65,6 +65,9 @@ class _Cluster:
             self._schemas.append(schema)
         return self._schemas.index(schema) + 1
 
+    def pinned_id(self, subject: str, version: int, schema: Schema, prefix: str) -> int:
+        return self.look_up(subject, schema, prefix)
+
     def writer_schema(self, schema_id: int, subjects: Sequence[str]) -> WriterSchema:
         if not 0 < schema_id <= len(self._schemas):
             raise NotFoundError(f"schema id {schema_id} was not found")

@@ -39,10 +39,12 @@ class Topic(Generic[K, V]):
     tombstones: bool = False
     """Whether a value may be `None`, which deletes its key."""
     max_message_bytes: int = MAX_MESSAGE_BYTES
+    key_version: int | None = None
+    """The registered version whose id keys are written with. `TOPOLOGY_KEY_VERSIONS` overrides it."""
 
     def bind(self, config: Config) -> "Binding[K, V]":
         """The name and the encodings of this topic in an environment. Keep the result: it caches schemas."""
-        return Binding(self, config.topic_prefix(self.name), config.registry)
+        return Binding(self, config.topic_prefix(self.name), config.registry, config.key_versions.get(self.name))
 
     def __repr__(self) -> str:
         return f"Topic({self.name!r})"
@@ -55,11 +57,12 @@ class Binding(Generic[K, V]):
     then: only `DecodeError` and `EncodeError` say that the record is at fault.
     """
 
-    def __init__(self, topic: Topic[K, V], prefix: str, registry: Registry) -> None:
+    def __init__(self, topic: Topic[K, V], prefix: str, registry: Registry, key_version: int | None = None) -> None:
         self.topic = topic
         self.name = prefix + topic.name
         """The name of the topic on the cluster."""
         self.keys = Codec("key", topic.key, prefix, registry, is_nullable=False)
+        self.keys.version = key_version or topic.key_version
         self.values = Codec("value", topic.value, prefix, registry, is_nullable=topic.tombstones)
 
     def encode_key(self, key: K) -> bytes | None:
@@ -106,6 +109,8 @@ class Codec:
         self._is_nullable = is_nullable or format_ == "nothing"
         self.schemas = [] if isinstance(format_, str) else [(prefix + subject, it) for subject, it in format_]
         self._is_nullable |= any(schema.is_nullable for _, schema in self.schemas)
+        self.version: int | None = None
+        """The registered version whose id is written in place of the schema's own."""
         self._encoders: dict[Schema, Callable[[Any], bytes]] = {}
         self._by_type: dict[type, Callable[[Any], bytes | None]] = {}
         self._by_frame: dict[bytes, Callable[[bytes], Any]] = {}
@@ -156,7 +161,10 @@ class Codec:
     def look_up(self, subject: str, schema: Schema) -> None:
         """Requests the id of one of `schemas`."""
         try:
-            frame = _frame(self._registry.look_up(subject, schema, self._prefix))
+            if self.version is not None and len(self.schemas) == 1:
+                frame = _frame(self._registry.pinned_id(subject, self.version, schema, self._prefix))
+            else:
+                frame = _frame(self._registry.look_up(subject, schema, self._prefix))
         except NotFoundError:
             problem = f"schema `{schema.contract.name}` is not registered under subject `{subject}`"
             raise NotFoundError(f"{problem}\n  help: run `topology apply`", is_permanent=True) from None

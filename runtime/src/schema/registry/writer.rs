@@ -11,10 +11,10 @@ use crate::schema::id_header;
 const MAX_REFERENCES: usize = 1000;
 
 /// A registry's response with a schema.
-struct Fetched {
-    body: Value,
+pub(super) struct Fetched {
+    pub(super) body: Value,
     /// Its subject, as far as it is known. The references are in the same context.
-    subject: String,
+    pub(super) subject: String,
 }
 
 impl Registry {
@@ -67,7 +67,7 @@ impl Registry {
 
     /// Adds the references of a schema to `found`, dependencies first. Like the registry, it includes each name once
     /// and accepts soft-deleted versions.
-    fn references(
+    pub(super) fn references(
         &self,
         schema: &Fetched,
         visited: &mut HashSet<String>,

@@ -12,7 +12,7 @@ use ureq::http::Uri;
 use super::{
     OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, WriteFormat, log_filter, properties, suggest,
 };
-use crate::schema::prefix;
+use crate::schema::{key_version, prefix};
 use crate::service::logging::LogFormat;
 use crate::service::token::HttpTokens;
 
@@ -187,7 +187,7 @@ impl Environment {
         security
     }
 
-    /// Checks the variables that [`prefix`] has read from the process. Must run before [`Self::kafka_properties`].
+    /// Checks the variables that [`prefix`] and [`key_version`] have read from the process. Must run before [`Self::kafka_properties`].
     pub(super) fn check_prefix(&mut self) {
         const MISTAKEN: &str = "TOPOLOGY_PREFIX";
         if self.variables.remove(MISTAKEN).is_some_and(|value| !value.is_empty()) {
@@ -197,11 +197,17 @@ impl Environment {
         let given = [
             (prefix::PREFIX_VARIABLE, self.variables.remove(prefix::PREFIX_VARIABLE), &*prefix::PREFIX),
             (prefix::UNPREFIXED_VARIABLE, self.take(prefix::UNPREFIXED_VARIABLE), &*prefix::UNPREFIXED),
+            (key_version::VARIABLE, self.take(key_version::VARIABLE), &*key_version::OVERRIDES),
         ];
         for (variable, value, applied) in given {
             let Some(value) = value else { continue };
             if variable == prefix::PREFIX_VARIABLE && !value.chars().all(is_allowed) {
                 self.problem(variable, format!("expected letters, digits, `.`, `_` and `-`, found `{value}`"));
+            } else if variable == key_version::VARIABLE && key_version::parse(&value).is_none() {
+                self.problem(
+                    variable,
+                    format!("expected topics with versions, as in `guests=2,rooms=1`, found `{value}`"),
+                );
             } else if value != *applied {
                 self.problem(
                     variable,

@@ -28,6 +28,7 @@ fn refuses_a_prefix_that_would_be_ignored() {
     for (variable, value, expected) in [
         ("TOPOLOGY_KAFKA_PREFIX", "dev.", "set it in the environment of the process"),
         ("TOPOLOGY_KAFKA_PREFIX", "dev/", "found `dev/`"),
+        ("TOPOLOGY_KEY_VERSIONS", "guests=0", "found `guests=0`"),
         ("TOPOLOGY_UNPREFIXED_TOPICS", "rates", "set it in the environment of the process"),
         ("TOPOLOGY_PREFIX", "dev.", "did you mean `TOPOLOGY_KAFKA_PREFIX`?"),
     ] {

@@ -3,6 +3,7 @@
 package topology.runtime;
 
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -40,9 +41,9 @@ public final class Connection {
     final @Nullable Duration stuckAfter;
     final boolean stopsAtGap;
 
-    /** Turns the names of the manifest into those on the cluster. */
-    record Namespace(String prefix, List<String> unprefixed) {
-        static final Namespace NONE = new Namespace("", List.of());
+    /** Turns the names and the key versions of the manifest into those on the cluster. */
+    record Namespace(String prefix, List<String> unprefixed, Map<String, Integer> keyVersions) {
+        static final Namespace NONE = new Namespace("", List.of(), Map.of());
 
         String prefixOf(String topic) {
             return unprefixed.contains(topic) ? "" : prefix;
@@ -64,7 +65,8 @@ public final class Connection {
         }
         namespace = new Namespace(
                 prefix,
-                List.of(variables.take("TOPOLOGY_UNPREFIXED_TOPICS", "").strip().split(" *, *")));
+                List.of(variables.take("TOPOLOGY_UNPREFIXED_TOPICS", "").strip().split(" *, *")),
+                keyVersions(variables));
         clients = new ClientProperties(variables);
         registry = new RegistryClient(variables);
         logging = new Logging(variables);
@@ -80,6 +82,19 @@ public final class Connection {
         }
         stopsAtGap = variables.oneOf("TOPOLOGY_ON_GAP", "warn", "stop").equals("stop");
         WITHOUT_EFFECT.forEach(name -> variables.take("TOPOLOGY_" + name));
+    }
+
+    private static Map<String, Integer> keyVersions(Variables variables) {
+        String name = "TOPOLOGY_KEY_VERSIONS";
+        Map<String, Integer> versions = new HashMap<>();
+        variables.pairs(name).forEach((topic, version) -> {
+            if (version.matches("[1-9]\\d{0,8}")) {
+                versions.put(topic, Integer.valueOf(version));
+            } else {
+                variables.problem(name, "expected a version for topic `" + topic + "`, found `" + version + "`");
+            }
+        });
+        return versions;
     }
 
     /**

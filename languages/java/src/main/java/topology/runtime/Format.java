@@ -37,8 +37,8 @@ public final class Format<T> {
     public record Alternative<T, B>(
             String subject, SchemaType<B> type, Function<B, T> wrap, Function<T, @Nullable B> unwrap) {}
 
-    /** The keys or the values of a topic on a cluster. The prefix is that of its subjects. */
-    record Side(boolean isKey, String prefix, Registry registry) {}
+    /** The keys or the values of a topic on a cluster. The prefix is that of its subjects. Version 0 pins none. */
+    record Side(boolean isKey, String prefix, Registry registry, int version) {}
 
     private final Function<Side, Codec<T>> codec;
     final boolean isNullable;

@@ -69,7 +69,9 @@ final class FramedCodec<T> implements Codec<T> {
         }
 
         byte[] lookUp() {
-            int id = side.registry().idOf(subject, contract, side.prefix());
+            int id = side.version() > 0 && locals.size() == 1
+                    ? side.registry().pinnedId(subject, side.version(), contract, side.prefix())
+                    : side.registry().idOf(subject, contract, side.prefix());
             boolean isProtobuf = contract.kind() == Contract.Kind.PROTOBUF;
             byte[] indexes = isProtobuf ? ProtobufOutline.encode(contract.indexes()) : new byte[0];
             ByteBuffer found = ByteBuffer.allocate(HEADER_LENGTH + indexes.length)

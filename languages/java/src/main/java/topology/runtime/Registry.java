@@ -1,4 +1,4 @@
-// The two questions that a service asks the schema registry. No method retries.
+// The questions that a service asks the schema registry. No method retries.
 
 package topology.runtime;
 
@@ -11,6 +11,9 @@ import topology.runtime.codec.Json;
 interface Registry {
     /** The id of a schema in a subject. The subjects of its references have the prefix. */
     int idOf(String subject, Contract contract, String prefix);
+
+    /** The id of a version of a subject, which must encode keys like the contract. */
+    int pinnedId(String subject, int version, Contract contract, String prefix);
 
     /** The schema with this id. Each registry context has its own ids, and the subjects select it. */
     Writer schema(int id, List<String> subjects);

@@ -13,8 +13,10 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import topology.runtime.RegistryException.Reason;
 import topology.runtime.codec.Contract;
@@ -92,6 +94,55 @@ final class RegistryClient implements Registry {
         List<String> references = new ArrayList<>();
         addReferences(body, subject, new HashSet<>(), references);
         return new Writer(body.path("schemaType").asText("AVRO"), text(body), references);
+    }
+
+    @Override
+    public int pinnedId(String subject, int version, Contract contract, String prefix) {
+        JsonNode body = versionOrOnly(subject, version);
+        int id = number(body, "id");
+        List<String> references = new ArrayList<>();
+        addReferences(body, subject, new HashSet<>(), references);
+        Writer registered = new Writer(body.path("schemaType").asText("AVRO"), text(body), references);
+        // A registry can store the same schema in a notation that the comparison does not recognise.
+        if (KeyEncoding.isIdentical(contract, registered)
+                || ifFound(() -> idOf(subject, contract, prefix)).equals(Optional.of(id))) {
+            return id;
+        }
+        String problem = "encodes keys differently from the service's key schema";
+        throw unusable(subject, version, problem + "; build the service with that version's schema");
+    }
+
+    /** A version, even if it is soft-deleted. If it does not exist, the subject's only version stands in. */
+    private JsonNode versionOrOnly(String subject, int version) {
+        String path = "/subjects/" + Http.encode(subject) + "/versions";
+        Optional<JsonNode> found = ifFound(() -> request(path + "/" + version + "?deleted=true", null));
+        if (found.isPresent()) {
+            return found.get();
+        }
+        String missing = "subject `" + subject + "` is not registered\n  help: run `topology apply`";
+        JsonNode versions =
+                ifFound(() -> request(path, null)).orElseThrow(() -> new RegistryException(Reason.NOT_FOUND, missing));
+        if (versions.size() != 1) {
+            String remedy = "override it for this environment, which sets TOPOLOGY_KEY_VERSIONS";
+            throw unusable(subject, version, "does not exist; " + remedy);
+        }
+        return request(path + "/" + versions.path(0).asInt(), null);
+    }
+
+    private static <T> Optional<T> ifFound(Supplier<T> request) {
+        try {
+            return Optional.of(request.get());
+        } catch (RegistryException e) {
+            if (e.reason() != Reason.NOT_FOUND) {
+                throw e;
+            }
+            return Optional.empty();
+        }
+    }
+
+    private static RegistryException unusable(String subject, int version, String problem) {
+        String message = "`key_version` names version " + version + " of subject `" + subject + "`, which " + problem;
+        return new RegistryException(Reason.REFUSED, message);
     }
 
     private JsonNode byId(int id, List<String> subjects) {

@@ -16,9 +16,17 @@ public final class Topic<K, V> {
     final Format<K> key;
     final Format<V> value;
     final int maxMessageBytes;
+    /** 0 if the topic has no {@code key_version}. */
+    final int keyVersion;
 
     /** Declares a topic. Generated code calls this. */
     public Topic(String name, Format<K> key, Format<V> value, int maxMessageBytes) {
+        this(name, key, value, maxMessageBytes, 0);
+    }
+
+    /** Declares a topic whose keys are written with the id of a registered version of their subject. */
+    public Topic(String name, Format<K> key, Format<V> value, int maxMessageBytes, int keyVersion) {
+        this.keyVersion = keyVersion;
         this.name = name;
         this.key = key;
         this.value = value;

@@ -28,8 +28,9 @@ public final class TopicBinding<K, V> {
     TopicBinding(Topic<K, V> topic, Connection.Namespace namespace, Registry registry) {
         this.topic = topic;
         name = namespace.topic(topic.name());
-        keys = topic.key.bind(new Format.Side(true, namespace.prefixOf(topic.name()), registry));
-        values = topic.value.bind(new Format.Side(false, namespace.prefixOf(topic.name()), registry));
+        int keyVersion = namespace.keyVersions().getOrDefault(topic.name(), topic.keyVersion);
+        keys = topic.key.bind(new Format.Side(true, namespace.prefixOf(topic.name()), registry, keyVersion));
+        values = topic.value.bind(new Format.Side(false, namespace.prefixOf(topic.name()), registry, 0));
     }
 
     /** The name on the cluster, with the prefix of the environment. */

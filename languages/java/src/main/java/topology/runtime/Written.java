@@ -91,6 +91,11 @@ public final class Written {
         }
 
         @Override
+        public int pinnedId(String subject, int version, Contract contract, String prefix) {
+            return idOf(subject, contract, prefix);
+        }
+
+        @Override
         public Writer schema(int id, List<String> subjects) {
             throw new DecodeException("the registry has no schema with id " + id);
         }

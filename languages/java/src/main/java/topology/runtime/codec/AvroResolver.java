@@ -97,6 +97,13 @@ public final class AvroResolver {
         };
     }
 
+    /** Whether both schemas have the same values, and encode them identically. */
+    public static boolean areIdentical(String writerText, List<String> references, String readerText) {
+        Schema writer = parse(writerText, references);
+        Schema reader = parse(readerText, List.of());
+        return areSame(writer, reader, new HashSet<>()) && areSame(reader, writer, new HashSet<>());
+    }
+
     private static Schema parse(String text, List<String> references) {
         try {
             Schema.Parser parser = new Schema.Parser(NameValidator.NO_VALIDATION).setValidateDefaults(false);

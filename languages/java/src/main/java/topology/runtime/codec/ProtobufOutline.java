@@ -7,7 +7,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.regex.Matcher;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
 /** The messages of a {@code .proto} file, by their message indexes. */
@@ -33,8 +33,7 @@ public final class ProtobufOutline {
     public ProtobufOutline(String text) {
         Deque<Node> around = new ArrayDeque<>(List.of(root));
         List<String> words = new ArrayList<>();
-        for (Matcher tokens = TOKEN.matcher(text); tokens.find(); ) {
-            String token = tokens.group();
+        for (String token : tokens(text)) {
             if (token.equals("{")) {
                 around.push(open(around.element(), words));
             } else if (token.equals("}") && around.size() > 1) {
@@ -44,13 +43,20 @@ public final class ProtobufOutline {
                     prefix = words.get(1) + ".";
                 }
             } else {
-                if (!token.startsWith("//") && !token.startsWith("/*")) {
-                    words.add(token);
-                }
+                words.add(token);
                 continue;
             }
             words.clear();
         }
+    }
+
+    /** The words, strings and other characters of a schema, without comments. */
+    public static List<String> tokens(String text) {
+        return TOKEN.matcher(text)
+                .results()
+                .map(MatchResult::group)
+                .filter(token -> !token.startsWith("//") && !token.startsWith("/*"))
+                .toList();
     }
 
     /** The message that a block declares, or else the enclosing message. */
