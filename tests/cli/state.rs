@@ -344,3 +344,27 @@ fn a_change_that_old_instances_cannot_read_names_the_internal_subject() {
     let findings = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
     assert!(findings.contains("report reads and writes subject `shop-report-by-name-repartition-value`"), "{findings}");
 }
+
+#[test]
+fn a_change_of_key_bytes_is_a_warning_whoever_reads_the_topic() {
+    let manifest = |settings: &str| {
+        let topics = format!("topics: {{ users: {{ value: string, {settings} }} }}");
+        format!("topology: shop\nversion: 1\nschemas: {{ user: user.avsc }}\n{topics}\n")
+    };
+    let documented = USER.replacen(r#""fields""#, r#""doc": "A visitor.", "fields""#, 1);
+    let project = folder(&[("topology.yaml", &manifest("key: user")), ("user.avsc", USER)]);
+    let warns = |settings: &str, schema: &str| {
+        write(project.path(), "topology.yaml", &manifest(settings));
+        write(project.path(), "user.avsc", schema);
+        binary::run(project.path(), &AGAINST).expect_code(0).stderr.contains("keys of topic `users` can move")
+    };
+    commit_all(project.path());
+    assert!(warns("key: user", &documented));
+    assert!(warns("key: string", USER));
+    assert!(warns("key: user, subject_name_strategy: { key: record }", USER));
+    assert!(!warns("key: bytes", USER));
+    assert!(!warns("key: user, key_version: 1", &documented));
+    commit_all(project.path());
+    assert!(warns("key: user, key_version: 2", &documented));
+    assert!(!warns("key: user, key_version: 1", USER));
+}

@@ -9,6 +9,7 @@ mod dlq;
 mod gaps;
 mod import;
 mod input;
+mod keys;
 mod offsets;
 mod project;
 mod replay;

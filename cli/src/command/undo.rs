@@ -32,7 +32,9 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
             return Err(Failure::usage(format!("run {} belongs to manifest `{manifest}`, not to this one", run.id))
                 .help("run `topology undo` in the project of that manifest"));
         }
-        Ok((Box::pin(PlanInputs::Undo(&desired, run).plan(&connection)).await?, run.clone()))
+        let mut plan = Box::pin(PlanInputs::Undo(&desired, run).plan(&connection)).await?;
+        Box::pin(plan::add_key_risks_of_undo(topology, run, &connection, &mut plan)).await;
+        Ok((plan, run.clone()))
     })?;
     let plan = planning::finish(plan.throttled(args.throttle.rate()), &connection, &target, scope.terminal)?;
     let invocation = Invocation { undoes: plan.undoes.clone(), ..invocation(topology, Purpose::Undo) };

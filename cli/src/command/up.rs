@@ -217,6 +217,7 @@ impl Job<'_> {
                     | Notice::RetractionsMissing { .. }
                     | Notice::KeysElsewhere { .. }
                     | Notice::KeysMove { .. }
+                    | Notice::EncodingChanges { .. }
                     | Notice::AbandonedTopicNotChecked { .. }
                     | Notice::UsersNotCompared { .. }
             )

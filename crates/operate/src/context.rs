@@ -5,7 +5,8 @@
 
 mod group;
 mod replayable;
-mod schemas;
+pub(crate) mod schemas;
+pub(crate) mod key_subject;
 mod decoded;
 mod json_key;
 mod encoders;

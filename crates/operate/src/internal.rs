@@ -31,6 +31,7 @@ pub mod git {
 
 pub mod plan {
     pub use crate::plan::compare::{blocked, compare, declared, goal, schema_findings};
+    pub use crate::plan::encoding::undo::add_key_risks_of_undo;
     pub use crate::plan::inputs::PlanInputs;
     pub use crate::plan::partial::{require_matches, select, selectors_of};
     pub use crate::plan::pipeline::{require_strict, track_revision};

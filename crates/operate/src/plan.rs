@@ -22,6 +22,8 @@
 //! * `abandoned`: unread records in internal topics that a flow no longer uses.
 //! * `growth`, `history`: partitions that are added under state, or were added before it.
 //! * `wire_format`: external topics that have a schema but are declared without one.
+//! * `key_versions`: the registered versions that keys are pinned to.
+//! * `encoding`: keys and values that get another encoding than the existing records have.
 //!
 //! They read through `sample`, `backlog` and `read`. `origin` identifies the project, `inputs` plans again after a run
 //! has waited for others, and `saved` checks a saved plan against a fresh one. `pipeline` compares Git revisions, and
@@ -35,6 +37,8 @@ mod abandoned;
 mod growth;
 mod history;
 mod wire_format;
+mod key_versions;
+pub(crate) mod encoding;
 mod sample;
 mod backlog;
 mod read;

@@ -9,6 +9,7 @@ mod against;
 mod audience;
 mod conflicts;
 mod declared;
+mod encoding;
 mod environments;
 mod flow_record;
 mod formats;
@@ -36,6 +37,7 @@ pub use abandoned::TOPIC_ABANDONED;
 pub use against::{Comparison, NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, compare, deployment_order};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
+pub use encoding::{ENCODING_CHANGED, allows_encoding_change, encodes_like};
 pub use identity::StateIdentities;
 pub(crate) use namespace::RULES as NAMESPACE_RULES;
 pub use namespace::{NO_LONGER_DEPLOYED, PREFIX_CHANGED};
@@ -47,7 +49,8 @@ pub use topics::{RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
 
 /// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.
-pub(crate) const CODES: [&str; 14] = [
+pub(crate) const CODES: [&str; 15] = [
+    ENCODING_CHANGED,
     PRIMITIVE_CHANGED,
     ROLL_OUT,
     SUBJECT_REMOVED,

@@ -266,5 +266,7 @@ mod tests {
         let schema = described(&side, Some(&[0, 0, 0, 0, 0, 1])).unwrap();
         assert_eq!(schema["subject"], "t-value");
         assert_eq!(*contract(&schema), Contract { definition: "a", ..CONTRACT });
+        let pinned = side.with_key_version(Some(KeyVersion { subject: "t-value".to_owned(), version: 3 }));
+        assert_eq!(described(&pinned, Some(&[0; 6])).unwrap()["key_version"], 3);
     }
 }

@@ -16,6 +16,7 @@ use topology::Topology;
 use topology::ir::{SchemaId, SchemaKind, Side, Topic};
 
 use super::json_key::JsonKey;
+use super::key_subject::KeySubject;
 use super::{ClusterContext, payload, schemas};
 use crate::failure::Failure;
 
@@ -78,7 +79,7 @@ impl Encoders {
         let default_subject = || format!("{topic}-{}", side.as_str());
         let Some(declared) = context.declared(topic) else {
             let (subject, desired) = (default_subject(), Desired::default());
-            let found = registered(context, &desired, &subject, None)?;
+            let found = registered(context, &desired, (&subject, None), None)?;
             let choice = found.map(|(encoder, _)| {
                 // Its producers are unknown, so the input decides the bytes where it can.
                 let is_canonical = side == Side::Key && encoder.is_protobuf();
@@ -103,7 +104,9 @@ impl Encoders {
                 Failure::findings(format!("the registry has no schema for the {}s of `{topic}`", side.as_str()))
                     .help(format!("run `topology apply` to register it under `{subject}`"))
             };
-            let (encoder, is_declared) = registered(context, &desired, &subject, message)?.ok_or_else(unregistered)?;
+            let keys_of = (side == Side::Key).then_some(declared);
+            let (encoder, is_declared) =
+                registered(context, &desired, (&subject, keys_of), message)?.ok_or_else(unregistered)?;
             if !is_declared && desired.subjects.contains_key(subject.as_str()) {
                 unapplied.push(subject.clone());
             }
@@ -308,11 +311,12 @@ fn message(topology: &Topology, schema: SchemaId) -> Option<String> {
 }
 
 /// The encoder of a subject, or `None` if the subject does not exist. The flag is true if the encoder uses the
-/// manifest's schema, and false if it falls back to the latest version.
+/// manifest's schema, and false if it falls back to the latest version. The keys of the topic `keys_of` get its
+/// `key_version`.
 fn registered(
     context: &ClusterContext,
     desired: &Desired,
-    subject: &str,
+    (subject, keys_of): (&str, Option<&Topic>),
     message: Option<String>,
 ) -> Result<Option<(Encoder, bool)>, Failure> {
     let Some(endpoint) = &context.connection.registry else { return Ok(None) };
@@ -321,10 +325,18 @@ fn registered(
     let declared = client.declared_in(desired, subject).map_err(refused)?;
     let is_declared = declared.is_some();
     let version = if is_declared { declared } else { client.latest(subject).map_err(refused)? };
-    let Some(version) = version else { return Ok(None) };
+    let Some(mut version) = version else { return Ok(None) };
+    let pinned = context
+        .topology()
+        .zip(keys_of)
+        .and_then(|(topology, topic)| topology.key_version(topic).zip(KeySubject::of(&client, topology, topic)));
+    if let Some((wanted, subject)) = &pinned {
+        let found = subject.pinned(*wanted, is_declared.then_some(version.version)).map_err(refused)?;
+        version = found.map_err(|problem| Failure::findings(problem.what).help(problem.help))?;
+    }
     let document = schemas::document(&client, &version).map_err(refused)?.map_err(Failure::findings)?;
     let encoder = Encoder::of(document, version.id, message);
     let encoder = encoder
         .map_err(|error| Failure::findings(format!("cannot encode records of subject `{subject}`")).because(&error))?;
-    Ok(Some((encoder, is_declared)))
+    Ok(Some((encoder, is_declared || pinned.is_some())))
 }

@@ -10,8 +10,8 @@ use topology::source::Sources;
 use topology::{Diagnostic, Topology};
 
 use super::{
-    PlanReport, PlanRequest, abandoned, growth, history, internal_partitions, origin, partial, partitioning, pipeline,
-    state, wire_format,
+    PlanReport, PlanRequest, abandoned, encoding, growth, history, internal_partitions, key_versions, origin, partial,
+    partitioning, pipeline, state, wire_format,
 };
 use crate::failure::Failure;
 
@@ -77,6 +77,8 @@ pub(super) async fn observe_and_plan(
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;
         plan.problems.extend(Box::pin(history::problems(topology, &observed, connection)).await);
         Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
+        let pinned = key_versions::check(topology, &observed, connection, &mut plan)?;
+        Box::pin(encoding::check(topology, (&observed, &pinned), connection, &mut plan)).await;
     }
     let is_strimzi = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::Strimzi);
     if is_strimzi && plan.steps.iter().any(|step| matches!(step.change, Change::GrantRight(_))) {

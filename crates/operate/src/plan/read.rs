@@ -6,6 +6,7 @@ use provision::{Connection, Observed};
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
 use records::{Partitions, Reader};
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// The first `limit` partitions of each existing topic.
 pub(super) fn partitions<'t>(
@@ -49,4 +50,10 @@ pub(super) fn open_ranges(
     };
     let ranges = bounds(partitions, connection)?.into_iter().map(range).collect();
     Reader::open(&crate::context::cluster(connection), ranges)
+}
+
+/// Runs blocking registry requests, on either kind of Tokio runtime.
+pub(super) fn blocking<T>(requests: impl FnOnce() -> T) -> T {
+    let has_workers = Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
+    if has_workers { tokio::task::block_in_place(requests) } else { requests() }
 }

@@ -20,6 +20,9 @@ use crate::model::revision::CommitId;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct DesiredExtension {
+    /// The subjects that only keys with a `key_version` use.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) pinned_key_subjects: BTreeSet<String>,
     /// The earlier versions of managed subjects, by pinned subject.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) earlier_versions: BTreeMap<Subject, DesiredSubject>,
@@ -48,6 +51,11 @@ pub(crate) struct ObservedExtension {
 }
 
 impl Desired {
+    /// Whether a subject gets no further version, because no writer needs the id of its declared schema.
+    pub(crate) fn keeps_versions(&self, subject: &Subject) -> bool {
+        self.extension().pinned_key_subjects.contains(subject.as_str())
+    }
+
     pub(crate) fn extension(&self) -> &DesiredExtension {
         &self.connector_rules.extension
     }

@@ -382,6 +382,22 @@ pub enum Notice {
         /// The reason.
         why: String,
     },
+    /// The manifest declares another encoding than the records of a topic have, although no step changes it.
+    #[non_exhaustive]
+    EncodingChanges {
+        /// The topic.
+        topic: String,
+        /// `key` or `value`.
+        side: String,
+        /// The change, its consequences and a remedy, in full sentences.
+        risk: String,
+    },
+    /// The last records of these topics were not read in time, so their encoding was compared only with the registry.
+    #[non_exhaustive]
+    EncodingsNotChecked {
+        /// Their names, sorted.
+        topics: Vec<String>,
+    },
     /// An external topic is declared as compacted, but is not.
     ExternalNotCompacted {
         /// The topic.
@@ -480,6 +496,16 @@ pub enum Notice {
 }
 
 impl Notice {
+    /// Creates a [`Notice::EncodingsNotChecked`].
+    pub fn encodings_not_checked(topics: Vec<String>) -> Self {
+        Self::EncodingsNotChecked { topics }
+    }
+
+    /// Creates a [`Notice::EncodingChanges`].
+    pub fn encoding_changes(topic: &str, side: topology::ir::Side, risk: String) -> Self {
+        Self::EncodingChanges { topic: topic.to_owned(), side: side.as_str().to_owned(), risk }
+    }
+
     /// Whether this notice names another manifest that the plan affects.
     pub(crate) fn affects_other_manifest(&self) -> bool {
         matches!(

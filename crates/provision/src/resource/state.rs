@@ -183,6 +183,7 @@ impl Desired {
             let topics = topics.map(|topic| (topology[topic.value].name.clone(), service.name.to_string()));
             desired.aggregates.extend(topics);
         }
+        desired.extension_mut().pinned_key_subjects = topology.pinned_key_subjects();
         desired.readers = topology.services.iter().filter_map(|service| DesiredReader::of(topology, service)).collect();
         desired
     }

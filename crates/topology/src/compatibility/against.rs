@@ -85,6 +85,8 @@ pub fn compare(
     let allowed = allowance::suppressed(new, &found);
     // A new entry for `STATE_CHANGED` may be meant for an edit that only `plan` can see.
     let is_visible = |code: &str| code != crate::rule::STATE_CHANGED || super::inherited::has_entry(new, old);
+    // An entry for `ENCODING_CHANGED` also applies to `plan`, until records have the new encoding.
+    let is_visible = |code: &str| is_visible(code) && code != super::ENCODING_CHANGED;
     let was_checked = |code: &str| new.damage.is_empty() && CODES.contains(&code) && is_visible(code);
     let reported = allowance::remove_allowed(new, found, was_checked);
     Comparison { findings: [reported, hidden].concat(), allowed }

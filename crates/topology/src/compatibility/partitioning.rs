@@ -6,9 +6,10 @@
 
 use std::collections::BTreeSet;
 
+use super::encoding::registration;
 use super::state::described;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{FlowRole, Metadata, Payload, RuleSet, SchemaId, Service, Stage, Topic, Topology};
+use crate::ir::{FlowRole, Service, Stage, Topic, Topology};
 use crate::name::TopicName;
 
 /// The code for keys that move away from their state because the hashed schema id changes.
@@ -75,9 +76,13 @@ impl Keyed<'_> {
         let replay = format!(
             "run `topology replay {service}` when you deploy this change (add `--restart` under `topology up`)"
         );
-        let has_new_id = self.registration(self.stage.key) != earlier.registration(earlier.stage.key);
+        let has_new_id =
+            registration(self.topology, self.stage.key) != registration(earlier.topology, earlier.stage.key);
         let (message, note, help) = match (self.declared.first(), earlier.declared.first()) {
-            (Some(topic), Some(_)) if has_new_id => return Some(self.of_declared(topic)),
+            (Some(_), Some(_)) if has_new_id => {
+                let unpinned = self.declared.iter().find(|topic| self.topology.key_version(topic).is_none())?;
+                return Some(self.of_declared(unpinned));
+            }
             (Some(_), None) | (None, Some(_)) => (
                 format!("the partitioning of stage `{stage}` of `{service}` has changed"),
                 "Keys of a declared topic are hashed with the current id of their schema. Keys that pass only through \
@@ -123,21 +128,5 @@ impl Keyed<'_> {
                  empty.",
             )
             .help(help)
-    }
-
-    /// The data that determines the registry ids of a key's schemas: the text with its references, the metadata and the
-    /// rules.
-    fn registration(&self, key: Payload) -> Vec<(Vec<String>, Option<&Metadata>, Option<&RuleSet>)> {
-        let registration = |id: SchemaId| {
-            let schema = &self.topology[id];
-            let references = schema.document.source().references.iter().map(|reference| reference.text.to_string());
-            // Registries parse Avro and JSON schemas, so formatting is irrelevant.
-            let parsed =
-                |text: String| serde_json::from_str::<serde_json::Value>(&text).map_or(text, |json| json.to_string());
-            let texts = references.chain([self.topology.registered_text(id).to_string()]).map(parsed).collect();
-            let settings = &schema.settings;
-            (texts, settings.metadata.as_ref().map(|it| &it.value), settings.rules.as_ref().map(|it| &it.value))
-        };
-        self.topology.schemas_of(key).into_iter().map(registration).collect()
     }
 }

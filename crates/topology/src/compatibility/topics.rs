@@ -52,7 +52,7 @@ const RENAMED: Rule = Rule {
     fix: "",
 };
 
-pub(crate) const RULES: &[Rule] = &[FEWER, SHORTER, RENAMED];
+pub(crate) const RULES: &[Rule] = &[FEWER, SHORTER, RENAMED, super::encoding::RULE];
 
 /// Kafka's default for `retention.ms`.
 const DEFAULT_RETENTION_MS: u64 = 7 * 86_400_000;
@@ -75,6 +75,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         let (new, old) =
             (new.with_environment(Some(now.name.as_str())), old.with_environment(Some(before.name.as_str())));
         let mut found = [reductions(&new, &old), internal::reductions(&new, &old)].concat();
+        found.extend(super::encoding::changes(&new, &old));
         // Renames are not reported after a change of prefix, because `was` cannot name a topic with another prefix.
         if new.prefix() == old.prefix() {
             found.extend(renames(new.as_declared(), old.as_declared()));

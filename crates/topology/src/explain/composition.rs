@@ -69,8 +69,8 @@ pub(super) const RULES: &[Rule] = &[
         severity: Severity::Error,
         summary: "`key_version` on a topic that does not have exactly one key schema.",
         why: "It names a version of one subject. A primitive format has no subject, and a list of schemas has several.",
-        example: "",
-        fix: "",
+        example: "topics: { guests: { key: string, key_version: 1, value: string } }\n",
+        fix: "topics: { guests: { key: string, value: string } }\n",
     },
     Rule {
         code: "topic::external-setting",

@@ -20,13 +20,9 @@ impl Namespace {
 impl Topology {
     /// The `key_version` of a topic in the selected environment.
     pub fn key_version(&self, topic: &Topic) -> Option<u32> {
-        self.located_key_version(topic).map(|version| version.value.get())
-    }
-
-    pub(crate) fn located_key_version(&self, topic: &Topic) -> Option<&Spanned<NonZeroU32>> {
         let name = topic.name.as_str().strip_prefix(self.prefix_of(topic))?;
         let overridden = self.selected_extension().and_then(|environment| environment.key_versions.get(name));
-        overridden.or_else(|| self.extensions.key_versions.get(name))
+        overridden.or_else(|| self.extensions.key_versions.get(name)).map(|version| version.value.get())
     }
 
     /// The subject of a topic's keys, if they have exactly one schema.

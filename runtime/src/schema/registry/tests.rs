@@ -173,3 +173,38 @@ async fn rejects_a_redirect_and_reports_its_target() {
         "{message}"
     );
 }
+
+#[tokio::test]
+async fn keys_get_the_id_of_their_pinned_version_if_it_has_their_encoding() {
+    use axum::http::{StatusCode, Uri};
+
+    use crate::schema::format::Utf8;
+    use crate::schema::topic::Topic;
+
+    const KEY: Contract = Contract::avro("", r#""string""#);
+    let handler = |uri: Uri| async move {
+        let body = match uri.path().trim_start_matches("/subjects/") {
+            "old-key/versions" => json!([1, 2]),
+            "new-key/versions" => json!([1]),
+            "old-key/versions/1" => json!({ "id": 7, "schema": r#"{"type":"string","avro.java.string":"String"}"# }),
+            "old-key/versions/2" => json!({ "id": 8, "schema": r#""long""# }),
+            "new-key/versions/1" => json!({ "id": 9, "schema": KEY.text }),
+            _ => return (StatusCode::NOT_FOUND, json!({ "error_code": 40402 }).to_string()),
+        };
+        (StatusCode::OK, body.to_string())
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handler)).into_future());
+    let registry = Registry::new(Some(&RegistrySettings { url, ..Default::default() }));
+    let id = async |topic: Topic<Utf8, Utf8>, version: u32| {
+        registry.writer_id("unused", &KEY, topic.with_key_version(version).key_version().as_ref()).await
+    };
+    assert_eq!(id(Topic::new("old"), 1).await.unwrap(), 7);
+    assert_eq!(id(Topic::new("internal").with_key_source("old", "old-key"), 1).await.unwrap(), 7);
+    assert_eq!(id(Topic::new("new"), 3).await.unwrap(), 9);
+    for (version, problem) in [(2, "encodes keys differently"), (3, "does not exist")] {
+        let error = id(Topic::new("old"), version).await.unwrap_err();
+        assert!(error.is_permanent() && error.to_string().contains(problem), "{error}");
+    }
+}

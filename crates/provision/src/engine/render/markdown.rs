@@ -54,11 +54,17 @@ impl Plan {
         findings: Option<Findings<'_>>,
     ) -> String {
         let mut text = self.header(review);
-        let all_risks = revision_risk(self).map(escape).into_iter().chain(self.steps.iter().flat_map(risks));
+        let encodings = self.notices.iter().filter_map(|notice| match notice {
+            Notice::EncodingChanges { risk, .. } => Some(escape(risk)),
+            _ => None,
+        });
+        let all_risks =
+            revision_risk(self).map(escape).into_iter().chain(self.steps.iter().flat_map(risks).chain(encodings));
         list(&mut text, "Risks and irreversible steps", all_risks.collect(), WARNING_BYTES);
         list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
         // The topics of other teams are not part of the change under review.
         let notices = self.notices.iter().filter(|notice| !matches!(notice, Notice::TopicsNotInManifest { .. }));
+        let notices = notices.filter(|notice| !matches!(notice, Notice::EncodingChanges { .. }));
         let (others, notices): (Vec<_>, Vec<_>) = notices.partition(|notice| notice.affects_other_manifest());
         let others: Vec<String> = others.iter().map(ToString::to_string).collect();
         let mut affected = String::new();

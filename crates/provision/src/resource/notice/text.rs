@@ -195,6 +195,10 @@ impl Display for Notice {
         Notice::AbandonedTopicNotChecked { processor, topic, why, help } => format!(
             "Processor {processor} no longer reads topic {topic}, which could not be checked for unread records ({why}). To lose none, {help}"
         ),
+        Notice::EncodingChanges { risk, .. } => format!("! risk: {risk}"),
+        Notice::EncodingsNotChecked { topics } => {
+            format!("Not checked for keys that move, because their records were not read in time: {}", in_line(topics))
+        }
         Notice::ExternalNotVerified { things, why } => format!("External, and not verified ({why}): {}", in_line(things)),
         Notice::ExternalNotCompacted { topic } => format!(
             "External topic {topic} is declared as compacted, but is not: retention can delete the latest record of a key"

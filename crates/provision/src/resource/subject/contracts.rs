@@ -114,6 +114,7 @@ fn changed<'a>(
     registry: &'a ObservedRegistry,
 ) -> impl Iterator<Item = (&'a Subject, &'a DesiredSubject, &'a ObservedSubject)> {
     let pairs = desired.subjects.iter().filter_map(|(name, wanted)| Some((name, wanted, registry.subjects.get(name)?)));
+    let pairs = pairs.filter(|(name, _, seen)| !desired.keeps_versions(name) || seen.latest.is_none());
     pairs.filter(|(_, _, seen)| seen.declared_version.is_none() && !seen.earlier.is_empty())
 }
 

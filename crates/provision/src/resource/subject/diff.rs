@@ -41,8 +41,10 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
         findings.notices.extend(alias(name, registry.subjects.get(name)));
         findings.count_unchanged(|findings| {
             let (seen, known) = (registry.subjects.get(name), findings.problems.len());
-            schemas::compare(name, desired, registry, findings);
-            schemas::contract(name, reports.get(name), seen, findings);
+            if !desired.keeps_versions(name) || seen.is_none_or(|seen| seen.latest.is_none()) {
+                schemas::compare(name, desired, registry, findings);
+                schemas::contract(name, reports.get(name), seen, findings);
+            }
             for problem in &mut findings.problems[known..] {
                 problem.details.extend(inherited_versions(name, desired, seen));
             }

@@ -50,7 +50,7 @@ fn check(desired: &Desired, registry: Option<&ObservedRegistry>, is_foreign: imp
         let seen = registry.subjects.get(name).unwrap_or(&absent);
         if let Some(why) = &seen.withheld {
             found.1.push(not_verified(format!("subject {name}"), format!("the registry returned: {why}")));
-        } else if let Some(mut problem) = unusable(name, subject, seen) {
+        } else if let Some(mut problem) = unusable((name, subject), desired, seen) {
             if is_shared {
                 problem.help += "; if the type is yours, name its `subject` under `schemas`";
             }
@@ -89,7 +89,11 @@ impl Problem {
     }
 }
 
-fn unusable(name: &Subject, subject: &ExternalSubject, seen: &ObservedSubject) -> Option<Problem> {
+fn unusable(
+    (name, subject): (&Subject, &ExternalSubject),
+    desired: &Desired,
+    seen: &ObservedSubject,
+) -> Option<Problem> {
     if seen.latest.is_none() {
         let why = "It was deleted or never registered. Only the owner of an external subject registers it.";
         let help =
@@ -101,7 +105,7 @@ fn unusable(name: &Subject, subject: &ExternalSubject, seen: &ObservedSubject) -
         let what = format!("has format {format}, but its declared schema has format {}", subject.schema.format);
         return Some(problem(name, &what, "Consumers of one format cannot read the other.", COPY));
     }
-    let why = subject.needs_id.as_ref().filter(|_| seen.declared_version.is_none())?;
+    let why = subject.needs_id.as_ref().filter(|_| seen.declared_version.is_none() && !desired.keeps_versions(name))?;
     let why = format!("{why} That needs the id of exactly this schema, which only the owner registers.");
     let help = "use a copy of a registered version, or have the owner register this one";
     let version = name.pin().map(|version| format!(" of version {version}")).unwrap_or_default();

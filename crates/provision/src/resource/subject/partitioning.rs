@@ -72,6 +72,9 @@ impl Partitioning {
     }
 
     fn add_source(&mut self, topology: &Topology, service: &Service, topic: &Topic, store: &FlowTopic) {
+        if topology.key_version(topic).is_some() {
+            return;
+        }
         let source = self.sources.entry((service.name.to_string(), topic.name.clone())).or_default();
         let schemas = topology.schemas_of(topic.key.value).into_iter();
         let subjects = schemas.filter_map(|schema| topology.subject_name(topic, Side::Key, schema));

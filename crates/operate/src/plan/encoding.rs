@@ -1,0 +1,169 @@
+//! Adds a risk for each topic with records whose keys get other bytes, or whose values get another framing.
+//!
+//! Many such changes have no step, such as a return to an earlier version or a change from `string` to `long`, and an
+//! adopted topic has no earlier declaration. The declaration is therefore compared with the records themselves. The
+//! risk ends when the newest record has the declared encoding.
+
+mod recent;
+mod comparison;
+pub(crate) mod undo;
+
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+use std::time::Instant;
+
+use provision::log::LogClient;
+use provision::plan::{Change, Notice};
+use provision::registry::Client;
+use provision::{Connection, Observed, Plan};
+use topology::Topology;
+use topology::compatibility::{ENCODING_CHANGED, allows_encoding_change};
+use topology::ir::{Payload, Service, Side, Topic};
+
+use self::comparison::{EncodingChange, EncodingComparison};
+use self::recent::{Depth, RecentRecords};
+use super::key_versions::PinnedIds;
+use super::read::blocking;
+use crate::context::key_subject::KeySubject;
+
+/// The keys or the values of an existing topic.
+#[derive(Clone, Copy)]
+struct Candidate<'t> {
+    topic: &'t Topic,
+    side: Side,
+    /// The topic that has the records, which is the old one before a rename.
+    source: &'t str,
+}
+
+pub(super) async fn check(
+    topology: &Topology,
+    (observed, pinned): (&Observed, &PinnedIds),
+    connection: &Connection,
+    plan: &mut Plan,
+) {
+    let mut candidates = candidates(topology, observed, plan);
+    let log = LogClient::new(connection);
+    let started_at = Instant::now();
+    let shallow = recent::read(&log, sources(&candidates), Depth::SHALLOW).await;
+    if shallow.is_empty() {
+        return;
+    }
+    if started_at.elapsed() >= recent::READ_TIMEOUT {
+        let unread = shallow.iter().filter(|(_, records)| records.is_empty());
+        plan.notices.push(Notice::encodings_not_checked(unread.map(|(topic, _)| topic.clone()).collect()));
+    }
+    let comparison = comparison(topology, (observed, pinned), connection, plan);
+    blocking(|| candidates.retain(|candidate| candidate.is_doubtful(&comparison, &shallow)));
+    let full = recent::read(&log, sources(&candidates), Depth::FULL).await;
+    let risks = candidates.into_iter().filter_map(|candidate| {
+        let records = full.get(candidate.source)?;
+        let records = if records.is_empty() { shallow.get(candidate.source)? } else { records };
+        let change = comparison.change(candidate.topic, candidate.side, records)?;
+        Some((candidate, change.step, candidate.risk(&comparison, &change)))
+    });
+    let risks: Vec<_> = blocking(|| risks.collect());
+    drop(comparison);
+    for (Candidate { topic, side, .. }, step, risk) in risks {
+        if let Some(step) = step {
+            plan.steps[step].risks.push(risk);
+        } else if !allows_encoding_change(topology, topic) {
+            let risk = format!("{risk} If it is intended, add `allow: {{ {ENCODING_CHANGED}: REASON }}`.");
+            plan.notices.push(Notice::encoding_changes(topic.name.as_str(), side, risk));
+        }
+    }
+}
+
+/// The sides whose encoding the manifest decides, unless the plan already has a problem with them.
+fn candidates<'t>(topology: &'t Topology, observed: &Observed, plan: &Plan) -> Vec<Candidate<'t>> {
+    let written: BTreeSet<_> = topology.services.iter().flat_map(Service::writes).map(|topic| topic.value).collect();
+    let refused: BTreeSet<&str> = plan.problems.iter().map(|problem| problem.about.as_str()).collect();
+    let mut found = Vec::new();
+    for (id, topic) in topology.topics().filter(|(_, topic)| topic.exists) {
+        let mut names = [topic.name.as_str()].into_iter().chain(topic.was.as_ref().map(|was| was.value.as_str()));
+        let Some(source) = names.find(|name| observed.topics.contains_key(*name)) else { continue };
+        for side in [Side::Key, Side::Value] {
+            // A reader needs the pinned id too, if it partitions other records like those of this topic.
+            let is_pinned = side == Side::Key && topology.key_version(topic).is_some();
+            let is_decided = match topic.payload(side).value {
+                Payload::Bytes => false,
+                Payload::Nothing => side == Side::Key && written.contains(&id),
+                _ => topic.external.is_none() || written.contains(&id) || is_pinned,
+            };
+            if is_decided && !refused.contains(format!("topic/{}/{}", topic.name, side.as_str()).as_str()) {
+                found.push(Candidate { topic, side, source });
+            }
+        }
+    }
+    found
+}
+
+fn sources(candidates: &[Candidate<'_>]) -> Vec<String> {
+    let names: BTreeSet<&str> = candidates.iter().map(|candidate| candidate.source).collect();
+    names.into_iter().map(str::to_owned).collect()
+}
+
+fn comparison<'a>(
+    topology: &'a Topology,
+    (observed, pinned): (&'a Observed, &'a PinnedIds),
+    connection: &Connection,
+    plan: &'a Plan,
+) -> EncodingComparison<'a> {
+    let registrations = plan.steps.iter().enumerate().filter_map(|(index, step)| match &step.change {
+        Change::RegisterSchema(change) => Some((change.subject.as_str(), (index, change))),
+        _ => None,
+    });
+    let client = connection.registry.as_ref().and_then(|endpoint| Client::of(endpoint, connection).ok());
+    EncodingComparison {
+        topology,
+        observed,
+        pinned,
+        registrations: registrations.collect(),
+        client,
+        subjects: OnceLock::new(),
+    }
+}
+
+impl Candidate<'_> {
+    /// Whether the end of one partition is not enough to rule out a change.
+    fn is_doubtful(self, comparison: &EncodingComparison<'_>, shallow: &RecentRecords) -> bool {
+        let Self { topic, side, source } = self;
+        let Some(records) = shallow.get(source) else { return false };
+        // The registry cannot reveal a change to these formats.
+        let needs_records =
+            topic.is_unframed(side) || matches!(topic.payload(side).value, Payload::Int | Payload::Long);
+        let lacks_keys = side == Side::Key
+            && topic.key.value != Payload::Nothing
+            && records.last().is_some_and(|record| record.payload(side).is_none());
+        lacks_keys
+            || (needs_records && records.is_empty())
+            || (side == Side::Key && comparison.has_earlier_key_version(topic))
+            || comparison.change(topic, side, records).is_some()
+    }
+
+    fn risk(self, comparison: &EncodingComparison<'_>, change: &EncodingChange) -> String {
+        let pin = change
+            .id
+            .zip(comparison.client.as_ref())
+            .and_then(|(id, client)| KeySubject::of(client, comparison.topology, self.topic)?.version_for(id).ok()?);
+        let remedy = pin.map_or_else(
+            || "declare the encoding of the existing records, or write to a new topic".to_owned(),
+            |version| format!("set `key_version: {version}` on the topic"),
+        );
+        let effect = match self.side {
+            Side::Key => keys_move(self.topic, &change.cause),
+            Side::Value => format!(
+                "Values of topic `{}` change their format: {}. Consumers cannot decode both old and new records.",
+                self.topic.name, change.cause
+            ),
+        };
+        format!("{effect} To avoid that, {remedy}.")
+    }
+}
+
+fn keys_move(topic: &Topic, cause: &str) -> String {
+    format!(
+        "Keys of topic `{}` get other bytes, and can move to other partitions: {cause}. Ordering, compaction and \
+         tombstones then treat them as new keys.",
+        topic.name
+    )
+}

@@ -1,0 +1,160 @@
+//! Finds topics whose keys get other bytes than in an earlier revision, or whose values lose their schema id.
+//!
+//! The finding does not depend on who reads the topic. It is a warning, because only `plan` knows whether the topic has
+//! records. `formats` reports the changes from a primitive format, which are errors.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use codec::SchemaFormat;
+use codec::internal::{SchemaText, encode_identically};
+use schema::{Document, Format};
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::ir::{Metadata, Payload, RuleSet, Schema, SchemaId, SchemaKind, Service, Side, Topic, Topology};
+use crate::rule::Rule;
+
+/// The code for keys that get other bytes, and for values that get another framing.
+pub const ENCODING_CHANGED: &str = "topic::encoding-changed";
+
+pub(super) const RULE: Rule = Rule {
+    code: ENCODING_CHANGED,
+    severity: Severity::Warning,
+    summary: "A topic whose keys get other bytes than in an earlier revision, or whose values lose their schema id.",
+    why: "The bytes of a key, including its schema id, decide its partition. If they change, per-key ordering breaks, \
+          and compaction and tombstones no longer match the existing records.",
+    example: "",
+    fix: "",
+};
+
+const PIN: &str = "set `key_version` to the version that the keys have now, which `topology plan` prints";
+const REVERT: &str = "revert the change, or write to a new topic";
+
+/// A topic in one revision.
+type TopicRevision<'t> = (&'t Topology, &'t Topic);
+
+/// Whether the manifest allows [`ENCODING_CHANGED`] for a topic.
+pub fn allows_encoding_change(topology: &Topology, topic: &Topic) -> bool {
+    let finding = RULE.finding(String::new()).label(topic.declared, "");
+    crate::allowance::remove_allowed(topology.as_declared(), vec![finding], |_| false).is_empty()
+}
+
+/// Whether a schema gives every value the same bytes as another version of it, apart from the schema id.
+pub fn encodes_like(schema: &Schema, other: &Document) -> bool {
+    let format = match other.format() {
+        Format::Avro => SchemaFormat::Avro,
+        Format::Protobuf => SchemaFormat::Protobuf,
+        Format::Json => SchemaFormat::Json,
+    };
+    let all = [texts(&schema.document), texts(other)];
+    let [own, theirs] = all.each_ref().map(|(text, references)| SchemaText { text, references });
+    schema.format() == other.format() && encode_identically(format, message(schema), own, theirs)
+}
+
+/// The text of a schema, and those of its references.
+fn texts(document: &Document) -> (String, Vec<String>) {
+    if let Some(inlined) = document.formatted("resolved") {
+        return (inlined, Vec::new());
+    }
+    let source = document.source();
+    (source.text.to_string(), source.references.iter().map(|reference| reference.text.to_string()).collect())
+}
+
+/// The Protobuf message of a schema; empty for other formats.
+fn message(schema: &Schema) -> &str {
+    if let SchemaKind::Protobuf { message, .. } = &schema.kind { message } else { "" }
+}
+
+/// Compares two revisions that have corresponding environments selected.
+pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let existing = old.topics().filter(|(_, topic)| topic.exists);
+    let earlier: BTreeMap<_, _> = existing.map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect();
+    let written: BTreeSet<_> = new.services.iter().flat_map(Service::writes).map(|topic| topic.value).collect();
+    let mut found = Vec::new();
+    for (id, topic) in new.topics().filter(|(_, topic)| topic.exists) {
+        let Some(&before) = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value)) else {
+            continue;
+        };
+        let now = &new.as_declared()[id];
+        let keys = ["key", "key_version", "value", "subject_name_strategy", "external"];
+        let is_intact = new.damage.is_intact(now, &keys) && old.damage.is_intact(before, &keys);
+        if is_intact && (now.external.is_none() || written.contains(&id)) {
+            found.extend(moved_keys((new.as_declared(), now), (old.as_declared(), before)));
+            found.extend(unframed_values(now, before));
+        }
+    }
+    found
+}
+
+fn moved_keys(now: TopicRevision<'_>, before: TopicRevision<'_>) -> Option<Diagnostic> {
+    let (cause, remedy) = key_change(now, before)?;
+    let (_, topic) = now;
+    let finding = RULE.finding(format!("keys of topic `{}` can move to other partitions", topic.name));
+    Some(finding.label(topic.key.location, cause).note(RULE.why).help(or_allow(remedy)))
+}
+
+/// Why the bytes of keys change, and the remedy.
+fn key_change((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -> Option<(&'static str, &'static str)> {
+    if matches!(before.key.value, Payload::Nothing | Payload::Bytes) || now.key.value == Payload::Bytes {
+        return None;
+    }
+    let earlier = old.schemas_of(before.key.value);
+    let schemas = new.schemas_of(now.key.value);
+    if earlier.is_empty() {
+        // `formats` covers only managed topics.
+        let is_changed = now.external.is_some() && now.key.value != before.key.value;
+        return is_changed.then_some(("the keys had another format", REVERT));
+    }
+    let all_remain = |is_same: &dyn Fn(SchemaId, SchemaId) -> bool| {
+        let remains =
+            |then: SchemaId| schemas.iter().any(|&id| message(&new[id]) == message(&old[then]) && is_same(id, then));
+        earlier.iter().copied().all(remains)
+    };
+    let has_same_ids =
+        all_remain(&|id, then| registration(new, Payload::Schema(id)) == registration(old, Payload::Schema(then)));
+    if !has_same_ids && !all_remain(&|id, then| encodes_like(&new[id], &old[then].document)) {
+        return Some(("the keys had another encoding", REVERT));
+    }
+    if now.strategy(Side::Key) != before.strategy(Side::Key) {
+        return Some(("this schema gets another subject, in which it can have another id", REVERT));
+    }
+    match (old.key_version(before), new.key_version(now)) {
+        (Some(then), version) if version != Some(then) => Some(("`key_version` has changed", PIN)),
+        (None, None) if !has_same_ids => {
+            Some(("this schema has changed, and gets another id", if schemas.len() == 1 { PIN } else { REVERT }))
+        }
+        _ => None,
+    }
+}
+
+fn unframed_values(now: &Topic, before: &Topic) -> Option<Diagnostic> {
+    let was_framed = matches!(before.value.value, Payload::Schema(_) | Payload::OneOf(_)) && before.unframed.is_none();
+    (was_framed && matches!(now.value.value, Payload::String | Payload::Int | Payload::Long)).then(|| {
+        RULE.finding(format!("values of topic `{}` lose their schema id", now.name))
+            .label(now.value.location, "the values had a schema")
+            .note("No consumer can decode both the existing records and the new ones.")
+            .help(or_allow(REVERT))
+    })
+}
+
+fn or_allow(remedy: &str) -> String {
+    format!("{remedy}; if the topic has no records that matter, add `allow: {{ {ENCODING_CHANGED}: REASON }}`")
+}
+
+/// The data that determines the registry ids of a key's schemas: the text with its references, the metadata and the
+/// rules.
+pub(super) fn registration(
+    topology: &Topology,
+    key: Payload,
+) -> Vec<(Vec<String>, Option<&Metadata>, Option<&RuleSet>)> {
+    let registration = |id: SchemaId| {
+        let schema = &topology[id];
+        let references = schema.document.source().references.iter().map(|reference| reference.text.to_string());
+        // Registries parse Avro and JSON schemas, so formatting is irrelevant.
+        let parsed =
+            |text: String| serde_json::from_str::<serde_json::Value>(&text).map_or(text, |json| json.to_string());
+        let texts = references.chain([topology.registered_text(id).to_string()]).map(parsed).collect();
+        let settings = &schema.settings;
+        (texts, settings.metadata.as_ref().map(|it| &it.value), settings.rules.as_ref().map(|it| &it.value))
+    };
+    topology.schemas_of(key).into_iter().map(registration).collect()
+}
