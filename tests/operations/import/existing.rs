@@ -16,6 +16,14 @@ use super::TIMEOUT;
 pub(super) const BANK: &str =
     "syntax = \"proto3\"; package bank; message Account { string id = 1; } message Transfer { Account to = 1; }";
 
+const CLUSTER_FLAGS: [&str; 5] = [
+    "--ephemeral",
+    "--config",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "--config",
+    "allow.everyone.if.no.acl.found=true",
+];
+
 pub(super) struct Existing {
     producer: ThreadedProducer<DefaultProducerContext>,
     pub(super) registry: Registry,
@@ -41,7 +49,7 @@ pub(super) fn framed(schema: u32, payload: &[u8]) -> Vec<u8> {
 impl Existing {
     pub(super) fn start(topics: &[&str]) -> Self {
         let folder = tempfile::tempdir().expect("a temporary directory");
-        let cluster = Cluster::in_memory(&folder.path().join("data"));
+        let cluster = Cluster::up(&folder.path().join("data"), &CLUSTER_FLAGS);
         let producer = cluster.client_config().create().expect("the config is valid");
         let existing = Self { producer, registry: Registry::start(&cluster.servers), cluster, folder };
         if !topics.is_empty() {
