@@ -111,12 +111,11 @@ fn an_id_is_resolved_in_the_context_that_has_the_subject_of_the_topic() {
     let existing = Existing::start(&["orders"]);
     let id = existing.avro(":.sales:orders-value", &record("Order", ""));
     existing.produce("orders", 0, None, Some(&framed(id, &[2])));
-    assert_eq!(existing.import(&[]).topic("orders")["value"], "order");
-
     assert_eq!(existing.avro("Other", &record("Other", "")), id);
     let project = existing.import(&[]);
-    assert_eq!(project.topic("orders")["value"], "bytes");
-    assert_contains(&project.output, &["`--include orders` and a registry URL that ends in `/contexts/.sales`"]);
-    let project = existing.import_from("/contexts/.sales", &["--include", "orders"]);
+    assert_eq!(project.topic("orders")["value"], "order");
+    assert_eq!(project.manifest["schemas"]["order"]["subject"], ":.sales:orders-value");
+    let project = existing.import_from("/contexts/.sales", &[]);
+    assert_eq!(project.names("schemas"), ["order"]);
     assert_eq!(project.topic("orders")["value"], "order");
 }

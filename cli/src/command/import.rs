@@ -17,7 +17,7 @@ use codegen::project::internal::provisioning_workflow;
 use operate::internal::{connect, import, plan};
 use operate::plan::PlanReport;
 use provision::Connection;
-use topology::import::internal::{Catalog, import_surveyed};
+use topology::import::internal::import_surveyed;
 use topology::import::{Details, Found, Place};
 use topology::ir::Cluster;
 
@@ -50,10 +50,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
         (connection, written) = (connection.with_connect_at(url.clone(), connect::lookup), None);
     }
     let mut observed = interrupt::block_on(async { provision::everything(&connection).await.map_err(Failure::from) })?;
-    let mut catalog = import::catalog(&connection)?;
-    if written.is_none() && enter_only_context(&mut connection, &catalog) {
-        catalog = import::catalog(&connection)?;
-    }
+    let catalog = import::catalog(&connection)?;
     let (environment, place) = match written {
         Some(CopiedEnvironment { name, section }) => (name, Place::Written(section)),
         None => ("live".to_owned(), import::place(&connection, &observed)),
@@ -98,14 +95,6 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
         return Ok(ExitStatus::Changes);
     }
     compare(folder, environment, &connection, scope)
-}
-
-/// Adds a context to the URL of the registry if it has all subjects, and returns whether it did.
-fn enter_only_context(connection: &mut Connection, catalog: &Catalog) -> bool {
-    let registry = connection.registry.as_mut().filter(|registry| import::url_context(&registry.url).is_none());
-    let Some((registry, context)) = registry.zip(import::only_context(catalog)) else { return false };
-    registry.url += &format!("/contexts/{context}");
-    true
 }
 
 /// Connects to the cluster of `--bootstrap-servers`, or to that of a manifest.

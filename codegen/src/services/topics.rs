@@ -69,7 +69,9 @@ fn max_message_bytes(topic: &Topic) -> Option<TokenStream> {
 /// The builder call that lists the subjects of the keys or values, unless they have one type and the default subject.
 fn subjects(names: &Names<'_>, topic: &Topic, side: Side) -> Option<TokenStream> {
     let payload = topic.payload(side).value;
-    let is_default = topic.strategy(side) == SubjectNameStrategy::Topic && !matches!(payload, Payload::OneOf(_));
+    let has_context = |schema| names.topology.subject_name(topic, side, schema).is_some_and(|it| it.starts_with(':'));
+    let is_default = topic.strategy(side) == SubjectNameStrategy::Topic
+        && matches!(payload, Payload::Schema(schema) if !has_context(schema));
     if is_default || topic.is_unframed(side) {
         return None;
     }

@@ -47,7 +47,7 @@ use crate::yaml::{Style, Yaml};
 pub mod internal {
     pub use glob::Pattern;
 
-    pub use super::catalog::{Catalog, CatalogSubject, CatalogVersion, VersionKey, split_context};
+    pub use super::catalog::{Catalog, CatalogSubject, CatalogVersion, VersionKey};
     pub use super::payloads::{Remarks, Survey};
     pub use super::sample::{SideSample, TopicSample, WriterSchema};
     pub use super::selection::{Omission, Omissions, Patterns};

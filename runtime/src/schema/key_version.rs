@@ -25,7 +25,7 @@ impl KeyVersion {
     pub(crate) fn of(topic: &str, subject: &str, declared: Option<u32>) -> Option<Self> {
         let overridden = parse(&OVERRIDES).into_iter().flatten().rfind(|(name, _)| *name == topic);
         let version = overridden.map(|(_, version)| version).or(declared)?;
-        Some(Self { subject: format!("{}{subject}", prefix::of_topic(topic)), version })
+        Some(Self { subject: prefix::insert(prefix::of_topic(topic), subject), version })
     }
 }
 

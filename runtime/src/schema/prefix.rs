@@ -25,13 +25,23 @@ pub(crate) fn name(declared: &'static str) -> &'static str {
     if PREFIX.is_empty() {
         return declared;
     }
-    let prefixed = format!("{}{declared}", *PREFIX);
+    let prefixed = insert(&PREFIX, declared);
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
     names.get(prefixed.as_str()).copied().unwrap_or_else(|| {
         let leaked = &*prefixed.leak();
         names.insert(leaked);
         leaked
     })
+}
+
+/// Puts a prefix before a name. In a subject, it follows the registry context.
+pub(crate) fn insert(prefix: &str, name: &str) -> String {
+    let (context, name) = split_context(name);
+    format!("{context}{prefix}{name}")
+}
+
+fn split_context(subject: &str) -> (&str, &str) {
+    subject.split_at(subject.strip_prefix(":.").and_then(|rest| rest.find(':')).map_or(0, |colon| colon + ":.:".len()))
 }
 
 /// The name of a topic on the cluster.
@@ -55,5 +65,5 @@ pub(crate) fn each<T: Copy>(declared: &'static [T], translate: impl Fn(T) -> T) 
 
 /// The prefix for the references of `subject`. References are prefixed only if `subject` is.
 pub(crate) fn of_references(subject: &str) -> &'static str {
-    if subject.starts_with(PREFIX.as_str()) { PREFIX.as_str() } else { "" }
+    if split_context(subject).1.starts_with(PREFIX.as_str()) { PREFIX.as_str() } else { "" }
 }

@@ -49,7 +49,7 @@ impl<'t> Contract<'t> {
             SchemaKind::Avro { .. } | SchemaKind::Json { .. } => &[],
         };
         let definition = schema.avro_root().map(|root| topology.avro.self_contained(&schema::avro::Type::Named(root)));
-        let direct = links(topology, schema.source, "", PREFIX);
+        let direct = links(topology, schema.source, topology.topic_context(id), PREFIX);
         Self {
             format: schema.format(),
             name: topology.record_name(id).unwrap_or_default(),

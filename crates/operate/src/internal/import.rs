@@ -14,7 +14,7 @@ use provision::plan::{KEPT_CONFIG, is_internal};
 use provision::{Connection, Observed};
 use topology::import::{FoundTopic, Place};
 
-pub use self::registry::{catalog, only_context, url_context};
+pub use self::registry::catalog;
 pub use self::sampling::sample;
 
 /// The topics whose configs cannot be described.

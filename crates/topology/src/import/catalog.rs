@@ -8,6 +8,7 @@ use schema::{Document, Format, Referenced, Severity, Source, Strictness, avro};
 use serde_json::Value;
 
 use super::FoundSubject;
+use crate::ir::subject_context;
 
 /// The longest chain of references, which also stops a cycle.
 const MAX_DEPTH: usize = 64;
@@ -90,6 +91,21 @@ impl Catalog {
         found.versions.iter().rfind(|(_, version)| version.id == id).map(|(number, _)| (name.as_str(), *number))
     }
 
+    /// The qualifiers of all contexts. That of the default context is empty, and comes first.
+    pub(super) fn contexts(&self) -> impl Iterator<Item = &str> {
+        std::iter::successors(Some(""), |previous| {
+            let after = if previous.is_empty() { ":.".to_owned() } else { format!("{previous}{}", char::MAX) };
+            Some(subject_context(self.subjects.range(after..).next()?.0).0).filter(|context| !context.is_empty())
+        })
+    }
+
+    /// The subjects of a context that are named `<topic>-<suffix>`, each with its suffix.
+    pub fn named_after(&self, context: &str, topic: &str) -> Vec<(&str, &str)> {
+        let prefix = format!("{context}{topic}-");
+        let subjects = self.subjects.range(prefix.clone()..);
+        subjects.map_while(|(name, _)| Some((name.as_str(), name.strip_prefix(&prefix)?))).collect()
+    }
+
     /// The direct references of a version, each with its name.
     pub(super) fn references(&self, key: VersionKey<'_>) -> Result<Vec<(&str, VersionKey<'_>)>, String> {
         let mut found = Vec::new();
@@ -152,7 +168,7 @@ impl Catalog {
 
     /// The topic after which a subject name strategy has named a subject.
     pub(super) fn topic_of<'s>(&self, subject: &'s str, is_topic: impl Fn(&str) -> bool) -> Option<&'s str> {
-        let name = split_context(subject).1;
+        let name = subject_context(subject).1;
         let mut splits = name.rmatch_indices('-').map(|(at, _)| (&name[..at], &name[at + 1..]));
         let is_suffix = |rest: &str| matches!(rest, "key" | "value") || self.defines(subject, rest);
         splits.find(|(topic, rest)| is_topic(topic) && is_suffix(rest)).map(|(topic, _)| topic)
@@ -183,11 +199,6 @@ impl Catalog {
 
 fn deleted((subject, number): VersionKey<'_>) -> String {
     format!("it references version {number} of `{subject}`, which was deleted")
-}
-
-/// Splits a subject into its qualifier, such as `:.staging:`, and its name. The qualifier may be empty.
-pub fn split_context(subject: &str) -> (&str, &str) {
-    subject.split_at(subject.strip_prefix(":.").and_then(|rest| rest.find(':')).map_or(0, |end| end + 3))
 }
 
 /// The name of a document's records. In Protobuf, the message indexes select it.

@@ -9,9 +9,9 @@ use schema::compatibility::{self, Level, Older, Policy};
 use schema::protobuf::{self, Kind, MessageDescriptor};
 use schema::{Document, Format};
 
-use super::catalog::{Catalog, VersionKey, record_name, split_context};
+use super::catalog::{Catalog, VersionKey, record_name};
 use super::sample::{TopicSample, WriterSchema};
-use crate::ir::{Side, SubjectNameStrategy};
+use crate::ir::{Side, SubjectNameStrategy, subject_context};
 
 /// The strategies, most specific first.
 const STRATEGIES: [SubjectNameStrategy; 3] =
@@ -75,7 +75,7 @@ impl<'a> Evidence<'a> {
     ) -> Result<Inferred<'a>, String> {
         let seen = sample.side(self.side);
         let side = self.side.as_str();
-        let own = self.topic_subject();
+        let own = self.topic_subjects().into_iter().next();
         // Among binary keys, some start like the wire format by chance.
         if seen.writers.is_empty() && seen.unframed.is_some() && own.is_none() && named.is_empty() {
             return Ok(Inferred::default());
@@ -131,14 +131,6 @@ impl<'a> Evidence<'a> {
     }
 
     fn written(&self, writer: &'a WriterSchema, times: [i64; 2]) -> Result<Written<'a>, String> {
-        let context = split_context(&writer.subject).0.trim_matches(':');
-        if !context.is_empty() {
-            return Err(format!(
-                "its schemas are in the registry context `{context}`; import it separately, with `--include {}` and a \
-                 registry URL that ends in `/contexts/{context}`",
-                self.topic
-            ));
-        }
         let key = (writer.subject.as_str(), writer.version);
         let document = self.catalog.document(key)?;
         Ok(Written { key, record: record_name(&document, &writer.indexes), document, times })
@@ -148,7 +140,8 @@ impl<'a> Evidence<'a> {
     fn of_schemas(&self, written: Vec<Written<'a>>) -> Result<Inferred<'a>, String> {
         let registered = |strategy: SubjectNameStrategy| {
             let keys: Option<Vec<_>> = written.iter().map(|one| self.registration(one, strategy)).collect();
-            Some((strategy, keys?))
+            let context = subject_context(written[0].key.0).0;
+            Some((strategy, keys.filter(|keys| keys.iter().all(|key| subject_context(key.0).0 == context))?))
         };
         let (strategy, keys) = STRATEGIES.into_iter().find_map(registered).ok_or_else(|| self.no_strategy(&written))?;
         let mut by_type: BTreeMap<RecordType<'a>, Vec<Written<'a>>> = BTreeMap::new();
@@ -178,6 +171,7 @@ impl<'a> Evidence<'a> {
             SubjectNameStrategy::TopicRecord => format!("{}-{}", self.topic, written.record.as_ref()?),
             SubjectNameStrategy::Record => written.record.clone()?,
         };
+        let subject = format!("{}{subject}", subject_context(written.key.0).0);
         self.catalog.latest(&subject)?;
         self.catalog.with_id(&subject, self.catalog.version(written.key).id)
     }
@@ -246,7 +240,13 @@ impl<'a> Evidence<'a> {
         let lack =
             if is_unread { "its records could not be read".to_owned() } else { format!("it has no {side}s to sample") };
         let mut warnings = Vec::new();
-        let Some(key @ (subject, version)) = self.topic_subject() else {
+        let subjects = self.topic_subjects();
+        if let [(one, _), (other, _), ..] = subjects[..]
+            && !subject_context(one).0.is_empty()
+        {
+            return Err(format!("both `{one}` and `{other}` exist, and {lack}; declare the schema of one of them"));
+        }
+        let Some(key @ (subject, version)) = subjects.first().copied() else {
             if named.len() > 1 && self.catalog.latest(&format!("{}-key", self.topic)).is_none() {
                 warnings.push(format!(
                     "`value` has the types of all its subjects, because {lack}; check whether one is the key"
@@ -286,18 +286,18 @@ impl<'a> Evidence<'a> {
         Ok(Inferred { types: [((subject, message), version)].into(), warnings, ..Inferred::default() })
     }
 
-    /// The latest version of the subject that the topic name strategy gives.
-    fn topic_subject(&self) -> Option<VersionKey<'a>> {
-        self.catalog.latest(&format!("{}-{}", self.topic, self.side.as_str()))
+    /// The latest version of the subject that the topic name strategy gives, in each context that has it.
+    fn topic_subjects(&self) -> Vec<VersionKey<'a>> {
+        let names = self.catalog.contexts().map(|context| format!("{context}{}-{}", self.topic, self.side.as_str()));
+        names.filter_map(|name| self.catalog.latest(&name)).collect()
     }
 
-    /// The types whose subjects follow the topic-record name strategy. Their names do not tell keys from values, so
-    /// they count as values.
+    /// The types whose subjects follow the topic-record name strategy, in the context of the records. Their names do
+    /// not tell keys from values, so they count as values.
     fn topic_record_types(&self) -> BTreeMap<RecordType<'a>, u32> {
-        let prefix = format!("{}-", self.topic);
-        let names = self.catalog.subjects.range(prefix.clone()..).map(|(name, _)| name.as_str());
-        let named =
-            names.map_while(|name| Some((name, name.strip_prefix(&prefix).filter(|_| self.side == Side::Value)?)));
+        let writer = self.sample.and_then(|sample| sample.values.writers.keys().next());
+        let context = writer.map_or("", |writer| subject_context(&writer.subject).0);
+        let named = self.catalog.named_after(context, self.topic).into_iter().filter(|_| self.side == Side::Value);
         let types =
             named.filter(|(name, record)| !matches!(*record, "key" | "value") && self.catalog.defines(name, record));
         let types = types.filter_map(|(name, record)| {

@@ -98,7 +98,7 @@ impl<'a> Schemas<'a> {
     }
 
     fn needs_subject(&self, subject: &str) -> bool {
-        self.referenced.contains_key(subject) || !self.of_topics.contains_key(subject)
+        self.referenced.contains_key(subject) || !self.of_topics.contains_key(subject) || subject.starts_with(':')
     }
 
     /// The entry for a message of a version. Without a message, any entry of the version will do.

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use glob::Pattern;
 
 use super::FoundTopic;
-use super::catalog::{Catalog, split_context};
+use super::catalog::Catalog;
 use super::tools::Tools;
+use crate::ir::subject_context;
 
 /// The patterns of `--include` and `--exclude`.
 #[derive(Debug, Default)]
@@ -56,7 +57,7 @@ impl Patterns {
                 _ if matches(&self.exclude, name) => Some(Omission::Excluded),
                 _ if self.names(name) => None,
                 Some(topic) => omitted.topics.get(topic).copied(),
-                None => self.omission(name, tools.of_subject(split_context(name).1), Omission::Unneeded),
+                None => self.omission(name, tools.of_subject(subject_context(name).1), Omission::Unneeded),
             };
             omitted.subjects.extend(why.map(|why| (name.clone(), why)));
         }

@@ -177,10 +177,17 @@ impl Topology {
     /// record name and the schema has none.
     pub fn subject_name(&self, topic: &Topic, side: Side, schema: SchemaId) -> Option<String> {
         let record = || self.record_name(schema);
-        match topic.strategy(side) {
-            SubjectNameStrategy::Topic => Some(format!("{}-{}", topic.name, side.as_str())),
-            SubjectNameStrategy::Record => Some(format!("{}{}", self.prefix_of(topic), record()?)),
-            SubjectNameStrategy::TopicRecord => Some(format!("{}-{}", topic.name, record()?)),
+        let derived = match topic.strategy(side) {
+            SubjectNameStrategy::Topic => format!("{}-{}", topic.name, side.as_str()),
+            SubjectNameStrategy::Record => format!("{}{}", self.prefix_of(topic), record()?),
+            SubjectNameStrategy::TopicRecord => format!("{}-{}", topic.name, record()?),
+        };
+        // A schema that declares this very subject in a registry context moves the topic's subject there.
+        match self.declared_subject(schema).map(|declared| super::subject_context(&declared.name.value)) {
+            Some((context, name)) if derived.strip_prefix(self.prefix_of(topic)) == Some(name) => {
+                Some(format!("{context}{derived}"))
+            }
+            _ => Some(derived),
         }
     }
 

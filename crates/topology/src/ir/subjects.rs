@@ -3,7 +3,7 @@
 mod walk;
 
 use self::walk::{Manager, Walk};
-use super::{Reference, Schema, SchemaId, SchemaKind, Subject, Topology};
+use super::{Reference, Schema, SchemaId, SchemaKind, Side, Subject, Topology};
 use crate::source::{FileId, Location, Spanned};
 
 /// The `subject` of a schema, with the keys that depend on it.
@@ -109,6 +109,15 @@ impl Topology {
     /// Whether any schema has the key `subject`.
     pub fn declares_subjects(&self) -> bool {
         self.extensions.schemas.values().any(|schema| schema.subject.is_some())
+    }
+
+    /// The registry context, such as `:.eu:`, in which a topic has this schema; empty for the default context.
+    pub fn topic_context(&self, schema: SchemaId) -> &str {
+        let context = self.declared_subject(schema).map_or("", |declared| subject_context(&declared.name.value).0);
+        let sides = self.topics.iter().flat_map(|topic| [(topic, Side::Key), (topic, Side::Value)]);
+        let users = sides.filter(|(topic, side)| self.schemas_of(topic.payload(*side).value).contains(&schema));
+        let mut subjects = users.filter_map(|(topic, side)| self.subject_name(topic, side, schema));
+        if !context.is_empty() && subjects.any(|subject| subject.starts_with(context)) { context } else { "" }
     }
 
     /// The `owner` of a schema.

@@ -101,13 +101,19 @@ class UnknownSchema(Exception):
         self.codec, self.schema_id = codec, schema_id
 
 
+def _prefixed(prefix: str, subject: str) -> str:
+    """The prefix of an environment follows the registry context."""
+    start = subject.find(":", 1) + 1 if subject.startswith(":.") else 0
+    return subject[:start] + prefix + subject[start:]
+
+
 class Codec:
     """The encoding of a topic's keys or values. `decode` never blocks: it raises `UnknownSchema` instead."""
 
     def __init__(self, side: str, format_: Format, prefix: str, registry: Registry, *, is_nullable: bool) -> None:
         self._side, self._prefix, self._registry = side, prefix, registry
         self._is_nullable = is_nullable or format_ == "nothing"
-        self.schemas = [] if isinstance(format_, str) else [(prefix + subject, it) for subject, it in format_]
+        self.schemas = [] if isinstance(format_, str) else [(_prefixed(prefix, subject), it) for subject, it in format_]
         self._is_nullable |= any(schema.is_nullable for _, schema in self.schemas)
         self.version: int | None = None
         """The registered version whose id is written in place of the schema's own."""

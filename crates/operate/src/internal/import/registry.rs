@@ -2,7 +2,8 @@
 
 use provision::registry::{Client, Config, SchemaVersion};
 use provision::{Connection, Error};
-use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion, split_context};
+use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion};
+use topology::ir::subject_context;
 
 /// The contents of a connection's registry. The subjects in the context of its URL have unqualified names.
 pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
@@ -27,21 +28,15 @@ pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
 }
 
 /// The context that the URL of a registry selects, such as `.staging`.
-pub fn url_context(url: &str) -> Option<&str> {
+fn url_context(url: &str) -> Option<&str> {
     url.rsplit_once("/contexts/").map(|(_, context)| context.trim_matches([':', '/']))
-}
-
-/// The context of all subjects, if they have the same one and it is not the default.
-pub fn only_context(catalog: &Catalog) -> Option<&str> {
-    let mut contexts = catalog.subjects.keys().map(|name| split_context(name).0.trim_matches(':'));
-    contexts.next().filter(|first| !first.is_empty() && contexts.all(|other| other == *first))
 }
 
 /// The name of a subject in the catalog. Without a qualifier, it is in the context of the subject `from`.
 fn relative(subject: &str, from: &str, home: &str) -> String {
-    match split_context(subject) {
-        ("", name) => format!("{}{name}", split_context(from).0),
-        (context, name) if context == home || (context == ":.:" && home.is_empty()) => name.to_owned(),
+    match subject_context(subject) {
+        (_, name) if name == subject => format!("{}{name}", subject_context(from).0),
+        (context, name) if context == home => name.to_owned(),
         _ => subject.to_owned(),
     }
 }

@@ -3,6 +3,7 @@
 //! A schema counts only if it can deserialize the record: other bytes can start like the wire format, and each registry
 //! context assigns the same ids.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 
@@ -15,8 +16,8 @@ use records::internal::{SchemaHeader, SchemaId};
 use records::partitions::PartitionId;
 use schema::{Document, Format};
 use serde::de::IgnoredAny;
-use topology::import::internal::{Catalog, SideSample, VersionKey, WriterSchema, split_context};
-use topology::ir::Side;
+use topology::import::internal::{Catalog, SideSample, VersionKey, WriterSchema};
+use topology::ir::{Side, subject_context};
 
 /// The versions of a catalog, numbered across contexts.
 pub(super) struct SchemaIndex<'a> {
@@ -41,20 +42,23 @@ impl<'a> SchemaIndex<'a> {
             let version = catalog.version(key);
             let guid = version.guid.as_ref().and_then(|guid| u128::from_str_radix(&guid.replace('-', ""), 16).ok());
             for id in guid.map(SchemaId::Guid).into_iter().chain([SchemaId::Id(version.id)]) {
-                index.positions.entry(id).or_default().entry(split_context(key.0).0).or_insert(position);
+                index.positions.entry(id).or_default().entry(subject_context(key.0).0).or_insert(position);
             }
             index.versions.push(key);
         }
         index
     }
 
-    /// The positions of the schemas that an id may stand for. A context that has it in the topic's subject is first.
+    /// The positions of the schemas that an id may stand for. A context that has it in a subject of the topic is first.
     fn candidates(&self, id: SchemaId, topic: &str, side: Side) -> Vec<u32> {
         let mut found: Vec<u32> = self.positions.get(&id).into_iter().flat_map(BTreeMap::values).copied().collect();
         found.sort_by_key(|position| {
             let key = self.versions[*position as usize];
-            let subject = format!("{}{topic}-{}", split_context(key.0).0, side.as_str());
-            self.catalog.with_id(&subject, self.catalog.version(key).id).is_none()
+            let subjects = self.catalog.named_after(subject_context(key.0).0, topic).into_iter();
+            let subjects =
+                subjects.filter(|(name, _)| self.catalog.with_id(name, self.catalog.version(key).id).is_some());
+            let ranks = subjects.map(|(_, suffix)| (suffix == side.as_str(), !suffix.contains('-')));
+            Reverse(ranks.max().unwrap_or_default())
         });
         found
     }

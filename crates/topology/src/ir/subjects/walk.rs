@@ -131,7 +131,7 @@ impl<'t> Walk<'t> {
 
     fn root(&self, name: String, schema: SchemaId, location: Location, manager: Manager) -> Pending<'t> {
         let topology = self.topology;
-        let prefix = if name.starts_with(topology.prefix()) { topology.prefix() } else { "" };
+        let prefix = if subject_context(&name).1.starts_with(topology.prefix()) { topology.prefix() } else { "" };
         Pending {
             name,
             prefix,

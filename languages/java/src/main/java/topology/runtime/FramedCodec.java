@@ -52,7 +52,10 @@ final class FramedCodec<T> implements Codec<T> {
             this.alternative = alternative;
             type = side.isKey() ? alternative.type().forKeys() : alternative.type();
             contract = type.contract();
-            subject = side.prefix() + alternative.subject();
+            // The prefix of an environment follows the registry context.
+            String declared = alternative.subject();
+            int start = declared.startsWith(":.") ? declared.indexOf(':', 1) + 1 : 0;
+            subject = declared.substring(0, start) + side.prefix() + declared.substring(start);
         }
 
         T read(byte[] bytes, int offset) {
