@@ -104,8 +104,9 @@ pub(crate) fn show(plan: &Plan, target: &Target, format: Format, terminal: Termi
     }
     // stdout is reserved for the JSON report, but the target and the risks are always shown.
     terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
-    if let Some(partial) = plan.notices.iter().find(|notice| matches!(notice, Notice::Partial { .. })) {
-        terminal.report(&partial.to_string());
+    let is_urgent = |notice: &&Notice| matches!(notice, Notice::Partial { .. } | Notice::EncodingChanges { .. });
+    for notice in plan.notices.iter().filter(is_urgent) {
+        terminal.report(&notice.to_string());
     }
     if let Some(risk) = revision_risk(plan) {
         terminal.report(&format!("risk: {risk}"));
