@@ -32,8 +32,9 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResu
     }
     let observing = async { client.observe_declared(&desired).await.map_err(Failure::from) };
     let registry = interrupt::block_on(observing)?;
-    client.require_readable(&registry, &desired.subjects)?;
     let (problems, notices) = provision::plan::check_external_schemas(&desired, Some(&registry));
+    desired.subjects.retain(|name, _| !desired.external.subjects.contains_key(name));
+    client.require_readable(&registry, &desired.subjects)?;
     for notice in &notices {
         scope.terminal.report(&notice.to_string());
     }

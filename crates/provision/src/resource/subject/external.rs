@@ -28,7 +28,8 @@ type Found = (Vec<Problem>, Vec<Notice>);
 /// Checks that services can read the registered versions of external subjects, that the schemas which they write are
 /// registered, and that no primitive type is declared in place of a schema.
 pub fn check_external_schemas(desired: &Desired, registry: Option<&ObservedRegistry>) -> (Vec<Problem>, Vec<Notice>) {
-    check(desired, registry, |_| false)
+    // Without the ownership records, a type that external topics use too counts as another team's.
+    check(desired, registry, |_| true)
 }
 
 /// `is_foreign` says whether a subject that is also among the managed ones counts as external.
