@@ -77,7 +77,7 @@ impl<'a> Evidence<'a> {
         let side = self.side.as_str();
         let own = self.topic_subjects().into_iter().next();
         // Among binary keys, some start like the wire format by chance.
-        if seen.writers.is_empty() && seen.unframed.is_some() && own.is_none() && named.is_empty() {
+        if seen.certainly_framed == 0 && seen.unframed.is_some() && own.is_none() && named.is_empty() {
             return Ok(Inferred::default());
         }
         let remedy = "declare a schema only if the consumers may reject such records";
@@ -262,10 +262,12 @@ impl<'a> Evidence<'a> {
         if let Some((other, _)) = named.keys().next() {
             warnings.push(format!("`value` is the schema of `{subject}`, because {lack}; check whether its producers use `{other}` instead"));
         }
-        if is_unread && self.side == Side::Key && self.catalog.subjects[subject].versions.len() > 1 {
-            return Err(format!(
-                "`{subject}` has several versions, and {lack}; declare the schema, and the `key_version` that its producers use"
-            ));
+        if self.side == Side::Key && self.catalog.subjects[subject].versions.len() > 1 {
+            let why = format!("`{subject}` has several versions, and {lack}");
+            if is_unread {
+                return Err(format!("{why}; declare the schema, and the `key_version` that its producers use"));
+            }
+            warnings.push(format!("{why}; `key_version` is the latest, so check that its producers use that one"));
         }
         let mut message = None;
         let is_protobuf = self.sample.is_some() && self.catalog.version(key).format == Format::Protobuf;

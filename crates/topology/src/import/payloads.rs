@@ -94,7 +94,15 @@ impl<'a> Payloads<'a> {
     }
 
     fn topic(&mut self, (name, topic): (&'a str, &FoundTopic), sides: [Inferred<'a>; 2], sample: Option<&TopicSample>) {
-        let [keys, values] = sides;
+        let [mut keys, values] = sides;
+        for ((subject, _), version) in &keys.types {
+            if let Some((_, current)) = self.schemas.current(subject).filter(|(_, current)| current != version) {
+                keys.warnings.push(format!(
+                    "its keys have version {version} of `{subject}`, but another topic or a reference needs version \
+                     {current}; unless `key_version` applies, generated producers give the keys other partitions"
+                ));
+            }
+        }
         let has_null_keys = sample.is_some_and(|sample| sample.keys.has_nulls);
         let is_keyless = has_null_keys && sample.is_some_and(|sample| lacks_keys(sample) && !topic.is_compacted());
         let plain_key = topic.key.as_deref().or(is_keyless.then_some("none"));

@@ -22,6 +22,8 @@ pub struct TopicSample {
 pub struct SideSample {
     /// The schemas that they were written with, each with its earliest and its latest timestamp.
     pub writers: BTreeMap<WriterSchema, [i64; 2]>,
+    /// How many have a schema, and cannot also be a 64-bit integer.
+    pub certainly_framed: usize,
     /// Whether one is null.
     pub has_nulls: bool,
     /// Whether a schema id is in a header, instead of in a prefix.

@@ -93,7 +93,8 @@ impl<'a> Schemas<'a> {
         self.declared.keys().map(|(subject, _)| *subject).filter(|it| self.referenced.contains_key(it)).collect()
     }
 
-    fn current(&self, subject: &'a str) -> Option<VersionKey<'a>> {
+    /// The version of a subject that its topics get.
+    pub(super) fn current(&self, subject: &'a str) -> Option<VersionKey<'a>> {
         self.of_topics.get(subject).map(|version| (subject, *version)).or_else(|| self.catalog.latest(subject))
     }
 

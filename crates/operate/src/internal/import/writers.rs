@@ -107,6 +107,7 @@ impl<'a> Classifier<'a> {
                 let time = record.timestamp().unwrap_or_default();
                 let times = sample.writers.entry(writer).or_insert([time; 2]);
                 *times = [times[0].min(time), times[1].max(time)];
+                sample.certainly_framed += usize::from(header.is_some() || bytes.len() != size_of::<i64>());
                 sample.has_header_ids |= header.is_some();
             }
             Some(Err(why)) => {
