@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 fn every_subject_is_declared_with_its_references_and_settings() {
     let existing = Existing::start(&["guests", "stays", "credits"]);
     let holder = |name: &str| json!({ "type": "record", "name": name, "fields": [{ "name": "sum", "type": "Money" }] });
-    let money = |version: u32| json!([{ "name": "Money", "subject": "money", "version": version }]);
+    let money = |version: u32| json!([{ "name": "money.avsc", "subject": "money", "version": version }]);
     existing.avro("money", &record("Money", "first"));
     existing.avro("money", &record("Money", "second"));
     existing.avro("guests-key", r#""string""#);
@@ -30,10 +30,15 @@ fn every_subject_is_declared_with_its_references_and_settings() {
     existing.register("guests-value", &json!({ "schema": record("Guest", ""), "metadata": metadata }));
     let config = json!({ "compatibility": "FULL", "compatibilityGroup": "major", "normalize": true });
     existing.registry.send("PUT", "/config/guests-value", Some(&config));
+    existing.registry.send("PUT", "/config/unused", Some(&json!({ "normalize": true })));
+    existing.register("place", &json!({ "schemaType": "JSON", "schema": r#"{"type":"object"}"# }));
+    let trip = r#"{"$id":"https://example.com/trip.json","type":"object","properties":{"to":{"$ref":"place.json"}}}"#;
+    let place = json!([{ "name": "https://example.com/place.json", "subject": "place", "version": 1 }]);
+    existing.register("trip", &json!({ "schemaType": "JSON", "schema": trip, "references": place }));
 
     let project = existing.import(&[]);
     assert_eq!(project.topic("guests"), json!({ "key": "guests-key", "key_version": 1, "value": "guest" }));
-    assert_eq!(project.manifest["schemas"]["credit"]["references"], json!({ "Money": "money-v1" }));
+    assert_eq!(project.manifest["schemas"]["credit"]["references"], json!({ "money.avsc": "money-v1" }));
     let adopted = project.run(&["adopt", "--yes"]).expect_code(0).transcript();
     for subject in ["money", "unused", "guests-key", "guests-value", "stays-value", "credits-value"] {
         assert_contains(&adopted, &[&format!("subject {subject}")]);

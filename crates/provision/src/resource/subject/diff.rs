@@ -132,7 +132,13 @@ fn compatibility(name: &Subject, desired: &DesiredSubject, registry: &ObservedRe
     // the global level.
     let implied = desired.has_settings().then_some(registry.compatibility);
     let after = desired.compatibility.or(implied);
-    if before == after {
+    // If it already has such settings, and the global level is that default, it has the implied level.
+    let has_settings =
+        |seen: &ObservedSubject| seen.policy.is_some() || seen.group.is_some() || seen.normalize.is_some();
+    let is_implied = before.or(desired.compatibility).is_none()
+        && registry.compatibility == Level::Backward
+        && registry.subjects.get(name).is_some_and(has_settings);
+    if before == after || is_implied {
         return;
     }
     let effective = |level: Option<Level>| level.unwrap_or(registry.compatibility);

@@ -196,9 +196,12 @@ impl Avro {
                 .map(|(file, id)| (self.files[file], self.schemas.get(id).name.to_string()))
                 .collect::<BTreeSet<_>>()
         });
+        // A registry accepts any name for a reference. It matters here only if it is also the subject.
+        let with_subject: BTreeSet<FileId> =
+            drafts.iter().filter(|draft| draft.extension.subject.is_some()).map(|draft| draft.source).collect();
         for draft in drafts.iter().filter(|draft| draft.format == Format::Avro && !draft.references.is_empty()) {
             let listed = &texts.files[&draft.source].references;
-            for reference in listed {
+            for reference in listed.iter().filter(|reference| !with_subject.contains(&reference.file)) {
                 let defines = defined.contains(&(reference.file, reference.name.clone()));
                 if !defines && self.roots.contains_key(&reference.file) {
                     let path = &texts.files[&reference.file].path;

@@ -102,7 +102,9 @@ impl<'t> Linker<'_, 't> {
                 continue;
             }
             let text = &self.texts.files[&draft.source].text;
-            if draft.format != Format::Avro && !imports::of(draft.format, text).iter().any(|found| found.name == name) {
+            // References to declared subjects are registered as listed, so that any existing version can be declared.
+            let is_verbatim = draft.format == Format::Avro || target.extension.subject.is_some();
+            if !is_verbatim && !imports::of(draft.format, text).iter().any(|found| found.name == name) {
                 findings.push(unused(name, draft, field.key.location()));
                 continue;
             }
@@ -131,24 +133,30 @@ impl<'t> Linker<'_, 't> {
         let Some(file) = self.texts.files.get(&from).cloned() else { return };
         let is_idl = is_idl(&file);
         let imports = if is_idl { imports::of_idl(&file.text) } else { imports::of(file.format, &file.text) };
-        for import in imports {
-            if file.references.iter().any(|known| known.name == import.name) {
+        // A relative `$ref` can be listed by its absolute URI.
+        let base = (file.format == Format::Json).then(|| json_id(&file.text)).flatten();
+        let is_absolute_form = |listed: &Reference, import: &Import| {
+            base.as_ref().and_then(|base| beside(base, &import.name)).is_some_and(|uri| uri == listed.name)
+                && imports.iter().all(|other| other.name != listed.name)
+        };
+        for import in &imports {
+            if file.references.iter().any(|known| known.name == import.name || is_absolute_form(known, import)) {
                 continue;
             }
             let location = Location { file: from, span: import.span };
-            match self.find(&file, &import, files, findings) {
+            match self.find(&file, import, files, findings) {
                 // Avro names resolve across files in any order, so an IDL import only requires that the file is read.
                 Ok(Some(_)) if is_idl => {}
-                Ok(Some(target)) => self.refer(from, Reference { name: import.name, file: target, location }),
+                Ok(Some(target)) => self.refer(from, Reference { name: import.name.clone(), file: target, location }),
                 // Not an error here: the `schema` crate bundles the well-known Protobuf files, and resolves references
                 // to the subschemas of a JSON Schema itself.
                 Ok(None) if file.format == Format::Json || is_built_in(&import.name) => {}
                 Ok(None) => {
-                    findings.push(not_found(&file, &import, location));
+                    findings.push(not_found(&file, import, location));
                     self.texts.incomplete.insert(from);
                 }
                 Err(why) => {
-                    findings.push(unreadable(&import, location, &why));
+                    findings.push(unreadable(import, location, &why));
                     self.texts.incomplete.insert(from);
                 }
             }
