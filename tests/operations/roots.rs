@@ -48,6 +48,7 @@ fn any_root_is_written_as_confluent_writes_it_and_read_as_a_bare_value() {
     check("stays", "42", &json!({ "hotel.Departed": { "room": 7 } }), [Some(b"\x0442"), Some(b"\x02\x0e")]);
     check("photos", "YWJj", &Value::Null, [Some(b"abc"), None]);
     check("offers", "HIGH", &json!([1.5]), [Some(b"\x02"), Some(b"[1.5]")]);
+    project.run(&["topic", "produce", "offers", "--sample", "8"]).expect_code(0);
 
     edit(&project.path().join("roots/stay.avsc"), "[", "[\"string\", ");
     project.run(&["apply", "--yes"]).expect_code(0);

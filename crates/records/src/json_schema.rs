@@ -56,11 +56,15 @@ impl Retrieve for ReferenceRetriever {
 /// Generates a sample, which may be invalid: patterns and most schema combinations are not supported.
 pub(crate) fn sample(document: &Document, rng: &mut Rng) -> Value {
     let root = json(&document.source().text);
-    Sampler { root: &root, rng }.value(&root, "", 0)
+    let references = document.source().references.iter();
+    let references: Vec<_> = references.map(|reference| (&*reference.name, json(&reference.text))).collect();
+    Sampler { root: &root, references: &references, rng }.value(&root, "", 0)
 }
 
 struct Sampler<'a> {
+    /// The document that contains the current schema.
     root: &'a Value,
+    references: &'a [(&'a str, Value)],
     rng: &'a mut Rng,
 }
 
@@ -68,6 +72,9 @@ impl<'a> Sampler<'a> {
     fn value(&mut self, schema: &'a Value, name: &str, depth: usize) -> Value {
         let target = schema["$ref"].as_str().and_then(|name| self.root.pointer(name.strip_prefix('#')?));
         let schema = target.unwrap_or(schema);
+        if let Some((root, target)) = self.in_other_document(schema).filter(|_| depth <= 4 * MAX_DEPTH) {
+            return Sampler { root, references: self.references, rng: &mut *self.rng }.value(target, name, depth + 1);
+        }
         if let Some(value) = schema.get("const") {
             return value.clone();
         }
@@ -76,10 +83,20 @@ impl<'a> Sampler<'a> {
         }
         for choice in ["oneOf", "anyOf"] {
             if let Some(schemas) = schema[choice].as_array().filter(|schemas| !schemas.is_empty()) {
-                return self.value(&schemas[0], name, depth + 1);
+                // The branches of the root are the event types of a topic.
+                let branch = if depth == 0 { self.rng.one_of(schemas) } else { &schemas[0] };
+                return self.value(branch, name, depth + 1);
             }
         }
         self.of_type(schema, name, depth)
+    }
+
+    /// The referenced document and the schema in it that a `$ref` names.
+    fn in_other_document(&self, schema: &Value) -> Option<(&'a Value, &'a Value)> {
+        let reference = schema["$ref"].as_str()?;
+        let (name, pointer) = reference.split_once('#').unwrap_or((reference, ""));
+        let (_, root) = self.references.iter().find(|(known, _)| *known == name)?;
+        Some((root, root.pointer(pointer)?))
     }
 
     fn of_type(&mut self, schema: &'a Value, name: &str, depth: usize) -> Value {
