@@ -124,7 +124,7 @@ impl Failure {
 
 impl From<provision::Error> for Failure {
     fn from(error: provision::Error) -> Self {
-        if matches!(error, provision::Error::Revision { .. }) {
+        if matches!(error, provision::Error::Revision { is_strict: true, .. }) {
             return Self::findings(error.to_string()).help(error.help());
         }
         let failure = Self::environment(error.to_string()).help(error.help());

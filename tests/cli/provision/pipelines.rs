@@ -173,7 +173,7 @@ fn a_queued_run_plans_again_unless_its_plan_is_saved_or_its_commit_is_older() {
     holder.kill();
     first.expect(0, &["1 of 1"]);
     twin.expect(0, &["0 of 0"]);
-    older.expect(1, &["is an ancestor"]);
+    older.expect(3, &["is an ancestor"]);
     saved.expect(3, &["since the plan was created"]);
     newer.expect(0, &["planning again", "1 of 1"]);
     team.expect(&["plan", "--detailed-exitcode"], 0, &[]);

@@ -158,6 +158,8 @@ pub enum Error {
         risk: String,
         /// What to do.
         help: String,
+        /// Whether a strict run refuses it. Otherwise the run has overlapped with another one.
+        is_strict: bool,
     },
     /// A run id prefix matches no run, or several.
     #[error("{}", no_such_run(name, *count))]

@@ -68,6 +68,10 @@ impl Ancestry {
 
     /// Fails if there is a risk that the user has not accepted.
     pub fn require_current(&self) -> Result<(), Error> {
+        self.refuse_risk(true)
+    }
+
+    pub(crate) fn refuse_risk(&self, is_strict: bool) -> Result<(), Error> {
         let (Some(risk), Some(last), false) = (&self.risk, &self.last, self.is_superseded) else { return Ok(()) };
         let remedy = match self.relation {
             Relation::Ancestor | Relation::Contains => "apply the newest commit",
@@ -77,7 +81,7 @@ impl Ancestry {
             Relation::Unversioned => "apply from a checkout in which `git status` works",
         };
         let help = format!("{remedy}; to replace the applied commit deliberately, add `--supersede {last}`");
-        Err(Error::Revision { risk: risk.clone(), help })
+        Err(Error::Revision { risk: risk.clone(), help, is_strict })
     }
 }
 

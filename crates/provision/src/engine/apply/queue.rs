@@ -55,7 +55,7 @@ pub(super) async fn update(
     if let Some(ancestry) = revisions::ancestry(&fresh)
         && (admission == Admission::Strict || (overlaps && !fresh.steps.is_empty()))
     {
-        ancestry.require_current()?;
+        ancestry.refuse_risk(admission == Admission::Strict)?;
     }
     remainder(reviewed, fresh).map(Some).ok_or(overtaken)
 }
