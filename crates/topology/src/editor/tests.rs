@@ -74,6 +74,8 @@ fn completes_keys_values_and_names_in_yaml_that_does_not_parse() {
         ("connectors:\n  c: { class: C, reads: [‸", "orders", "order"),
         ("environments:\n  e:\n    connectors: { ‸\nconnectors: { cdc: {} }", "cdc: ", "orders: "),
         ("access:\n  grants:\n    - principal: User:a\n      ‸", "read: ", "principal: "),
+        ("environments:\n  e:\n    schemas: { ‸", "order: ", "orders: "),
+        ("environments:\n  e:\n    access:\n      grants:\n        - read: [‸", "orders", "order"),
     ] {
         let items = completions(ROOT, team);
         assert!(items.contains(&offered.into()) && !items.contains(&withheld.into()), "{team}: {items:?}");
@@ -206,6 +208,12 @@ fn a_rename_that_would_be_wrong_or_partial_is_refused() {
         (reader, "null", "would cause an error"),
         (&format!("{reader}topics: {{"), "x", "fix this error first"),
         (&format!("{reader}access: {{ grants: [{{ principal: 'User:a', read: ['ord*'] }}] }}"), "x", "prefix `ord`"),
+        (
+            "consumers: { ‸c: { topics: [orders] } }
+environments: { e: { cluster: {}, access: { quotas: [{ user: shop-c, request_percentage: 1 }] } } }",
+            "x",
+            "first add `principal: User:shop-c`",
+        ),
         (&computed, "x", "`choose` computes"),
         ("consumers: { c: { topics: [&n ‸orders], group: *n } }", "x", "an alias"),
         ("topics: { ‸a: &t { value: int }, b: *t }", "x", "anchor"),

@@ -73,9 +73,14 @@ fn summaries_and_reasons_are_sentences() {
     for rule in rules() {
         assert!(rule.summary.ends_with('.') && rule.why.ends_with('.'), "{}", rule.code);
         // Only these findings may be mere advice, because they can have no fix: a deployment order, schema constructs
-        // meant for other tools, intentional behaviour of a flow, and an unpublished price.
-        let of_schemas =
-            [crate::compatibility::ROLL_OUT, "schema::idl-ignored", "schema::ignored-attribute", "schema::any-json"];
+        // meant for other tools, versions of one type, intentional behaviour of a flow, and an unpublished price.
+        let of_schemas = [
+            crate::compatibility::ROLL_OUT,
+            "schema::idl-ignored",
+            "schema::ignored-attribute",
+            "schema::any-json",
+            "schema::several-definitions",
+        ];
         let is_advice = of_schemas.contains(&rule.code)
             || ["flow::waits-for-records", "flow::heavy-repartition", "cost::budget-not-assured"].contains(&rule.code);
         assert!(rule.severity >= Severity::Warning || is_advice, "{}", rule.code);

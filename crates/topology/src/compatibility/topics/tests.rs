@@ -122,7 +122,10 @@ fn a_renamed_topic_is_compared_with_the_schemas_of_the_old_topic() {
     }
     let manifest = "schemas: { place: home.avsc }\ntopics: { old: { value: place } }\n";
     let untyped = [("old: { value: place", "new: { was: old, value: string")];
-    assert_eq!(messages_since(manifest, &untyped), ["subject `old-value` is no longer declared"]);
+    assert_eq!(
+        messages_since(manifest, &untyped),
+        ["subject `old-value` is no longer declared", "values of topic `new` lose their schema id"]
+    );
 }
 
 #[test]

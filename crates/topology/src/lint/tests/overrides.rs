@@ -178,7 +178,7 @@ fn the_default_replication_factor_is_inherited_and_satisfies_no_bound() {
   dev: { cluster: { brokers: 1 } }
   prod: { cluster: {}, topics: { b: { replication_factor: 3 } } }
 defaults: { topics: { replication_factor: -1 } }
-topics: { a: { value: string, external: true }, b: { value: string } }
+topics: { a: { value: string, external: true, partitions: 1 }, b: { value: string } }
 consumers: { log: { topics: [a, b], on_error: { retry_topics: [1m] } } }
 ";
     expect(text, &[]);

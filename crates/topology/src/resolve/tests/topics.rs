@@ -47,7 +47,7 @@ fn positions_of_schemas_and_files_agree_around_a_broken_file() {
     );
     let topology = loaded.topology.expect("there is a topology");
     let names: Vec<_> = topology.schemas.iter().map(|schema| schema.name.as_str()).collect();
-    assert_eq!(names, ["order", "payment"]);
+    assert_eq!(names, ["x", "order", "payment"]);
     for schema in &topology.schemas {
         let root = topology.avro.get(schema.avro_root().expect("Avro"));
         assert_eq!(topology.avro_location(root.place).map(|location| location.file), Some(schema.source));
