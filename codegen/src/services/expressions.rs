@@ -278,7 +278,9 @@ fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
 fn wrapped(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
     let is_wrapper = |payload| names.topology.unnamed_root(payload).is_some();
     match site.kind {
-        ReturnKind::Value(payload) if is_wrapper(payload) && !syntax::ends_in_call(&expression, &["into", "default"]) => {
+        ReturnKind::Value(payload)
+            if is_wrapper(payload) && !syntax::ends_in_call(&expression, &["into", "default"]) =>
+        {
             parse_quote!((#expression).into())
         }
         ReturnKind::Values(payload) if is_wrapper(payload) => parse_quote!((#expression).into_iter().map(Into::into)),

@@ -186,6 +186,20 @@ fn a_subject_outlives_the_versions_that_reference_it() {
         0,
         &["risk: The subject is deleted permanently"],
     );
-    estate.expect("apply plan.json", 0, &[]);
+    estate.expect("apply --strict --delete --purge=size.proto,parcel --yes", 1, &["no saved plan has shown"]);
+    estate.expect("apply --strict plan.json", 0, &[]);
     assert_eq!(estate.registry.get("/subjects?deleted=true"), json!([]));
+}
+
+#[test]
+fn a_topic_that_is_kept_keeps_its_subject() {
+    let estate = Estate::start();
+    estate.declare("shop", "schemas: { Money: money.avsc }\ntopics: { fees: { value: Money } }");
+    estate.expect("apply --yes", 0, &[]);
+    estate.expect(r#"topic produce fees {"cents":1}"#, 0, &[]);
+    estate.declare("shop", "topics: { fees: { value: bytes } }").expect("plan --delete", 0, &["Topic `fees` remains"]);
+    estate.declare("shop", "").expect("apply --delete --yes", 1, &["`topology release fees fees-value`"]);
+    estate.expect("release fees fees-value --yes", 0, &[]);
+    estate.expect("apply --delete --yes", 0, &[]);
+    assert_eq!(estate.registry.get("/subjects"), json!(["fees-value"]));
 }

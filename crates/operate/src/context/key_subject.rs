@@ -32,7 +32,14 @@ impl<'a> KeySubject<'a> {
         }
         let Some(found) = found else { return Ok(Err(self.missing(wanted, &versions))) };
         let is_usable = declared == Some(found.version) || self.encodes_like(&found)?;
-        Ok(if is_usable { Ok(found) } else { Err(self.different(found.version)) })
+        if is_usable {
+            return Ok(Ok(found));
+        }
+        let mut problem = self.different(found.version);
+        if found.version != wanted {
+            problem.why += &format!(" The subject has no version {wanted}, so its only version stands in.");
+        }
+        Ok(Err(problem))
     }
 
     /// The `key_version` with which keys get this schema id, if the declared schema can stand for that version.
@@ -74,7 +81,7 @@ impl<'a> KeySubject<'a> {
             ),
             why: "With `key_version`, keys carry the id of that version, so consumers would decode them wrongly."
                 .into(),
-            help: "restore the fields of that version, or remove `key_version` and accept that keys move".into(),
+            help: "restore the schema file of that version, or remove `key_version` and accept that keys move".into(),
             details: Vec::new(),
         }
     }

@@ -146,7 +146,7 @@ impl Candidate<'_> {
             .zip(comparison.client.as_ref())
             .and_then(|(id, client)| KeySubject::of(client, comparison.topology, self.topic)?.version_for(id).ok()?);
         let remedy = pin.map_or_else(
-            || "declare the encoding of the existing records, or write to a new topic".to_owned(),
+            || "declare the encoding of the existing records (`bytes` fits any), or write to a new topic".to_owned(),
             |version| format!("set `key_version: {version}` on the topic"),
         );
         let effect = match self.side {

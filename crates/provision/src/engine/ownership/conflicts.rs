@@ -59,7 +59,12 @@ impl Ownership<'_> {
             Claimed::Subject(name)
                 if name.rsplit_once('-').is_none_or(|(topic, _)| self.desired.topic(topic).is_none()) =>
             {
-                Some("declare the schema with its `subject` and `external: true`")
+                let prefix = self.desired.environment.as_ref().map_or("", |environment| &environment.prefix);
+                Some(if prefix.is_empty() {
+                    "declare the schema with its `subject` and `external: true`"
+                } else {
+                    "declare the schema with its `subject`, `external: true` and `prefixed: true`"
+                })
             }
             Claimed::Topic(_) | Claimed::Subject(_) => Some("declare the topic with `external: true`"),
             _ => None,

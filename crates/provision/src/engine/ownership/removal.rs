@@ -68,13 +68,28 @@ impl Ownership<'_> {
         findings.notices.extend((!things.is_empty()).then_some(Notice::LeftManifest { things }));
         self.delete_topics(&topics, deletion, findings);
         findings.steps.extend(self.other_removals());
-        findings
-            .steps
-            .extend(self.removed_subjects().filter_map(|name| Some(delete_subject(name.to_owned().try_into().ok()?))));
+        self.delete_subjects(findings);
         findings.steps.extend(
             self.removed_acls()
                 .map(|acl| Step::new(format!("access/revoke/{acl}"), REMOVED, Change::RevokeRight(acl.clone()))),
         );
+    }
+
+    fn delete_subjects(&self, findings: &mut Findings) {
+        let deleted = findings.steps.iter().filter(|step| matches!(step.change, Change::DeleteTopic(_)));
+        let deleted: BTreeSet<String> = deleted.filter_map(|step| step.change.resource().name().cloned()).collect();
+        let remains = |topic: &&str| self.observed.topics.contains_key(*topic) && !deleted.contains(*topic);
+        for name in self.removed_subjects() {
+            let Ok(subject) = name.to_owned().try_into() else { continue };
+            let mut step = delete_subject(subject);
+            step.risks.extend(topic_of(name).filter(remains).map(|topic| {
+                format!(
+                    "Topic `{topic}` remains, and its producers can no longer look up this schema. To keep the subject, \
+                     run `topology release {name}`."
+                )
+            }));
+            findings.steps.push(step);
+        }
     }
 
     /// Whether a topic is the old topic of a rename whose records still have to be copied.
@@ -142,7 +157,8 @@ impl Ownership<'_> {
                 findings.steps.push(delete_topic(name, seen.records, loss.as_ref()));
             }
         }
-        findings.problems.extend((!losses.is_empty()).then(|| not_accepted(&losses)));
+        let subjects = self.removed_subjects().filter(|name| topic_of(name).is_some_and(|it| losses.contains_key(it)));
+        findings.problems.extend((!losses.is_empty()).then(|| not_accepted(&losses, &subjects.collect::<Vec<_>>())));
         findings.notices.extend((!unknown.is_empty()).then_some(Notice::ReadersNotKnown { topics: unknown, groups }));
     }
 }
@@ -162,7 +178,12 @@ pub(super) fn delete_subject(subject: Subject) -> Step {
     Step::new(format!("subject/{subject}/delete"), REMOVED, Change::DeleteSubject(DeleteSubject { subject }))
 }
 
-fn not_accepted(losses: &BTreeMap<&str, String>) -> Problem {
+/// The topic that a subject would be named after, with the strategies `topic` and `topic-record`.
+fn topic_of(subject: &str) -> Option<&str> {
+    subject.rsplit_once('-').map(|(topic, _)| topic)
+}
+
+fn not_accepted(losses: &BTreeMap<&str, String>, subjects: &[&str]) -> Problem {
     let names: Vec<&str> = losses.keys().copied().collect();
     Problem {
         about: "topics".into(),
@@ -171,7 +192,7 @@ fn not_accepted(losses: &BTreeMap<&str, String>) -> Problem {
         help: format!(
             "accept the loss with `--accept-loss {}`, or keep the topics with `topology release {}`",
             names.join(","),
-            names.join(" ")
+            [names.as_slice(), subjects].concat().join(" ")
         ),
         details: losses.iter().map(|(name, loss)| format!("topic `{name}`: {loss}")).collect(),
     }

@@ -65,7 +65,11 @@ pub fn unreviewed_losses(plan: &Plan, saved: Option<&Plan>) -> Vec<Unreviewed> {
         };
         Some(Unreviewed { step: stake.step.clone(), why })
     };
-    plan.stakes.iter().flatten().filter(|stake| stake.scope != Scope::Unmeasured).filter_map(unreviewed).collect()
+    let is_saved = |step: &Step| saved.is_some_and(|saved| saved.steps.iter().any(|other| other.id == step.id));
+    let purges = plan.steps.iter().filter(|step| step.purges() && !is_saved(step));
+    let purges = purges.map(|step| Unreviewed { step: step.id.clone(), why: "schemas that records need".to_owned() });
+    let measured = plan.stakes.iter().flatten().filter(|stake| stake.scope != Scope::Unmeasured);
+    measured.filter_map(unreviewed).chain(purges).collect()
 }
 
 /// Adds its risks to each step, and returns the [`Stake`] of each step that has one.
