@@ -322,14 +322,18 @@ fn registered(
     let Some(endpoint) = &context.connection.registry else { return Ok(None) };
     let client = Client::of(endpoint, &context.connection)?;
     let refused = |refusal: Refusal| Failure::from(client.error(&format!("return subject `{subject}`"), refusal));
-    let declared = client.declared_in(desired, subject).map_err(refused)?;
-    let is_declared = declared.is_some();
-    let version = if is_declared { declared } else { client.latest(subject).map_err(refused)? };
-    let Some(mut version) = version else { return Ok(None) };
     let pinned = context
         .topology()
         .zip(keys_of)
         .and_then(|(topology, topic)| topology.key_version(topic).zip(KeySubject::of(&client, topology, topic)));
+    // The copy of an external topic's schema may be older than the version that its owner writes.
+    let follows_owner = pinned.is_none()
+        && !desired.subjects.contains_key(subject)
+        && desired.external.topics.values().any(|topic| topic.subjects.contains(subject));
+    let declared = if follows_owner { None } else { client.declared_in(desired, subject).map_err(refused)? };
+    let is_declared = declared.is_some();
+    let version = if is_declared { declared } else { client.latest(subject).map_err(refused)? };
+    let Some(mut version) = version else { return Ok(None) };
     if let Some((wanted, subject)) = &pinned {
         let found = subject.pinned(*wanted, is_declared.then_some(version.version)).map_err(refused)?;
         version = found.map_err(|problem| Failure::findings(problem.what).help(problem.help))?;
