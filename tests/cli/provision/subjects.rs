@@ -163,6 +163,7 @@ fn reading_a_topic_does_not_change_the_owner_of_a_shared_type() {
     let reading = format!("{bills}, copies: {{ external: true, value: Bill }}");
     estate.declare("shop", &manifest("money-1.avsc", &reading)).expect("apply --yes", 0, &[]);
     estate.declare("shop", &manifest("money.avsc", &reading)).expect("apply --yes", 0, &[]);
+    estate.expect("drift", 0, &["No drift: 3 of 3"]);
     assert_eq!(estate.reference("bills-value"), json!(["Money", 2]));
 }
 

@@ -94,9 +94,11 @@ struct Inspection {
 
 impl Inspection {
     async fn of(connection: &Connection, desired: &Desired) -> Result<Self, Error> {
+        // An owned type is compared even if an external topic uses it too.
+        let mut external = desired.external.clone();
+        external.subjects.retain(|name, _| !desired.subjects.contains_key(name));
         // With nothing declared, every owned resource counts as removed, and is therefore observed.
-        let nothing =
-            Desired { claimant: desired.claimant.clone(), external: desired.external.clone(), ..Desired::default() };
+        let nothing = Desired { claimant: desired.claimant.clone(), external, ..Desired::default() };
         let (_, claims) = observe_with_claims(connection, &nothing).await?;
         if let Some(why) = claims.log.why_unknown() {
             return Err(Error::ClaimsNotKnown { why: why.to_owned() });
