@@ -7,6 +7,7 @@ use std::ops::{ControlFlow, Range};
 use std::time::Duration;
 
 use provision::log::{FetchPosition, LogClient, LogEntry, LogError, LogRecord, Visibility};
+use records::internal::SchemaHeader;
 use records::partitions::PartitionId;
 use topology::ir::Side;
 
@@ -64,8 +65,8 @@ impl RecordOutline {
         };
         Self {
             timestamp: record.timestamp(),
-            key: record.key().map(|bytes| outline(bytes, "__key_schema_id")),
-            value: record.value().map(|bytes| outline(bytes, "__value_schema_id")),
+            key: record.key().map(|bytes| outline(bytes, SchemaHeader::KEY)),
+            value: record.value().map(|bytes| outline(bytes, SchemaHeader::VALUE)),
         }
     }
 

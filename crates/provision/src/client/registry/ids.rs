@@ -1,6 +1,7 @@
 //! Finds the schema that a record names, in any context of the registry.
 
 use serde::Deserialize;
+use topology::ir::subject_context;
 
 use super::wire::{Refusal, SchemaVersion};
 use super::{Client, encode};
@@ -44,12 +45,7 @@ impl Client {
 impl super::wire::SchemaReference {
     /// The reference with the context of the referring subject, unless it names a context itself.
     pub(crate) fn seen_from(&self, referrer: &str) -> Self {
-        let context = referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':'));
-        match context {
-            Some((context, _)) if !context.is_empty() && !self.subject.starts_with(":.") => {
-                Self { subject: format!(":.{context}:{}", self.subject), ..self.clone() }
-            }
-            _ => self.clone(),
-        }
+        let context = if self.subject.starts_with(":.") { "" } else { subject_context(referrer).0 };
+        Self { subject: format!("{context}{}", self.subject), ..self.clone() }
     }
 }
