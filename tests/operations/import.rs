@@ -2,12 +2,14 @@
 
 mod existing;
 mod doubts;
+mod keys;
 mod selection;
 
 use std::time::Duration;
 
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer as _, ThreadedProducer};
+use records::partitioner::partition_of;
 use serde_json::json;
 use topology_tests::binary::assert_contains;
 
@@ -49,6 +51,8 @@ fn every_subject_is_declared_with_its_references_and_settings() {
 #[test]
 fn records_decide_the_strategy_the_messages_and_the_key_version() {
     let existing = Existing::start(&["transfers", "ledger", "events", "guests", "tagged", "plain"]);
+    let partition = |key: &[u8]| partition_of(key, 2).expect("there are partitions");
+    let keyed = |topic: &str, key: &[u8], value: &[u8]| existing.produce(topic, partition(key), Some(key), Some(value));
     let bank = existing.protobuf("transfers-value", BANK);
     existing.protobuf("ledger-value", BANK);
     existing.produce("transfers", 1, None, Some(&framed(bank, &[2, 2])));
@@ -56,18 +60,20 @@ fn records_decide_the_strategy_the_messages_and_the_key_version() {
     existing.produce("ledger", 1, None, Some(&framed(bank, &[2, 2])));
     let [opened, closed] = ["Opened", "Closed"].map(|name| framed(existing.avro(name, &record(name, "")), &[2]));
     let room = framed(existing.avro("events-Room", &record("Room", "")), &[2]);
-    existing.produce("events", 0, Some(&room), Some(&opened));
-    existing.produce("events", 1, Some(&room), Some(&closed));
+    keyed("events", &room, &opened);
+    keyed("events", &room, &closed);
     let [first, _] = ["first", "second"].map(|doc| existing.avro("guests-key", &record("Guest", doc)));
-    existing.produce("guests", 0, Some(&framed(first, &[2])), Some(b"text"));
+    keyed("guests", &framed(first, &[2]), b"text");
     let version = existing.registry.get("/subjects/Opened/versions/1");
     let guid: uuid::Uuid = version["guid"].as_str().expect("it has a GUID").parse().expect("the GUID is valid");
     let id = [&[1], guid.as_bytes().as_slice()].concat();
     let headers = ["__key_schema_id", "__value_schema_id"].map(|key| Header { key, value: Some(&id) });
     let headers = headers.into_iter().fold(OwnedHeaders::new(), OwnedHeaders::insert);
-    existing.send(BaseRecord::to("tagged").key(&[2_u8][..]).payload(&[2_u8][..]).headers(headers));
+    existing.send(
+        BaseRecord::to("tagged").partition(partition(&[2])).key(&[2_u8][..]).payload(&[2_u8][..]).headers(headers),
+    );
     existing.register("plain-value", &json!({ "schemaType": "JSON", "schema": r#"{"title":"Note","type":"object"}"# }));
-    existing.produce("plain", 0, Some(&20_000_000_i64.to_be_bytes()), Some(b"{}"));
+    keyed("plain", &20_000_000_i64.to_be_bytes(), b"{}");
 
     let project = existing.import(&[]);
     assert_eq!(project.topic("transfers"), json!({ "key": "none", "value": "transfer" }));
@@ -123,4 +129,13 @@ fn an_id_is_resolved_in_the_context_that_has_the_subject_of_the_topic() {
     let project = existing.import_from("/contexts/.sales", &[]);
     assert_eq!(project.names("schemas"), ["order"]);
     assert_eq!(project.topic("orders")["value"], "order");
+}
+
+#[test]
+fn the_first_message_is_named_and_another_one_is_a_risk() {
+    let existing = Existing::start(&["accounts"]);
+    existing.produce("accounts", 0, None, Some(&framed(existing.protobuf("accounts-value", BANK), &[0])));
+    let project = existing.import(&[]);
+    project.edit("type: bank.Account", "type: bank.Transfer");
+    assert_contains(&project.run(&["plan"]).expect_code(0).transcript(), &["Protobuf message `bank.Account`"]);
 }

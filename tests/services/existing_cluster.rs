@@ -99,6 +99,7 @@ impl Imported {
         let imported = Self { folder, manifest, topics, servers, registry };
         for topic in &imported.topics {
             assert!(imported.has_type(topic, "value"), "the values of `{topic}` have no type\n{report}");
+            assert!(!report.contains(&format!("`{topic}`: generated producers")), "no key moves\n{report}");
         }
         binary::assert_contains(&imported.run(&["plan"]), &["No changes"]);
         imported

@@ -8,7 +8,7 @@ mod replayable;
 pub(crate) mod schemas;
 pub(crate) mod key_subject;
 mod decoded;
-mod json_key;
+pub(crate) mod json_key;
 mod encoders;
 
 use std::collections::BTreeMap;

@@ -13,3 +13,20 @@ pub fn partition_of(key: &[u8], count: i32) -> Option<i32> {
         bindings::rd_kafka_msg_partitioner_murmur2(ptr::null(), key.as_ptr().cast(), key.len(), count, unused, unused)
     })
 }
+
+/// Like [`partition_of`], for the default partitioner of librdkafka.
+#[doc(hidden)]
+pub fn crc32_partition_of(key: &[u8], count: i32) -> Option<i32> {
+    let unused = ptr::null_mut();
+    // SAFETY: the function reads only the key, and its divisor `count` is positive.
+    (count > 0).then(|| unsafe {
+        bindings::rd_kafka_msg_partitioner_consistent(
+            ptr::null(),
+            key.as_ptr().cast(),
+            key.len(),
+            count,
+            unused,
+            unused,
+        )
+    })
+}

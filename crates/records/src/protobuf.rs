@@ -72,6 +72,12 @@ pub(crate) fn message_of(document: &Document, payload: &[u8]) -> Option<MessageD
     message(document, &indexes)
 }
 
+/// The full name of the message that a payload starts with; `None` in other formats than Protobuf.
+pub fn message_name(document: &schema::Document, payload: &[u8]) -> Option<String> {
+    let schema::Document::Protobuf(document) = document else { return None };
+    Some(message_of(document, payload)?.full_name().to_owned())
+}
+
 /// Encodes a JSON value as the message indexes, followed by the message.
 pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
     let (indexes, message) = parse(document, message, value)?;

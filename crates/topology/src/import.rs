@@ -4,6 +4,7 @@
 //! is skipped with a reason if omitting it changes nothing on the cluster, and is otherwise marked as unresolved.
 //!
 //! * `catalog`: the subjects of a registry; `sample`: what the records of a topic show.
+//! * `standalone`: a project for one key schema.
 //! * `tools`: the topics of other tools; `selection`: what is imported.
 //! * `inference`: the types of a topic; `schemas`: schemas and their files; `payloads`: both, for a whole manifest.
 //! * `settings`: converts topic configs to manifest keys.
@@ -16,6 +17,7 @@ mod acls;
 mod unresolved;
 mod catalog;
 mod sample;
+mod standalone;
 mod tools;
 mod selection;
 mod inference;
@@ -49,8 +51,9 @@ pub mod internal {
 
     pub use super::catalog::{Catalog, CatalogSubject, CatalogVersion, VersionKey};
     pub use super::payloads::{Remarks, Survey};
-    pub use super::sample::{SideSample, TopicSample, WriterSchema};
+    pub use super::sample::{KeyPlacement, SideSample, TopicSample, WriterSchema};
     pub use super::selection::{Omission, Omissions, Patterns};
+    pub use super::standalone::json_key_project;
     pub use super::tools::resembles_internal;
     use super::{Details, Found, Imported, Place, TopologyName};
 

@@ -60,7 +60,7 @@ fn ambiguous_messages_and_key_versions_are_left_to_the_user() {
         ],
     );
     project.edit("either: { key: bytes, value: bytes", "either: { key: bytes, value: opened");
-    project.edit("subject: either-value", "subject: either-value, type: Closed");
+    project.edit("type: Opened", "type: Closed");
     project.edit("split: { key: bytes", "split: { key: split, key_version: 1");
     project.run(&["plan", "--detailed-exitcode"]).expect_code(0);
 }

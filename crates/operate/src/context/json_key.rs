@@ -18,7 +18,7 @@ const MAX_DEPTH: usize = 256;
 
 /// The generated type of a key.
 #[derive(Debug)]
-pub(super) struct JsonKey {
+pub(crate) struct JsonKey {
     types: JsonTypes,
     root: DefinitionId,
 }
@@ -27,14 +27,14 @@ type Rewritten = Result<Value, ValidationError>;
 
 impl JsonKey {
     /// The type of a schema; `None` unless it is a JSON Schema.
-    pub(super) fn of(topology: &Topology, schema: SchemaId) -> Option<Self> {
+    pub(crate) fn of(topology: &Topology, schema: SchemaId) -> Option<Self> {
         let schema::Document::Json(_) = &*topology[schema].document else { return None };
         let types = JsonTypes::new(topology);
         Some(Self { root: types.root_id(schema)?, types })
     }
 
     /// The value whose compact text has the bytes that a service writes.
-    pub(super) fn rewrite(&self, key: &Value) -> Rewritten {
+    pub(crate) fn rewrite(&self, key: &Value) -> Rewritten {
         self.value(&Shape::Named(self.root), key, 0)
     }
 

@@ -2,8 +2,10 @@
 //!
 //! * `registry`: the subjects with their versions.
 //! * `sampling`: which records are read; `writers`: the schemas that they were written with.
+//! * `keys`: whether generated producers would move their keys.
 
 mod registry;
+mod keys;
 mod writers;
 mod sampling;
 

@@ -1,4 +1,5 @@
-//! Finds topics whose keys get other bytes than in an earlier revision, or whose values lose their schema id.
+//! Finds topics whose keys get other bytes than in an earlier revision, or whose values lose their schema id or a
+//! Protobuf message.
 //!
 //! The finding does not depend on who reads the topic. It is a warning, because only `plan` knows whether the topic has
 //! records. `formats` reports the changes from a primitive format, which are errors.
@@ -13,13 +14,13 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Metadata, Payload, RuleSet, Schema, SchemaId, SchemaKind, Service, Side, Topic, Topology};
 use crate::rule::Rule;
 
-/// The code for keys that get other bytes, and for values that get another framing.
+/// The code for keys that get other bytes, and for values that get another framing or message.
 pub const ENCODING_CHANGED: &str = "topic::encoding-changed";
 
 pub(super) const RULE: Rule = Rule {
     code: ENCODING_CHANGED,
     severity: Severity::Warning,
-    summary: "A topic whose keys get other bytes than in an earlier revision, or whose values lose their schema id.",
+    summary: "A topic whose keys get other bytes than before, or whose values lose their schema id or a message.",
     why: "The bytes of a key, including its schema id, decide its partition. If they change, per-key ordering breaks, \
           and compaction and tombstones no longer match the existing records.",
     example: "",
@@ -80,6 +81,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         if is_intact && (now.external.is_none() || written.contains(&id)) {
             found.extend(moved_keys((new.as_declared(), now), (old.as_declared(), before)));
             found.extend(unframed_values(now, before));
+            found.extend(lost_message((new.as_declared(), now), (old.as_declared(), before)));
         }
     }
     found
@@ -134,6 +136,23 @@ fn unframed_values(now: &Topic, before: &Topic) -> Option<Diagnostic> {
             .note("No consumer can decode both the existing records and the new ones.")
             .help(or_allow(REVERT))
     })
+}
+
+/// A registry compares whole files, so it accepts a change from one message of a file to another.
+fn lost_message((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -> Option<Diagnostic> {
+    let current = value_messages(new, now);
+    let lost = value_messages(old, before).into_iter().find(|name| !current.contains(name))?;
+    (!current.is_empty()).then(|| {
+        RULE.finding(format!("values of topic `{}` lose the message `{lost}`", now.name))
+            .label(now.value.location, format!("the values are now `{}`", current.join("`, `")))
+            .note("The existing records keep their message. A schema without `type` is the first message of its file.")
+            .help(or_allow(&format!("give the topic a schema with `type: {lost}`")))
+    })
+}
+
+fn value_messages<'t>(topology: &'t Topology, topic: &Topic) -> Vec<&'t str> {
+    let schemas = topology.schemas_of(topic.value.value).into_iter();
+    schemas.map(|id| message(&topology[id])).filter(|name| !name.is_empty()).collect()
 }
 
 fn or_allow(remedy: &str) -> String {

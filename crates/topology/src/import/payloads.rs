@@ -103,6 +103,11 @@ impl<'a> Payloads<'a> {
                 ));
             }
         }
+        if let Some(sample) = sample {
+            let is_typed = !keys.types.is_empty();
+            keys.warnings.extend(sample.keys.encoding_warning().filter(|_| is_typed));
+            keys.warnings.extend(sample.placement.warning());
+        }
         let has_null_keys = sample.is_some_and(|sample| sample.keys.has_nulls);
         let is_keyless = has_null_keys && sample.is_some_and(|sample| lacks_keys(sample) && !topic.is_compacted());
         let plain_key = topic.key.as_deref().or(is_keyless.then_some("none"));

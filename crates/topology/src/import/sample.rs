@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::Format;
+
 use crate::ir::Side;
 
 /// What the sampled records of a topic show.
@@ -9,6 +11,8 @@ use crate::ir::Side;
 pub struct TopicSample {
     /// Their keys.
     pub keys: SideSample,
+    /// The partitions of their keys.
+    pub placement: KeyPlacement,
     /// Their values.
     pub values: SideSample,
     /// Whether the topic may have records that were not sampled.
@@ -34,6 +38,19 @@ pub struct SideSample {
     pub has_non_json: bool,
     /// The position of one that starts like the wire format but cannot be deserialized, with the reason.
     pub unreadable: Option<String>,
+    /// The position and the format of a key that generated producers encode differently.
+    pub noncanonical: Option<(String, Format)>,
+}
+
+/// Which partitioner the sampled keys follow.
+#[derive(Clone, Debug, Default)]
+pub struct KeyPlacement {
+    /// The number of keys.
+    pub sampled: usize,
+    /// How many are not in the partition that murmur2 gives them.
+    pub misplaced: usize,
+    /// Whether one is not in the partition that CRC32 gives it.
+    pub contradicts_crc32: bool,
 }
 
 /// The schema of a key or value.
@@ -56,7 +73,39 @@ impl TopicSample {
     }
 }
 
+impl KeyPlacement {
+    pub(super) fn warning(&self) -> Option<String> {
+        let cause = if self.contradicts_crc32 {
+            "partitions were added, or a producer has another partitioner"
+        } else {
+            "the keys match CRC32, which librdkafka uses without `partitioner=murmur2_random`"
+        };
+        (self.misplaced > 0).then(|| {
+            format!(
+                "generated producers use murmur2, which gives {} of {} sampled keys another partition: {cause}; if \
+                 ordering, compaction or joins matter, move the records and all producers to a new topic with \
+                 murmur2 before a generated service writes them",
+                self.misplaced, self.sampled
+            )
+        })
+    }
+}
+
 impl SideSample {
+    pub(super) fn encoding_warning(&self) -> Option<String> {
+        let (place, format) = self.noncanonical.as_ref()?;
+        let causes = match format {
+            Format::Avro => "an upper-case UUID, or the order of map entries",
+            Format::Protobuf => "the order of fields or map entries, or unknown fields",
+            Format::Json => "spacing, the order of properties, or the notation of numbers and strings",
+        };
+        Some(format!(
+            "generated producers give the key at {place} other bytes, so it can move to another partition (usual \
+             causes: {causes}); before a generated service writes this topic, declare `key: bytes` without \
+             `key_version`, and encode keys as the existing producers do"
+        ))
+    }
+
     /// Whether it has nothing but nulls.
     pub(super) fn is_empty(&self) -> bool {
         self.writers.is_empty() && self.unframed.is_none() && self.unreadable.is_none()

@@ -38,7 +38,7 @@ pub(super) struct Schemas<'a> {
 struct Declaration {
     /// The keys that all its entries have.
     fields: Vec<(String, Yaml)>,
-    /// The record name of an entry without `type`.
+    /// The record name of an entry for which no message is requested.
     record: Option<String>,
     /// The name of the entry for each record name.
     entries: BTreeMap<Option<String>, String>,
@@ -116,7 +116,8 @@ impl<'a> Schemas<'a> {
         }
         let name = self.free_name(record.as_deref(), key);
         let mut fields = declaration.fields.clone();
-        if let Some(message) = message.filter(|_| record != declaration.record) {
+        // Without `type`, a message that is added at the top of the file would replace this one.
+        if let Some(message) = record.as_deref().filter(|_| self.catalog.version(key).format == Format::Protobuf) {
             fields.insert(1, ("type".to_owned(), Yaml::text(message)));
         }
         let entry = if fields.len() == 1 { fields.remove(0).1 } else { Yaml::Map(fields) };

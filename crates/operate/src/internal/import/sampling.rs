@@ -14,6 +14,7 @@ use topology::import::FoundTopic;
 use topology::import::internal::{Catalog, TopicSample};
 use topology::ir::Side;
 
+use super::keys::add_placement;
 use super::writers::{Classifier, SchemaIndex};
 
 /// The values that are sampled at each end of a topic, and the size of a fetch. Its partitions share both.
@@ -181,6 +182,7 @@ impl Batch<'_> {
     /// Adds fetched records to the sample, and returns the offset after them.
     fn visit(&mut self, scan: &mut PartitionScan, fetched: Fetched) -> Result<i64, LogError> {
         let sample = self.samples.entry(scan.partition.0.clone()).or_default();
+        let count = self.topics[&scan.partition.0].partitions.cast_signed();
         let range = scan.range();
         let mut next = range.start;
         fetched.visit(range, &mut |entry| {
@@ -194,6 +196,9 @@ impl Batch<'_> {
             {
                 self.classifier.add(&scan.partition, &record, Side::Key, &mut sample.keys);
                 self.classifier.add(&scan.partition, &record, Side::Value, &mut sample.values);
+                if let Some(key) = record.key() {
+                    add_placement(key, scan.partition.1, count, &mut sample.placement);
+                }
                 scan.values += i64::from(record.value().is_some());
             }
             if scan.values < scan.max_values { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }

@@ -19,6 +19,8 @@ use serde::de::IgnoredAny;
 use topology::import::internal::{Catalog, SideSample, VersionKey, WriterSchema};
 use topology::ir::{Side, subject_context};
 
+use super::keys::KeyEncoder;
+
 /// The versions of a catalog, numbered across contexts.
 pub(super) struct SchemaIndex<'a> {
     catalog: &'a Catalog,
@@ -31,6 +33,15 @@ pub(super) struct SchemaIndex<'a> {
 pub(super) struct Classifier<'a> {
     index: &'a SchemaIndex<'a>,
     decoder: Decoder<&'a SchemaIndex<'a>>,
+    key_encoders: BTreeMap<WriterSchema, Option<KeyEncoder>>,
+}
+
+/// A key or value that a schema can deserialize.
+struct Classified {
+    writer: WriterSchema,
+    format: Format,
+    /// Whether it is a key that generated producers encode differently.
+    gets_other_bytes: bool,
 }
 
 impl<'a> SchemaIndex<'a> {
@@ -74,7 +85,7 @@ impl Schemas for &SchemaIndex<'_> {
 
 impl<'a> Classifier<'a> {
     pub(super) fn new(index: &'a SchemaIndex<'a>) -> Self {
-        Self { index, decoder: Decoder::new(index) }
+        Self { index, decoder: Decoder::new(index), key_encoders: BTreeMap::new() }
     }
 
     /// Adds the key or the value of a record to a sample.
@@ -103,7 +114,10 @@ impl<'a> Classifier<'a> {
         };
         let place = || format!("offset {} of partition {partition}", record.offset);
         match writer {
-            Some(Ok(writer)) => {
+            Some(Ok(Classified { writer, format, gets_other_bytes })) => {
+                if gets_other_bytes {
+                    sample.noncanonical.get_or_insert_with(|| (place(), format));
+                }
                 let time = record.timestamp().unwrap_or_default();
                 let times = sample.writers.entry(writer).or_insert([time; 2]);
                 *times = [times[0].min(time), times[1].max(time)];
@@ -121,25 +135,32 @@ impl<'a> Classifier<'a> {
     }
 
     /// The schema in the prefix of a key or value; `None` if it has none. Most 64-bit integers start like a prefix.
-    fn prefixed(&mut self, bytes: &[u8], topic: &str, side: Side) -> Option<Result<WriterSchema, String>> {
+    fn prefixed(&mut self, bytes: &[u8], topic: &str, side: Side) -> Option<Result<Classified, String>> {
         let frame = Frame::of(bytes)?;
         let writer = self.writer(SchemaId::Id(frame.schema), frame.payload, topic, side);
         (writer.is_ok() || (frame.schema > 0 && bytes.len() != size_of::<i64>())).then_some(writer)
     }
 
-    fn writer(&mut self, id: SchemaId, payload: &[u8], topic: &str, side: Side) -> Result<WriterSchema, String> {
+    fn writer(&mut self, id: SchemaId, payload: &[u8], topic: &str, side: Side) -> Result<Classified, String> {
         let mut failure = None;
         for position in self.index.candidates(id, topic, side) {
             let key @ (subject, version) = self.index.versions[position as usize];
             let Ok(part) = self.decoder.read(Payload::Schema, Some(&Frame { schema: position, payload }.bytes()));
-            if let Part::Unreadable { reason, .. } = part {
+            if let Part::Unreadable { reason, .. } = &part {
                 failure
                     .get_or_insert_with(|| format!("cannot be deserialized with schema {id} of `{subject}`: {reason}"));
                 continue;
             }
-            let is_protobuf = self.index.catalog.version(key).format == Format::Protobuf;
-            let indexes = if is_protobuf { message_indexes(payload) } else { Vec::new() };
-            return Ok(WriterSchema { subject: subject.to_owned(), version, indexes });
+            let catalog = self.index.catalog;
+            let format = catalog.version(key).format;
+            let indexes = if format == Format::Protobuf { message_indexes(payload) } else { Vec::new() };
+            let writer = WriterSchema { subject: subject.to_owned(), version, indexes };
+            let gets_other_bytes = side == Side::Key && {
+                let encoder = self.key_encoders.entry(writer.clone());
+                let encoder = encoder.or_insert_with(|| KeyEncoder::of(catalog, key, payload));
+                encoder.as_ref().is_none_or(|encoder| !encoder.reproduces(part.value(), payload))
+            };
+            return Ok(Classified { writer, format, gets_other_bytes });
         }
         Err(failure.unwrap_or_else(|| format!("has the schema id {id}, which is not in the import's registry")))
     }

@@ -9,6 +9,8 @@ use provision::Observed;
 use provision::observed::ObservedSubject;
 use provision::plan::RegisterSchema;
 use provision::registry::{Client, Listing};
+use records::frame::Frame;
+use records::internal::message_name;
 use topology::Topology;
 use topology::ir::{Payload, SchemaId, SchemaKind, Side, Topic};
 
@@ -67,7 +69,43 @@ impl EncodingComparison<'_> {
             }),
         };
         let step = subjects.iter().find_map(|(_, subject)| Some(self.registrations.get(subject.as_str())?.0));
+        let change = match change {
+            None if side == Side::Value => self.undeclared_message(topic, &subjects, &payloads),
+            change => change,
+        };
         Some(EncodingChange { step, ..change? })
+    }
+
+    /// Finds a newest value whose Protobuf message is not among those of a managed topic.
+    fn undeclared_message(
+        &self,
+        topic: &Topic,
+        subjects: &[(SchemaId, String)],
+        values: &[&PayloadOutline],
+    ) -> Option<EncodingChange> {
+        let mut declared = Vec::new();
+        for (schema, subject) in subjects {
+            let SchemaKind::Protobuf { message, .. } = &self.topology[*schema].kind else { return None };
+            let has_indexes = |value: &&PayloadOutline| {
+                value.schema_id().is_some_and(|id| value.head.starts_with(&self.frame(*schema, id)))
+            };
+            // A new version can give the same indexes to another message.
+            let is_confirmed = !self.registrations.contains_key(subject.as_str()) && values.iter().any(has_indexes);
+            // The lookup below finds only the ids of the default context.
+            if is_confirmed || subject.starts_with(':') {
+                return None;
+            }
+            declared.push(message);
+        }
+        if declared.is_empty() || topic.external.is_some() {
+            return None;
+        }
+        let newest = Frame::of(&values.last()?.head)?;
+        let client = self.client.as_ref()?;
+        let document = schemas::document(client, &client.schema(newest.schema).ok()??).ok()?.ok()?;
+        let found = message_name(&document, newest.payload)?;
+        let cause = format!("the newest value is the Protobuf message `{found}`, which is not the declared `type`");
+        (!declared.contains(&&found)).then(|| EncodingChange::new(cause))
     }
 
     /// Whether the keys do not get the id of the latest version, so that one partition may not show the newest id.

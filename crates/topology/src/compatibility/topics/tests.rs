@@ -228,3 +228,16 @@ fn a_shorter_retention_of_dead_letters_is_reported() {
     );
     assert_eq!(messages_since(&forever, &[("forever", "soon")]), NONE);
 }
+
+#[test]
+fn values_may_gain_a_protobuf_message_but_not_lose_one() {
+    let manifest = "\
+schemas:
+  customer: shop/customer.proto
+  gone: { file: shop/customer.proto, type: shop.Gone }
+topics: { people: { key: string, value: customer } }
+";
+    let lost = "values of topic `people` lose the message `shop.Customer`".to_owned();
+    assert!(messages_since(manifest, &[("value: customer", "value: gone")]).contains(&lost));
+    assert!(!messages_since(manifest, &[("value: customer", "value: [gone, customer]")]).contains(&lost));
+}
