@@ -368,3 +368,25 @@ fn a_change_of_key_bytes_is_a_warning_whoever_reads_the_topic() {
     assert!(warns("key: user, key_version: 2", &documented));
     assert!(!warns("key: user, key_version: 1", USER));
 }
+
+#[test]
+fn another_context_or_referenced_subject_moves_keys() {
+    const KEY: &str = r#"{"type": "record", "name": "Key", "fields": [{"name": "user", "type": "User"}]}"#;
+    let manifest = |user: &str, key: &str| {
+        format!(
+            "topology: shop\nversion: 1\ntopics: {{ users: {{ key: id, value: string }} }}\nschemas:\n  \
+             user: {{ file: user.avsc{user} }}\n  id: {{ file: key.avsc, references: {{ User: user }}{key} }}\n"
+        )
+    };
+    let project = folder(&[("topology.yaml", &manifest("", "")), ("user.avsc", USER), ("key.avsc", KEY)]);
+    let warns = |user: &str, key: &str| {
+        write(project.path(), "topology.yaml", &manifest(user, key));
+        binary::run(project.path(), &AGAINST).expect_code(0).stderr.contains("keys of topic `users` can move")
+    };
+    commit_all(project.path());
+    assert!(warns(", subject: common", ""));
+    assert!(warns(", subject: User", ", subject: ':.eu:users-key'"));
+    assert!(!warns(", subject: User, version: 1", ", subject: users-key"));
+    commit_all(project.path());
+    assert!(warns(", subject: User, version: 2", ""));
+}

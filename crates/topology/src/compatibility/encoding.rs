@@ -11,7 +11,9 @@ use codec::internal::{SchemaText, encode_identically};
 use schema::{Document, Format};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Metadata, Payload, RuleSet, Schema, SchemaId, SchemaKind, Service, Side, Topic, Topology};
+use crate::ir::{
+    Metadata, Payload, RuleSet, Schema, SchemaId, SchemaKind, Service, Side, Topic, Topology, subject_context,
+};
 use crate::rule::Rule;
 
 /// The code for keys that get other bytes, and for values that get another framing or message.
@@ -29,6 +31,9 @@ pub(super) const RULE: Rule = Rule {
 
 const PIN: &str = "set `key_version` to the version that the keys have now, which `topology plan` prints";
 const REVERT: &str = "revert the change, or write to a new topic";
+
+/// The declared version of each reference, by its name and its subject.
+type ReferenceVersions<'t> = BTreeMap<(&'t str, String), Option<u32>>;
 
 /// A topic in one revision.
 type TopicRevision<'t> = (&'t Topology, &'t Topic);
@@ -111,19 +116,25 @@ fn key_change((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -
             |then: SchemaId| schemas.iter().any(|&id| message(&new[id]) == message(&old[then]) && is_same(id, then));
         earlier.iter().copied().all(remains)
     };
-    let has_same_ids =
-        all_remain(&|id, then| registration(new, Payload::Schema(id)) == registration(old, Payload::Schema(then)));
+    let has_same_ids = all_remain(&|id, then| {
+        registration(new, Payload::Schema(id)) == registration(old, Payload::Schema(then))
+            && are_same_references(&key_references((new, now), id), &key_references((old, before), then))
+    });
     if !has_same_ids && !all_remain(&|id, then| encodes_like(&new[id], &old[then].document)) {
         return Some(("the keys had another encoding", REVERT));
     }
     if now.strategy(Side::Key) != before.strategy(Side::Key) {
         return Some(("this schema gets another subject, in which it can have another id", REVERT));
     }
+    if !all_remain(&|id, then| key_context((new, now), id) == key_context((old, before), then)) {
+        return Some(("this schema moves to another registry context, which has its own ids", REVERT));
+    }
     match (old.key_version(before), new.key_version(now)) {
         (Some(then), version) if version != Some(then) => Some(("`key_version` has changed", PIN)),
-        (None, None) if !has_same_ids => {
-            Some(("this schema has changed, and gets another id", if schemas.len() == 1 { PIN } else { REVERT }))
-        }
+        (None, None) if !has_same_ids => Some((
+            "this schema or a reference has changed, so it gets another id",
+            if schemas.len() == 1 { PIN } else { REVERT },
+        )),
         _ => None,
     }
 }
@@ -153,6 +164,31 @@ fn lost_message((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>)
 fn value_messages<'t>(topology: &'t Topology, topic: &Topic) -> Vec<&'t str> {
     let schemas = topology.schemas_of(topic.value.value).into_iter();
     schemas.map(|id| message(&topology[id])).filter(|name| !name.is_empty()).collect()
+}
+
+fn key_context((topology, topic): TopicRevision<'_>, schema: SchemaId) -> String {
+    let subject = topology.subject_name(topic, Side::Key, schema).unwrap_or_default();
+    subject_context(&subject).0.to_owned()
+}
+
+/// The direct and indirect references of a key schema.
+fn key_references((topology, topic): TopicRevision<'_>, schema: SchemaId) -> ReferenceVersions<'_> {
+    let mut found = ReferenceVersions::new();
+    let mut pending = vec![(topology[schema].source, key_context((topology, topic), schema))];
+    while let Some((file, referrer)) = pending.pop() {
+        for to in topology.subject_references(file, &referrer, "") {
+            if found.insert((to.reference.name.as_str(), to.subject.clone()), to.version).is_none() {
+                pending.push((to.reference.file, to.subject));
+            }
+        }
+    }
+    found
+}
+
+/// A reference without a declared version is found by its text, so adding the number changes nothing.
+fn are_same_references<'t>(new: &ReferenceVersions<'t>, old: &ReferenceVersions<'t>) -> bool {
+    new.keys().eq(old.keys())
+        && new.values().zip(old.values()).all(|(now, then)| now.is_none() || then.is_none() || now == then)
 }
 
 fn or_allow(remedy: &str) -> String {
