@@ -65,6 +65,11 @@ fn the_risk_of_a_new_key_version_names_the_version_that_avoids_it() {
     project.write_note(KEY);
     project.expect_no_risk();
 
+    project.replace_in("topology.yaml", "key_version: 1 }", "key_version: 2 }");
+    project.expect_plan(0, "The sampled keys are mixed: 1 with schema id");
+    project.expect_plan(0, "(`key_version: 2`)");
+    project.replace_in("topology.yaml", "key_version: 2 }", "key_version: 1 }");
+
     project.replace_in("schemas/order.avsc", r#""int""#, r#""long""#);
     project.expect_plan(1, "encodes keys differently from version 1");
     let refused = project.run(&["topic", "produce", "notes", "--key", KEY, "green"]).expect_code(1).stderr;

@@ -8,7 +8,7 @@ mod recent;
 mod comparison;
 pub(crate) mod undo;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::time::Instant;
 
@@ -21,7 +21,7 @@ use topology::compatibility::{ENCODING_CHANGED, allows_encoding_change};
 use topology::ir::{Payload, Service, Side, Topic};
 
 use self::comparison::{EncodingChange, EncodingComparison};
-use self::recent::{Depth, RecentRecords};
+use self::recent::{Depth, RecentRecords, RecordOutline};
 use super::key_versions::PinnedIds;
 use super::read::blocking;
 use crate::context::key_subject::KeySubject;
@@ -59,7 +59,7 @@ pub(super) async fn check(
         let records = full.get(candidate.source)?;
         let records = if records.is_empty() { shallow.get(candidate.source)? } else { records };
         let change = comparison.change(candidate.topic, candidate.side, records)?;
-        Some((candidate, change.step, candidate.risk(&comparison, &change)))
+        Some((candidate, change.step, candidate.risk(&comparison, &change, records)))
     });
     let risks: Vec<_> = blocking(|| risks.collect());
     drop(comparison);
@@ -140,14 +140,42 @@ impl Candidate<'_> {
             || comparison.change(topic, side, records).is_some()
     }
 
-    fn risk(self, comparison: &EncodingComparison<'_>, change: &EncodingChange) -> String {
-        let pin = change
-            .id
-            .zip(comparison.client.as_ref())
-            .and_then(|(id, client)| KeySubject::of(client, comparison.topology, self.topic)?.version_for(id).ok()?);
+    /// The setting that gives keys this schema id, if there is one.
+    fn pin(self, comparison: &EncodingComparison<'_>, id: u32) -> Option<String> {
+        let subject = KeySubject::of(comparison.client.as_ref()?, comparison.topology, self.topic)?;
+        let version = subject.version_for(id).ok()??;
+        Some(format!("`key_version: {version}`"))
+    }
+
+    /// How many keys have each schema id, if they differ although the key has one schema.
+    fn mixed_keys(self, comparison: &EncodingComparison<'_>, records: &[RecordOutline]) -> Option<String> {
+        if self.side != Side::Key || !matches!(self.topic.key.value, Payload::Schema(_)) {
+            return None;
+        }
+        let mut counts: BTreeMap<Option<u32>, usize> = BTreeMap::new();
+        for key in records.iter().filter_map(|record| record.payload(Side::Key)) {
+            *counts.entry(key.schema_id()).or_default() += 1;
+        }
+        let shares = counts.iter().map(|(id, count)| match id.map(|id| (id, self.pin(comparison, id))) {
+            Some((id, Some(pin))) => format!("{count} with schema id {id} ({pin})"),
+            Some((id, None)) => format!("{count} with schema id {id}"),
+            None => format!("{count} without a schema id"),
+        });
+        (counts.len() > 1).then(|| shares.collect::<Vec<_>>().join(", "))
+    }
+
+    fn risk(self, comparison: &EncodingComparison<'_>, change: &EncodingChange, records: &[RecordOutline]) -> String {
+        if let Some(mixture) = self.mixed_keys(comparison, records) {
+            return format!(
+                "{} The sampled keys are mixed: {mixture}. No encoding matches them all, so declare the one that the \
+                 topic's producers use, or write to a new topic.",
+                keys_move(self.topic, &change.cause)
+            );
+        }
+        let pin = change.id.and_then(|id| self.pin(comparison, id));
         let remedy = pin.map_or_else(
             || "declare the encoding of the existing records (`bytes` fits any), or write to a new topic".to_owned(),
-            |version| format!("set `key_version: {version}` on the topic"),
+            |pin| format!("set {pin} on the topic"),
         );
         let effect = match self.side {
             Side::Key => keys_move(self.topic, &change.cause),
