@@ -147,6 +147,27 @@ fn another_subject_with_the_same_id_is_no_risk_but_another_message_is() {
     project.expect_plan(0, "another Protobuf message");
 }
 
+#[test]
+fn a_key_for_an_external_topic_gets_the_latest_version_unless_it_is_pinned() {
+    let project = TestProject::with_key("order");
+    project.add_doc();
+    project.redeclare(&[]);
+    project.replace_in("schemas/order.avsc", r#""doc": "One.", "#, "");
+    let write_as_guest = |settings: &str| {
+        let manifest = format!(
+            "topology: guest\nversion: 1\nschemas: {{ order: schemas/order.avsc }}\n\
+             topics: {{ notes: {{ external: true, value: string, {settings} }} }}\n"
+        );
+        fs::write(project.path().join("guest.yaml"), manifest).expect("the directory is writable");
+        project.run(&["--manifest", "guest.yaml", "topic", "produce", "notes", "--key", KEY, "green"]).expect_code(0);
+    };
+    // The owner now declares version 1, so its plan shows which version the newest key has.
+    write_as_guest("key: order");
+    project.expect_plan(0, "set `key_version: 2`");
+    write_as_guest("key: order, key_version: 1");
+    project.expect_no_risk();
+}
+
 const JOINS: &str = "\
 processors:
   pair:
