@@ -36,7 +36,7 @@ fn render<'a>(
     File::scaffold(".github/workflows/ci.yml", text)
 }
 
-/// The variables that a manifest needs. Those with a default are omitted, and so is an escaped `$${NAME}`.
+/// The variables that a manifest needs. A worker's `${env:NAME}` and an escaped `$${NAME}` are not variables.
 fn variables(manifest: &str) -> BTreeSet<&str> {
     let starts =
         manifest.match_indices("${").map(|(start, _)| start).filter(|start| !manifest[..*start].ends_with('$'));
