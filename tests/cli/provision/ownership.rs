@@ -8,6 +8,7 @@ use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::mock_server::{MockServer, Response};
+use topology_tests::registry::Registry;
 use topology_tests::scenarios::{ownership, renames};
 use topology_tests::team::Team;
 use topology_tests::{binary, poll, project};
@@ -158,4 +159,26 @@ fn a_registry_that_denies_access_is_reported_and_topics_are_still_planned() {
         &format!("registry: {{ url: \"{registry}\" }}"),
     );
     desk.expect(&["plan"], 0, &expected);
+}
+
+#[test]
+fn a_subject_that_can_only_be_listed_fails_only_a_strict_drift_check() {
+    let cluster = cluster_with_authorizer();
+    let servers = cluster.bootstrap_servers();
+    let desk = Team::new("desk", &servers, "schemas: { note: note.avsc }\ntopics: { notes: { value: note } }\n");
+    let schema = r#"{"type":"record","name":"Note","fields":[{"name":"text","type":"string"}]}"#;
+    std::fs::write(desk.folder().join("note.avsc"), schema).expect("the directory is writable");
+    let registry = Registry::start(&servers);
+    let url = registry.endpoint("");
+    let manifest = desk.folder().join("topology.yaml");
+    project::edit(&manifest, "registry: none", &format!("registry: {{ url: \"{url}\" }}"));
+    desk.expect(&["apply", "--yes"], 0, &["notes-value"]);
+
+    let restricted = MockServer::start(|request| {
+        let is_listing = request.route() == "GET /subjects";
+        Some(if is_listing { Response::new(200, r#"["notes-value"]"#) } else { Response::new(403, "") })
+    });
+    project::edit(&manifest, &url, &restricted.url);
+    desk.expect(&["drift"], 0, &["settings and mode"]);
+    desk.expect(&["drift", "--strict"], 3, &["settings and mode"]);
 }

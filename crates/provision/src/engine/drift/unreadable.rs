@@ -16,7 +16,7 @@ pub struct Unreadable {
     pub claimed: Claimed,
     /// Why it could not be read.
     pub why: String,
-    /// Whether the resource itself was read, and only its baseline or the ACLs on it are unknown.
+    /// Whether the resource was found, and only its baseline, its ACLs or the details of a subject are unknown.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub partial: bool,
 }
@@ -50,7 +50,7 @@ impl Unreadable {
 
     pub(super) fn subject(claimed: &Claimed, why: &str) -> Self {
         let why = format!("this principal needs read access to its versions, settings and mode ({why})");
-        Self { claimed: claimed.clone(), why, partial: false }
+        Self { claimed: claimed.clone(), why, partial: true }
     }
 
     /// A topic whose ACLs cannot be listed.
