@@ -60,6 +60,9 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     details.acls = acls;
     details.unreadable = import::withheld(&observed);
     connectors::read(&connection, &mut details)?;
+    if !args.include.is_empty() || !args.exclude.is_empty() {
+        access::report_unfiltered(&access, &details, terminal);
+    }
     let of_workers = import::worker_topics(&observed);
     let mut topics = import::topics(observed);
     for pattern in survey::unmatched(&args.exclude, &topics, &catalog) {

@@ -84,4 +84,8 @@ fn a_principal_without_read_gets_only_the_types_that_subjects_determine() {
     assert_contains(&project.output, &["cannot read the records of orders, transfers", "grant this principal Read"]);
     assert_eq!(project.topic("orders")["value"], "order");
     assert_eq!(project.topic("transfers")["value"], "bytes");
+
+    let warning = "imported for the whole cluster: ACLs\n";
+    assert!(!project.output.contains(warning), "{}", project.output);
+    assert_contains(&existing.import(&["--include", "orders"]).output, &[warning]);
 }

@@ -2,7 +2,7 @@
 
 use provision::observed::{ObservedAccess, ObservedClients, Reply};
 use topology::access::Acl;
-use topology::import::FoundAccess;
+use topology::import::{Details, FoundAccess};
 
 use crate::terminal::Terminal;
 
@@ -20,6 +20,24 @@ pub(super) fn found(
     let (users, quotas) =
         (or_skipped(clients.users, "users", terminal), or_skipped(clients.quotas, "quotas", terminal));
     (FoundAccess { users, quotas, ..FoundAccess::default() }, acls)
+}
+
+/// Warns of the resources that are imported regardless of `--include` and `--exclude`.
+pub(super) fn report_unfiltered(access: &FoundAccess, details: &Details, terminal: Terminal) {
+    let counts = [
+        ("ACLs", details.acls.len()),
+        ("users", access.users.len()),
+        ("quotas", access.quotas.len()),
+        ("connectors", details.connectors.len()),
+    ];
+    let kinds: Vec<&str> = counts.into_iter().filter(|(_, count)| *count > 0).map(|(kind, _)| kind).collect();
+    if !kinds.is_empty() {
+        terminal.report(&format!(
+            "warning: `--include` and `--exclude` select only topics and subjects, so these are imported for the whole \
+             cluster: {}\n    help: remove those of other teams from the manifest before `topology adopt` claims them",
+            kinds.join(", ")
+        ));
+    }
 }
 
 fn or_skipped<T: Default>(reply: Reply<T>, kind: &str, terminal: Terminal) -> T {
