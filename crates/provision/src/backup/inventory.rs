@@ -16,7 +16,7 @@ pub type SubjectInventory = BTreeMap<String, (Config, Vec<SchemaVersion>)>;
 /// Reads the subjects in the context of the client's URL, or else in all contexts. Unlike an archive, it has no modes,
 /// which halves the requests.
 pub fn subjects(client: &Client) -> Result<SubjectInventory, Refusal> {
-    let has_contexts = !client.url().contains("/contexts/") && client.contexts()?.iter().any(|context| context != ".");
+    let has_contexts = !client.several_contexts()?.is_empty();
     let mut subjects = SubjectInventory::new();
     for mut version in client.every_version(if has_contexts { ":*:" } else { "" })? {
         for alias in std::mem::take(&mut version.aliases) {

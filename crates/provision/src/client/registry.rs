@@ -65,6 +65,12 @@ impl Client {
         Ok(contexts.iter().map(|context| context.trim_matches(':').to_owned()).collect())
     }
 
+    /// The contexts of the registry; empty if it has only the default one, or if the base URL selects one.
+    pub(crate) fn several_contexts(&self) -> Result<Vec<String>, Refusal> {
+        let contexts = if self.url().contains("/contexts/") { Vec::new() } else { self.contexts()? };
+        Ok(if contexts.iter().all(|context| context == ".") { Vec::new() } else { contexts })
+    }
+
     /// The names of subjects, sorted.
     pub fn subjects(&self, listing: Listing<'_>) -> Result<Vec<String>, Refusal> {
         let mut subjects: Vec<String> = self.pages("/subjects", &listing.query())?;

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use topology::import::internal::Pattern;
+
 use crate::resource::Claimed;
 
 /// The kinds of resource, as a selector names them.
@@ -12,7 +14,7 @@ const KINDS: [&str; 6] = ["topic", "subject", "acl", "user", "quota", "connector
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Selector {
     kind: Option<&'static str>,
-    pattern: String,
+    pattern: Pattern,
 }
 
 impl Selector {
@@ -31,7 +33,7 @@ impl Selector {
         // Users and principals never get the prefix, so `staging-app` is not another name of `app`.
         let prefix = if resource.name().is_some() { prefix } else { "" };
         let mut names = names.into_iter().flat_map(|name| [name, name.strip_prefix(prefix).unwrap_or(name)]);
-        self.kind.is_none_or(|own| own == kind) && names.any(|name| matches_pattern(&self.pattern, name))
+        self.kind.is_none_or(|own| own == kind) && names.any(|name| self.pattern.matches(name))
     }
 }
 
@@ -44,7 +46,8 @@ impl FromStr for Selector {
         if pattern.is_empty() {
             return Err("a name or a pattern is missing, as in `topic:orders` or `topic:*`");
         }
-        Ok(Self { kind, pattern: pattern.to_owned() })
+        let pattern = Pattern::new(pattern).or(Err("write `*` for any characters, and `[[]` for a literal `[`"))?;
+        Ok(Self { kind, pattern })
     }
 }
 
@@ -52,17 +55,9 @@ impl fmt::Display for Selector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.kind {
             Some(kind) => write!(f, "{kind}:{}", self.pattern),
-            None => f.write_str(&self.pattern),
+            None => f.write_str(self.pattern.as_str()),
         }
     }
-}
-
-/// Whether a name matches a pattern in which `*` stands for any characters.
-fn matches_pattern(pattern: &str, name: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let Some(inner) = name.strip_prefix(first).and_then(|name| name.strip_suffix(last)) else { return false };
-    middle.split('*').try_fold(inner, |text, part| text.split_once(part).map(|(_, after)| after)).is_some()
 }
 
 #[cfg(test)]
@@ -73,7 +68,7 @@ mod tests {
     fn a_selector_matches_whole_names_of_its_kind_with_or_without_the_prefix() {
         let topic = Claimed::Topic("test.orders".to_owned());
         let selects = |text: &str| text.parse::<Selector>().unwrap().matches(&topic, "test.");
-        for text in ["orders", "topic:test.orders", "topic/ord*", "*", "o*d*r*s", "*ers"] {
+        for text in ["orders", "topic:test.orders", "topic/ord*", "*", "o*d*r*s", "*ers", "[n-p]rder?"] {
             assert!(selects(text), "{text}");
         }
         for text in ["order", "subject:orders", "orders*s", "o*e*d*", "topic"] {

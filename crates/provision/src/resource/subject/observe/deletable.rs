@@ -29,7 +29,7 @@ impl Client {
         found: &mut DeletableSubjects,
     ) -> Result<(), Error> {
         let listed = self.blocking(|client| {
-            let prefix = (!client.several_contexts()?.is_empty()).then_some(":*:");
+            let prefix = (!unless_unavailable(client.several_contexts())?.is_empty()).then_some(":*:");
             let all = Listing { prefix, deleted: true, ..Listing::default() };
             Ok::<_, Refusal>((client.subjects(all)?, unless_unavailable(client.schemas(all))?))
         });
@@ -63,7 +63,7 @@ impl Client {
         for version in unless_unavailable(self.versions(subject, false))? {
             let path = format!("/subjects/{}/versions/{version}/referencedby", encode(subject));
             let ids: Vec<u32> = unless_unavailable(self.get(&path))?;
-            let contexts = if ids.is_empty() { Vec::new() } else { self.several_contexts()? };
+            let contexts = if ids.is_empty() { Vec::new() } else { unless_unavailable(self.several_contexts())? };
             for id in ids {
                 let mut users = if contexts.is_empty() { self.versions_with_id(id, "")? } else { Vec::new() };
                 // Each context has its own ids, and the registry does not say which one it means.
@@ -82,13 +82,6 @@ impl Client {
             }
         }
         Ok(found)
-    }
-
-    /// The contexts of the registry; empty if it has only the default one, or if the base URL selects one.
-    fn several_contexts(&self) -> Result<Vec<String>, Refusal> {
-        let contexts =
-            if self.url().contains("/contexts/") { Vec::new() } else { unless_unavailable(self.contexts())? };
-        Ok(if contexts.iter().all(|context| context == ".") { Vec::new() } else { contexts })
     }
 
     /// The subjects and versions of a schema. Karapace counts a reference until its schema is deleted permanently, so
