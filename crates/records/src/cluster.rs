@@ -138,6 +138,8 @@ impl Cluster {
         let mut config = self.config();
         config
             .set("enable.idempotence", "true")
+            // With more, a new partition can refuse the first batch and accept the second, and both count as delivered.
+            .set("max.in.flight.requests.per.connection", "1")
             .set("partitioner", "murmur2_random")
             // Leave the size limit to the broker, and keep batches small enough not to exceed it.
             .set("message.max.bytes", "1000000000")
