@@ -49,13 +49,13 @@ use crate::yaml::{Style, Yaml};
 pub mod internal {
     pub use glob::Pattern;
 
-    pub use super::catalog::{Catalog, CatalogSubject, CatalogVersion, VersionKey};
-    pub use super::payloads::{Remarks, Survey};
-    pub use super::sample::{KeyPlacement, SideSample, TopicSample, WriterSchema};
-    pub use super::selection::{Omission, Omissions, Patterns};
-    pub use super::standalone::json_key_project;
-    pub use super::tools::resembles_internal;
-    use super::{Details, Found, Imported, Place, TopologyName};
+    pub use crate::import::catalog::{Catalog, CatalogSubject, CatalogVersion, VersionKey};
+    pub use crate::import::payloads::{Remarks, Survey};
+    pub use crate::import::sample::{KeyPlacement, SideSample, TopicSample, WriterSchema};
+    pub use crate::import::selection::{Omission, Omissions, Patterns};
+    pub use crate::import::standalone::json_key_project;
+    pub use crate::import::tools::resembles_internal;
+    use crate::import::{Details, Found, Imported, Place, TopologyName, project, unreadable_settings};
 
     /// Like [`import_detailed`](super::import_detailed), with the subjects and the samples of a survey.
     pub fn import_surveyed(
@@ -64,7 +64,7 @@ pub mod internal {
         (found, details): (&Found, &Details),
         survey: &Survey,
     ) -> (Imported, Remarks) {
-        super::project(name, place, (found, details, survey), &super::unreadable_settings(details))
+        project(name, place, (found, details, survey), &unreadable_settings(details))
     }
 }
 

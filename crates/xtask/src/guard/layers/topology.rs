@@ -22,7 +22,8 @@ pub(super) const CRATE: Layered = Layered {
         &["grammar"],
         &["resolve"],
         // Analysis
-        &["access", "cost", "graph", "effective"],
+        &["access", "cost", "graph"],
+        &["effective"],
         // Lint
         &["lint"],
         &["allowance"],
