@@ -192,7 +192,7 @@ async fn attempt(
             &format!("a first baseline for {resources} of the topics and subjects; `drift` reports only later changes"),
         ),
         Event::BaselinesNotRecorded { why, .. } => {
-            terminal.report(&format!("the baselines for `drift` are left to the next `apply`: {why}"))
+            terminal.report(&format!("the baselines for `drift` are left to the next `apply`: {why}"));
         }
         Event::Waiting { topics } => terminal.step("Waiting for", &format!("the leaders of {topics} new topics")),
         Event::Queued { run, errand: invocation } => {

@@ -15,7 +15,7 @@ use topology_tests::binary::assert_contains;
 
 use self::existing::{BANK, Existing, framed, record};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_mins(1);
 
 #[test]
 fn every_subject_is_declared_with_its_references_and_settings() {

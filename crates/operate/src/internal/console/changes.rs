@@ -45,7 +45,7 @@ impl Backend {
         let manifest_problem = self.reload().err().map(|failure| failure.sentence());
         let (desired, poller) = (self.loaded().desired(), self.poller.clone());
         let (mut desired, (mut observed, mut registry_problem), controllers) = self.request(async move {
-            let observed = poller.observe(&desired).await?;
+            let observed = Box::pin(poller.observe(&desired)).await?;
             Ok::<_, provision::Error>((desired, observed, poller.controllers().await))
         })?;
         if registry_problem.is_some() {
