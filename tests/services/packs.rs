@@ -75,18 +75,13 @@ pub(crate) fn packs_follow_a_checkpoint_that_earlier_releases_refuse() {
     admin::write(&cluster, "orders", 0, &orders);
     let service = Service::start("counter with dead letters", &cluster, &environment);
     expect_counts(&cluster, ORDERS, &service);
-    let repartitioned = admin::committed_messages(&cluster, BY_CUSTOMER.name());
-    assert!(repartitioned.iter().any(|record| record.key().is_none()));
-    // There are none, unless the source task has started before the reader's task.
-    let plain_records = repartitioned.iter().filter(|record| record.key().is_some()).count();
+    assert!(admin::committed_messages(&cluster, BY_CUSTOMER.name()).iter().any(|record| record.key().is_none()));
 
-    // A checkpoint follows the counts of its own transaction, so those before the first must come from plain records.
+    // A checkpoint follows the counts of its own transaction, so one that precedes them all was committed without input.
     let state_records = admin::committed_pairs(&cluster, CHANGELOGS[1]);
-    let first = state_records.iter().position(|(key, _)| key == b"\xff\xfftopology-checkpoint").expect("a checkpoint");
-    let early_counts = state_records[..first].iter().filter(|(key, _)| !key.starts_with(b"\xff\xff")).count();
-    eprintln!("{early_counts} counts precede the checkpoint, and {plain_records} records are plain");
-    assert!(early_counts <= plain_records);
-    assert_eq!(state_records[first].1[0], 3);
+    let mut before_counts = state_records.iter().take_while(|(key, _)| key.starts_with(b"\xff\xff"));
+    let checkpoint = before_counts.find(|(key, _)| key == b"\xff\xfftopology-checkpoint");
+    assert_eq!(checkpoint.map(|(_, value)| value[0]), Some(3));
 }
 
 #[track_caller]
