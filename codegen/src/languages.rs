@@ -3,6 +3,7 @@
 //! In reading order:
 //! * [`description`]: the types, topics and services, in terms that no language owns.
 //! * [`layout`]: the paths that the generated files, the build and the exports agree on.
+//! * `template`: how both languages fill their templates.
 //! * `python`, `java`: one language each. A language reads only the description.
 //!
 //! The run-time code of a language is source code in `languages/` of this repository, which its package includes.
@@ -16,6 +17,7 @@ macro_rules! runtime_sources {
 
 pub mod description;
 pub mod layout;
+pub(crate) mod template;
 mod python;
 mod java;
 
