@@ -2,6 +2,7 @@
 
 mod tokens;
 mod encoding;
+pub mod bytes_root;
 
 pub use encoding::{SchemaText, encode_identically};
 pub use tokens::Tokens;

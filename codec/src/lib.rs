@@ -12,7 +12,6 @@
 //! * [`plain`]: `Encode` and `Decode` for standard Rust types.
 //! * [`same`]: equality and hashing of values that contain floating-point numbers.
 //! * [`contract`]: the schemas and the encoding of a key or value type, in any format.
-//! * [`bytes_root`]: the payload of a schema whose root is `bytes`.
 //! * [`convert`]: conversions to and from `chrono`, `rust_decimal` and `uuid`, each behind a feature of that name.
 //! * [`duration`]: the parser of durations such as `1h30m`.
 //! * [`offset_metadata`]: the description of its flow that a processor commits with each offset.
@@ -42,7 +41,6 @@ pub mod logical;
 pub mod plain;
 pub mod same;
 pub mod contract;
-pub mod bytes_root;
 pub mod convert;
 pub mod duration;
 pub mod offset_metadata;

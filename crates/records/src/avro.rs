@@ -12,8 +12,8 @@ mod sample;
 #[cfg(test)]
 mod tests;
 
-use codec::bytes_root;
 use codec::dynamic::{Cause, Dialect, JsonCodec, Logical, Node, Primitive, Problem, Segment, Time, simple};
+use codec::internal::bytes_root;
 use schema::avro::Document;
 use schema::suggest::nearest;
 use serde_json::Value;

@@ -27,6 +27,12 @@ mod tests;
 pub use document::{Document, Fingerprints};
 pub(crate) use idl::imports;
 pub use model::{Field, FixedLogical, FullName, Logical, NamedKind, NamedType, Place, Schemas, Symbol, Type, TypeId};
-pub use parse::{File, Parsed, parse, parse_pinned};
+pub use parse::{File, Parsed, parse};
 pub use tree::Notation;
-pub use versions::Pins;
+
+/// What the manifest's resolver needs. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use super::parse::parse_pinned;
+    pub use super::versions::Pins;
+}

@@ -16,8 +16,9 @@ mod compile;
 mod run;
 mod same;
 
+use topology_codec::DecodeError;
 use topology_codec::dynamic::{Arena, NodeId};
-use topology_codec::{DecodeError, bytes_root};
+use topology_codec::internal::bytes_root;
 
 use compile::Compiler;
 use run::{Resolver, Step, StepId};

@@ -4,7 +4,8 @@
 //! stores know only Avro's encoding. So do the nulls in internal topics, where a null value is a deletion and a null key
 //! has no partition.
 
-use topology_codec::{Contract, Event, ReadError, bytes_root};
+use topology_codec::internal::bytes_root;
+use topology_codec::{Contract, Event, ReadError};
 
 use super::{SideSchemas, Undecodable};
 use crate::schema::format::Presence;

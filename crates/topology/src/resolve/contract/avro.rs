@@ -4,6 +4,7 @@ use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::avro::internal::{Pins, parse_pinned};
 use schema::avro::{self, NamedKind, Type, TypeId};
 use schema::{Format, Referenced};
 
@@ -49,7 +50,7 @@ pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings
     let file = |source: &FileId| &texts.files[source];
     let inputs: Vec<_> =
         files.iter().map(|source| avro::File { name: &file(source).path, text: &file(source).text }).collect();
-    let parsed = avro::parse_pinned(&inputs, &pins);
+    let parsed = parse_pinned(&inputs, &pins);
     let mut broken = BTreeSet::new();
     for finding in parsed.findings {
         if finding.severity == schema::Severity::Error {
@@ -71,9 +72,9 @@ pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings
     Avro { schemas, files, roots, wrappers, uses }
 }
 
-fn pins(files: &[FileId], texts: &Texts) -> avro::Pins {
+fn pins(files: &[FileId], texts: &Texts) -> Pins {
     let positions: BTreeMap<FileId, usize> = files.iter().copied().zip(0..).collect();
-    let mut pins = avro::Pins::default();
+    let mut pins = Pins::default();
     for (position, file) in files.iter().enumerate() {
         pins.versions.extend(texts.versions.get(file).map(|version| (position, *version)));
         let direct = &texts.files[file].references;
@@ -86,7 +87,7 @@ fn pins(files: &[FileId], texts: &Texts) -> avro::Pins {
 }
 
 /// Several files can have the same definition. A file uses its own, that of a reference, or else the first.
-fn uses(schemas: &avro::Schemas, files: &[FileId], pins: &avro::Pins) -> BTreeMap<FileId, BTreeSet<FileId>> {
+fn uses(schemas: &avro::Schemas, files: &[FileId], pins: &Pins) -> BTreeMap<FileId, BTreeSet<FileId>> {
     let mut work: Vec<(usize, &Type)> = (0..files.len()).filter_map(|file| Some((file, schemas.root(file)?))).collect();
     for (file, id) in schemas.definitions() {
         if let NamedKind::Record(fields) = &schemas.get(id).kind {
