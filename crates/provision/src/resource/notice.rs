@@ -1,10 +1,10 @@
 //! The information in a plan that needs no step. `text` has the wording.
 
+mod methods;
 mod text;
 
 use serde::{Deserialize, Serialize};
 
-use super::acl::model::NO_AUTHORIZER;
 use super::subject::model::Subject;
 use crate::model::run::{Invocation, RunId};
 
@@ -493,44 +493,4 @@ pub enum Notice {
         /// Why it is needed, with the line of the manifest.
         reason: String,
     },
-}
-
-impl Notice {
-    /// Creates a [`Notice::EncodingsNotChecked`].
-    pub fn encodings_not_checked(topics: Vec<String>) -> Self {
-        Self::EncodingsNotChecked { topics }
-    }
-
-    /// Creates a [`Notice::EncodingChanges`].
-    pub fn encoding_changes(topic: &str, side: topology::ir::Side, risk: String) -> Self {
-        Self::EncodingChanges { topic: topic.to_owned(), side: side.as_str().to_owned(), risk }
-    }
-
-    /// Whether this notice names another manifest that the plan affects.
-    pub(crate) fn affects_other_manifest(&self) -> bool {
-        matches!(
-            self,
-            Self::DeclaredByOther { .. }
-                | Self::SubjectsDeclaredByOther { .. }
-                | Self::AclsOnTopicsOfOther { .. }
-                | Self::ReaderBroken { .. }
-                | Self::ReaderUncertain { .. }
-                | Self::ReaderUnaffected { .. }
-        )
-    }
-
-    /// Whether this notice says that the current state of a declared resource could not be read.
-    pub(crate) fn skips_resources(&self) -> bool {
-        match self {
-            Self::AccessNotCompared { why } => why != NO_AUTHORIZER,
-            Self::TopicsNotVisible { .. }
-            | Self::SettingsNotCompared { .. }
-            | Self::SubjectsNotCompared { .. }
-            | Self::UsersNotCompared { .. }
-            | Self::PasswordsNotCompared { .. }
-            | Self::NotCompared { .. }
-            | Self::QuotasNotCompared { .. } => true,
-            _ => false,
-        }
-    }
 }
