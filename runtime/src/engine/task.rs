@@ -86,6 +86,9 @@ pub(crate) trait Lifecycle: Task {
         false
     }
 
+    /// Prepares a new state for its partition. At an assignment, this precedes the first fetch of all its partitions.
+    fn assign(&self, _task_state: &mut Self::State, _partition: i32) {}
+
     /// Restores the state to the partition's last commit. Called before the first record.
     fn restore(
         &self,

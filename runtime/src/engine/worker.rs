@@ -124,7 +124,9 @@ impl<H: EngineTask> Worker<H> {
         partitions: Vec<(Arc<PartitionState>, Arc<TaskContext>)>,
         inputs: Vec<RecordQueue>,
     ) -> Self {
-        let (task_state, idle_timer) = (task.new_state(), task.punctuates().then(IdleTimer::new));
+        let mut task_state = task.new_state();
+        task.assign(&mut task_state, partitions[0].0.partition());
+        let idle_timer = task.punctuates().then(IdleTimer::new);
         let (partition_states, topics): (Vec<_>, Vec<_>) = partitions.into_iter().unzip();
         let task_context = Arc::clone(&topics[0]);
         let context = task_context.context.detached();

@@ -114,6 +114,7 @@ impl<H: EngineTask> Worker<H> {
         self.rollback = Rollback::new(&self.settled);
         self.idle_timer = self.task.punctuates().then(IdleTimer::new);
         self.task_state = self.task.new_state();
+        self.task.assign(&mut self.task_state, self.partition_states[0].partition());
         self.inputs = std::mem::replace(&mut self.record_queue, RecordQueue::closed()).into_inputs();
         self.inputs
             .iter_mut()

@@ -48,6 +48,10 @@ impl Lifecycle for StreamTask {
         true
     }
 
+    fn assign(&self, task_state: &mut StreamTaskState, partition: i32) {
+        task_state.awaited = self.closed_inputs(partition).next().and_then(|(_, gate)| gate.await_reader());
+    }
+
     async fn restore(
         &self,
         task_state: &mut StreamTaskState,
@@ -55,7 +59,6 @@ impl Lifecycle for StreamTask {
         task_context: &TaskContext,
     ) -> Result<(), ServiceError> {
         let (partition, sizes) = (partition_state.partition(), &mut task_state.sizes);
-        task_state.awaited = self.closed_inputs(partition).next().and_then(|(_, gate)| gate.await_reader());
         let (active, replica) = self.replicas.as_ref().map(|replicas| replicas.take(partition)).unzip();
         task_state.active = active;
         task_state.output.attach(task_context, partition);
