@@ -16,6 +16,8 @@
     <junit.version>5.14.4</junit.version>
     <kafka.version>4.4.0</kafka.version>
     <protobuf.version>4.36.2</protobuf.version>
+    <!-- The classes that protoc generates need at least its version of protobuf-java. -->
+    <protoc.version>3.25.8</protoc.version>
     <slf4j.version>2.0.17</slf4j.version>
     <compiler-plugin.version>3.14.1</compiler-plugin.version>
     <dependency-plugin.version>3.8.1</dependency-plugin.version>
@@ -44,7 +46,7 @@
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
-      <version>${protobuf.version}</version>
+      <version>${protoc.version}</version>
     </dependency>
     <dependency>
       <groupId>org.jspecify</groupId>
@@ -78,7 +80,7 @@
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protoc</artifactId>
-      <version>${protobuf.version}</version>
+      <version>${protoc.version}</version>
       <type>exe</type>
       <classifier>${protoc.os}-${protoc.arch}</classifier>
       <scope>test</scope>

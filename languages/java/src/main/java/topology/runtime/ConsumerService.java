@@ -114,11 +114,15 @@ public final class ConsumerService {
 
     /** Runs the service as this process, and exits when it stops. */
     public void run() {
-        ServiceProcess.run(topology, name, this::serve);
+        ServiceProcess.run(topology, name, (connection, context) -> {
+            Versions.requireConsumer(KafkaConsumer.class.getClassLoader());
+            serve(connection, context);
+        });
     }
 
     /** Starts the service inside an application. It has an HTTP port only if {@code TOPOLOGY_HTTP_LISTEN} is set. */
     public RunningService start(Connection connection) {
+        Versions.requireConsumer(KafkaConsumer.class.getClassLoader());
         return new RunningService(topology, name, connection, connection.httpListen, this::serve);
     }
 

@@ -11,7 +11,6 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.header.Header;
-import org.apache.kafka.common.header.internals.RecordHeaders;
 import org.apache.kafka.common.record.TimestampType;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +59,7 @@ final class FailureHeaders {
                             -1,
                             record.key(),
                             record.value(),
-                            new RecordHeaders(Arrays.copyOf(headers, own)),
+                            Outgoing.headersOf(Arrays.asList(headers).subList(0, own)),
                             Optional.empty()),
                     values);
         } catch (NumberFormatException e) {

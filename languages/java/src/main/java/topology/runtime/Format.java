@@ -41,14 +41,18 @@ public final class Format<T> {
     record Side(boolean isKey, String prefix, Registry registry, int version) {}
 
     private final Function<Side, Codec<T>> codec;
+    /** Empty for a format without a schema. */
+    private final List<Alternative<T, ?>> alternatives;
+
     final boolean isNullable;
 
     private Format(Function<Side, Codec<T>> codec) {
-        this(codec, false);
+        this(codec, List.of(), false);
     }
 
-    private Format(Function<Side, Codec<T>> codec, boolean isNullable) {
+    private Format(Function<Side, Codec<T>> codec, List<Alternative<T, ?>> alternatives, boolean isNullable) {
         this.codec = codec;
+        this.alternatives = alternatives;
         this.isNullable = isNullable;
     }
 
@@ -59,12 +63,25 @@ public final class Format<T> {
 
     /** The wire format of the schema registry, with several schemas. */
     public static <T> Format<T> oneOf(List<Alternative<T, ?>> alternatives) {
-        return new Format<>(side -> new FramedCodec<>(alternatives, side));
+        return new Format<>(side -> new FramedCodec<>(alternatives, side), alternatives, false);
     }
 
     /** This format, or null: the tombstone of a compacted topic. */
     public Format<T> orNull() {
-        return new Format<>(codec, true);
+        return new Format<>(codec, alternatives, true);
+    }
+
+    /** {@code what} names the keys or the values of a topic, for errors. */
+    <C> Format<C> withClass(Class<C> type, String what) {
+        if (alternatives.size() != 1) {
+            String reason = alternatives.isEmpty()
+                    ? "they have no schema"
+                    : "they have several schemas\n  help: list the class in `package.java.classes` of the manifest";
+            throw new IllegalArgumentException("cannot bind class `" + type.getName() + "` to " + what + ": " + reason);
+        }
+        Alternative<T, ?> only = alternatives.get(0);
+        Format<C> bound = of(only.subject(), only.type().withClass(type));
+        return isNullable ? bound.orNull() : bound;
     }
 
     Codec<T> bind(Side side) {

@@ -18,7 +18,6 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -35,6 +34,7 @@ import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.errors.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -124,9 +124,15 @@ final class GroupMember implements ConsumerRebalanceListener {
                         new ServiceException(unacknowledged + " records were not acknowledged in time; their input "
                                 + "records are processed again after a restart"));
             }
-            consumer.close(CloseOptions.timeout(Duration.ofSeconds(1)));
+            closeConsumer();
             Stream.of(inOrder, byKey).filter(Objects::nonNull).forEach(ExecutorService::shutdown);
         }
+    }
+
+    /** A static member stays in its group. The replacement of this overload needs kafka-clients 4.1. */
+    @SuppressWarnings("deprecation")
+    private void closeConsumer() {
+        consumer.close(Duration.ofSeconds(1));
     }
 
     /** Runs requests, and returns false after an error that the cluster or its operator can end. */
@@ -169,23 +175,30 @@ final class GroupMember implements ConsumerRebalanceListener {
     }
 
     private void dispatch(ConsumerRecords<byte[], byte[]> polled) {
-        Set<TopicPartition> advanced = new HashSet<>(polled.partitions());
-        advanced.addAll(polled.nextOffsets().keySet());
         Segment last = null;
-        for (TopicPartition partition : advanced) {
+        for (TopicPartition partition : polled.partitions()) {
             List<ConsumerRecord<byte[], byte[]>> records = polled.records(partition);
-            OffsetAndMetadata next = polled.nextOffsets().get(partition);
-            long end = next != null
-                    ? next.offset()
-                    : records.get(records.size() - 1).offset() + 1;
+            PartitionTask task = tasks.get(partition);
             // A partition without a task is read again from the offset that `position` sets.
-            if (tasks.containsKey(partition)) {
-                Segment segment = tasks.get(partition).add(records, end);
-                last = records.isEmpty() ? last : segment;
+            if (task != null && !records.isEmpty()) {
+                last = task.add(records, records.get(records.size() - 1).offset() + 1);
             }
         }
+        tasks.values().forEach(this::skipMarkers);
         if (polled.count() >= BACKLOG_RECORDS) {
             pace(last);
+        }
+    }
+
+    /** Advances over transaction markers and aborted records, which would otherwise remain as lag. */
+    private void skipMarkers(PartitionTask task) {
+        try {
+            long position = consumer.position(task.partition, Duration.ZERO);
+            if (position > task.end()) {
+                task.add(List.of(), position);
+            }
+        } catch (TimeoutException e) {
+            LOG.trace("the new leader of {} has not validated the position yet", task.partition);
         }
     }
 

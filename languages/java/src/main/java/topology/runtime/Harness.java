@@ -33,7 +33,6 @@ public final class Harness {
 
     private final Written written = new Written();
     private final Pipeline pipeline;
-    private final Outputs sources;
     private final List<Postponed> postponed = new ArrayList<>();
     private Duration now = Duration.ZERO;
 
@@ -61,10 +60,6 @@ public final class Harness {
         Context context = new Context(service.topology, service.name, "0");
         pipeline = new Pipeline(service, context, Connection.Namespace.NONE, written.registry);
         pipeline.lookUp();
-        List<Topic<?, ?>> topics = service.subscriptions.stream()
-                .<Topic<?, ?>>map(it -> it.topic())
-                .toList();
-        sources = new Outputs(topics, Connection.Namespace.NONE, written.registry, new Metrics());
     }
 
     /**
@@ -78,7 +73,8 @@ public final class Harness {
 
     /** Passes a record with headers, a timestamp or a partition. */
     public <K, V> Outcome send(Topic<K, V> topic, @Nullable K key, @Nullable V value, Consumer<Outgoing> options) {
-        Outgoing record = sources.encode(input(topic), key, value);
+        Outputs source = new Outputs(List.of(input(topic)), Connection.Namespace.NONE, written.registry, new Metrics());
+        Outgoing record = source.encode(topic, key, value);
         options.accept(record);
         return process(written.stamp(record.toRecord()));
     }

@@ -2,14 +2,13 @@
 
 package topology.runtime;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.kafka.common.header.Header;
-import org.apache.kafka.common.header.internals.RecordHeader;
+import org.apache.kafka.common.header.Headers;
 import org.jspecify.annotations.Nullable;
 import topology.runtime.codec.EncodeException;
 import topology.runtime.codec.Utf8;
@@ -35,7 +34,7 @@ public final class Outgoing {
     final Destination destination;
     private final byte @Nullable [] key;
     private final byte @Nullable [] value;
-    private @Nullable List<Header> headers;
+    private @Nullable Headers headers;
     private long timestamp = ConsumerRecord.NO_TIMESTAMP;
 
     @Nullable
@@ -59,15 +58,25 @@ public final class Outgoing {
 
     /** Adds a header. */
     public Outgoing header(String name, byte @Nullable [] value) {
-        return header(new RecordHeader(name, value == null ? null : value.clone()));
+        headers().add(name, value == null ? null : value.clone());
+        return this;
     }
 
     Outgoing header(Header header) {
-        if (headers == null) {
-            headers = new ArrayList<>();
-        }
-        headers.add(header);
+        headers().add(header);
         return this;
+    }
+
+    private Headers headers() {
+        if (headers == null) {
+            headers = headersOf(List.of());
+        }
+        return headers;
+    }
+
+    /** Kafka's public API creates headers only as part of a record. */
+    static Headers headersOf(List<Header> headers) {
+        return new ProducerRecord<Void, Void>("", null, null, null, null, headers).headers();
     }
 
     /** Sets the timestamp, in milliseconds since 1970. Default: that of the input record, or else the current time. */
@@ -105,9 +114,10 @@ public final class Outgoing {
     /** Refuses a record above the producer's limit, before any other output of its handler is sent. */
     void checkSize(int limit) {
         long size = RECORD_OVERHEAD + (key == null ? 0L : key.length) + (value == null ? 0 : value.length);
-        for (int at = 0; headers != null && at < headers.size(); at++) {
-            Header header = headers.get(at);
-            size += HEADER_OVERHEAD + header.key().length() + (header.value() == null ? 0 : header.value().length);
+        if (headers != null) {
+            for (Header header : headers) {
+                size += HEADER_OVERHEAD + header.key().length() + (header.value() == null ? 0 : header.value().length);
+            }
         }
         if (size > limit) {
             String reason = "it has about " + size + " bytes, and `max.message.bytes` is " + limit;

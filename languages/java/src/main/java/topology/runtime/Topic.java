@@ -38,6 +38,32 @@ public final class Topic<K, V> {
         return name;
     }
 
+    /**
+     * This topic with an existing {@code SpecificRecord} or protoc class for its keys. Keys have the same bytes, schema
+     * id and partition as with the generated class. Reuse the result, because this compares the schemas.
+     *
+     * @throws IllegalArgumentException unless the keys have one schema, which is that of the class
+     */
+    public <C> Topic<C, V> withKeyClass(Class<C> type) {
+        Format<C> bound = key.withClass(type, "the keys of topic `" + name + "`");
+        return new Topic<>(name, bound, value, maxMessageBytes, keyVersion);
+    }
+
+    /**
+     * As {@link #withKeyClass}, for the values.
+     *
+     * @throws IllegalArgumentException unless the values have one schema, which is that of the class
+     */
+    public <C> Topic<K, C> withValueClass(Class<C> type) {
+        Format<C> bound = value.withClass(type, "the values of topic `" + name + "`");
+        return new Topic<>(name, key, bound, maxMessageBytes, keyVersion);
+    }
+
+    /** The version of the copy of the runtime that this class belongs to; javac inlines the constant. */
+    static String runtimeVersion() {
+        return Versions.RUNTIME;
+    }
+
     @Override
     public String toString() {
         return name;

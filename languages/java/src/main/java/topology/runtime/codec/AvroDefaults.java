@@ -3,10 +3,12 @@
 package topology.runtime.codec;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.DoubleNode;
 import java.nio.charset.StandardCharsets;
+import java.util.IdentityHashMap;
+import java.util.Iterator;
 import java.util.Map;
 import org.apache.avro.Schema;
-import org.apache.avro.util.internal.Accessor;
 import org.apache.kafka.common.utils.Bytes;
 import org.jspecify.annotations.Nullable;
 
@@ -14,15 +16,26 @@ final class AvroDefaults {
     /** Ends a default that contains itself. */
     private static final int MAX_DEPTH = 128;
 
-    private AvroDefaults() {}
+    private final Map<Schema, JsonNode> records = new IdentityHashMap<>();
 
     /** Returns null if the field has no default, or one that is not of its type. */
-    static byte @Nullable [] encode(Schema.Field field) {
+    byte @Nullable [] encode(Schema record, Schema.Field field) {
         AvroWriter out = new AvroWriter(new byte[0]);
-        return write(field.schema(), Accessor.defaultValue(field), out, 0) ? out.toByteArray() : null;
+        return write(field.schema(), defaultOf(record, field), out, 0) ? out.toByteArray() : null;
     }
 
-    private static boolean write(Schema schema, @Nullable JsonNode value, AvroWriter out, int depth) {
+    /** Reads the JSON of the record, because {@code Field.defaultVal} assumes the first branch of a union. */
+    private @Nullable JsonNode defaultOf(Schema record, Schema.Field field) {
+        JsonNode declared = records.computeIfAbsent(record, it -> Json.parse(it.toString()));
+        JsonNode value = declared.path("fields").path(field.pos()).get("default");
+        Schema.Type type = field.schema().getType();
+        // NaN and the infinities are strings.
+        boolean isSpecial =
+                value != null && value.isTextual() && (type == Schema.Type.FLOAT || type == Schema.Type.DOUBLE);
+        return isSpecial ? DoubleNode.valueOf(Double.parseDouble(value.textValue())) : value;
+    }
+
+    private boolean write(Schema schema, @Nullable JsonNode value, AvroWriter out, int depth) {
         if (value == null || depth > MAX_DEPTH || !hasType(schema, value)) {
             return false;
         }
@@ -30,7 +43,7 @@ final class AvroDefaults {
             case NULL -> out.writeNull(null);
             case BOOLEAN -> out.writeBoolean(value.booleanValue());
             case INT, LONG -> out.writeLong(value.longValue());
-            case FLOAT -> out.writeFloat(value.floatValue());
+            case FLOAT -> out.writeFloat((float) value.doubleValue());
             case DOUBLE -> out.writeDouble(value.doubleValue());
             case STRING -> out.writeString(value.textValue());
             case BYTES -> out.writeBytes(new Bytes(value.textValue().getBytes(StandardCharsets.ISO_8859_1)));
@@ -43,7 +56,7 @@ final class AvroDefaults {
         return true;
     }
 
-    private static boolean writeParts(Schema schema, JsonNode value, AvroWriter out, int depth) {
+    private boolean writeParts(Schema schema, JsonNode value, AvroWriter out, int depth) {
         boolean fits = true;
         if (schema.isUnion()) {
             for (int index = 0; index < schema.getTypes().size(); index++) {
@@ -57,7 +70,7 @@ final class AvroDefaults {
             return false;
         } else if (schema.getType() == Schema.Type.RECORD) {
             for (Schema.Field field : schema.getFields()) {
-                JsonNode member = value.has(field.name()) ? value.get(field.name()) : Accessor.defaultValue(field);
+                JsonNode member = value.has(field.name()) ? value.get(field.name()) : defaultOf(schema, field);
                 fits = fits && write(field.schema(), member, out, depth);
             }
             return fits;
@@ -68,9 +81,10 @@ final class AvroDefaults {
         for (int at = 0; value.isArray() && at < value.size(); at++) {
             fits = fits && write(schema.getElementType(), value.get(at), out, depth);
         }
-        for (Map.Entry<String, JsonNode> entry : value.properties()) {
-            out.writeString(entry.getKey());
-            fits = fits && write(schema.getValueType(), entry.getValue(), out, depth);
+        for (Iterator<String> keys = value.fieldNames(); keys.hasNext(); ) {
+            String key = keys.next();
+            out.writeString(key);
+            fits = fits && write(schema.getValueType(), value.get(key), out, depth);
         }
         out.writeLong(0);
         return fits;

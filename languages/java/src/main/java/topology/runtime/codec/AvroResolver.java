@@ -3,6 +3,10 @@
 
 package topology.runtime.codec;
 
+import static topology.runtime.codec.AvroSchemas.isNamed;
+import static topology.runtime.codec.AvroSchemas.logicalType;
+import static topology.runtime.codec.AvroSchemas.parse;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -18,9 +22,6 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.apache.avro.LogicalType;
-import org.apache.avro.LogicalTypes;
-import org.apache.avro.NameValidator;
 import org.apache.avro.Schema;
 import org.apache.avro.Schema.Field;
 import org.apache.avro.Schema.Type;
@@ -63,6 +64,7 @@ public final class AvroResolver {
     private final List<Pair> order = new ArrayList<>();
 
     private final Deque<String> path = new ArrayDeque<>();
+    private final AvroDefaults readerDefaults = new AvroDefaults();
     private int depth;
     private int steps;
 
@@ -102,16 +104,6 @@ public final class AvroResolver {
         Schema writer = parse(writerText, references);
         Schema reader = parse(readerText, List.of());
         return areSame(writer, reader, new HashSet<>()) && areSame(reader, writer, new HashSet<>());
-    }
-
-    private static Schema parse(String text, List<String> references) {
-        try {
-            Schema.Parser parser = new Schema.Parser(NameValidator.NO_VALIDATION).setValidateDefaults(false);
-            references.forEach(parser::parse);
-            return parser.parse(text);
-        } catch (RuntimeException e) {
-            throw new DecodeException("the schema cannot be parsed: " + e.getMessage());
-        }
     }
 
     private static boolean areSame(Schema writer, Schema reader, Set<Pair> assumed) {
@@ -331,7 +323,7 @@ public final class AvroResolver {
         }
         byte[][] defaults = new byte[sources.length][];
         reader.getFields().stream().filter(field -> sources[field.pos()] < 0).forEach(field -> {
-            defaults[field.pos()] = AvroDefaults.encode(field);
+            defaults[field.pos()] = readerDefaults.encode(reader, field);
             if (defaults[field.pos()] == null) {
                 throw mismatch("the writer has no field `" + field.name() + "`, and the reader has no default");
             }
@@ -383,21 +375,9 @@ public final class AvroResolver {
         return written == null || read == null || written.equals(read);
     }
 
-    private static @Nullable String logicalType(Schema schema) {
-        LogicalType type = schema.getLogicalType();
-        if (type instanceof LogicalTypes.Decimal decimal) {
-            return "decimal with scale " + decimal.getScale();
-        }
-        return type == null ? null : type.getName();
-    }
-
-    private static boolean isNamed(Schema schema) {
-        return schema.getType() == Type.RECORD || schema.getType() == Type.ENUM || schema.getType() == Type.FIXED;
-    }
-
     private static List<String> branchNames(Schema union) {
         return union.getTypes().stream()
-                .filter(AvroResolver::isNamed)
+                .filter(AvroSchemas::isNamed)
                 .map(Schema::getFullName)
                 .toList();
     }

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.DecimalNode;
@@ -19,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 /** Parses JSON. Numbers retain all their digits. */
 public final class Json {
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
-    private static final JsonFactory PARSERS = JsonFactory.builder()
-            .streamReadConstraints(
-                    StreamReadConstraints.builder().maxNestingDepth(512).build())
-            .build();
+    private static final JsonFactory PARSERS = new JsonFactory();
+    // Jackson has limits of its own only from 2.15 on.
+    private static final int MAX_DEPTH = 512;
+    private static final int MAX_NUMBER_LENGTH = 1024;
 
     private Json() {}
 
@@ -33,7 +32,7 @@ public final class Json {
      */
     public static JsonNode parse(String text) {
         try (JsonParser parser = PARSERS.createParser(text)) {
-            JsonNode value = value(parser, parser.nextToken());
+            JsonNode value = value(parser, parser.nextToken(), 0);
             if (parser.nextToken() != null) {
                 throw new DecodeException("text follows the JSON value");
             }
@@ -62,22 +61,28 @@ public final class Json {
         return text;
     }
 
-    private static JsonNode value(JsonParser parser, @Nullable JsonToken token) throws IOException {
+    private static JsonNode value(JsonParser parser, @Nullable JsonToken token, int depth) throws IOException {
         if (token == null) {
             throw new DecodeException("it is empty, not JSON");
+        }
+        if (token.isStructStart() && depth >= MAX_DEPTH) {
+            throw new DecodeException("it is nested more than " + MAX_DEPTH + " deep");
+        }
+        if (token.isNumeric() && parser.getTextLength() > MAX_NUMBER_LENGTH) {
+            throw new DecodeException("a number has more than " + MAX_NUMBER_LENGTH + " characters");
         }
         return switch (token) {
             case START_OBJECT -> {
                 ObjectNode object = NODES.objectNode();
                 for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
-                    object.set(unicode(name), value(parser, parser.nextToken()));
+                    object.set(unicode(name), value(parser, parser.nextToken(), depth + 1));
                 }
                 yield object;
             }
             case START_ARRAY -> {
                 ArrayNode array = NODES.arrayNode();
                 for (JsonToken next = parser.nextToken(); next != JsonToken.END_ARRAY; next = parser.nextToken()) {
-                    array.add(value(parser, next));
+                    array.add(value(parser, next, depth + 1));
                 }
                 yield array;
             }

@@ -207,7 +207,7 @@ public final class JsonWriter {
             case ARRAY -> writeList(value, JsonWriter::writeAny);
             case OBJECT -> {
                 Map<String, JsonNode> entries = new HashMap<>();
-                value.properties().forEach(entry -> entries.put(entry.getKey(), entry.getValue()));
+                value.fieldNames().forEachRemaining(name -> entries.put(name, value.get(name)));
                 writeMap(entries, JsonWriter::writeAny);
             }
             default -> throw new EncodeException("a node of type " + value.getNodeType() + " is not JSON");

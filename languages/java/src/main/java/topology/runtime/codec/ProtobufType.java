@@ -1,4 +1,4 @@
-// The only class that needs protobuf-java. A package without Protobuf schemas does not have it.
+// Encodes the classes of protoc. A package without Protobuf schemas has no file that needs protobuf-java.
 
 package topology.runtime.codec;
 
@@ -42,6 +42,33 @@ public final class ProtobufType<T extends Message> implements SchemaType<T> {
     @Override
     public SchemaType<T> forKeys() {
         return new ProtobufType<>(contract, DiscardUnknownFieldsParser.wrap(parser), true);
+    }
+
+    @Override
+    public <C> SchemaType<C> withClass(Class<C> type) {
+        ClassCheck check = new ClassCheck(contract, type);
+        Message sample = defaultInstance(check);
+        try {
+            Message own = parser.parsePartialFrom(ByteString.EMPTY);
+            ProtobufComparison.requireSame(check, own.getDescriptorForType(), sample.getDescriptorForType());
+        } catch (InvalidProtocolBufferException e) {
+            throw new AssertionError("no bytes are a partial message of every type", e);
+        }
+        // The parser belongs to an instance of this very class.
+        @SuppressWarnings("unchecked")
+        SchemaType<C> bound = (SchemaType<C>) new ProtobufType<>(contract, sample.getParserForType());
+        return isKey ? bound.forKeys() : bound;
+    }
+
+    private static Message defaultInstance(ClassCheck check) {
+        try {
+            return (Message) check.type().getMethod("getDefaultInstance").invoke(null);
+        } catch (ReflectiveOperationException | ClassCastException e) {
+            throw check.refusal("a Protobuf schema needs a message class from protoc, without the option `lite`");
+        } catch (LinkageError e) {
+            throw check.refusal("it cannot be loaded: " + (e.getCause() == null ? e : e.getCause())
+                    + "\n  help: select a protobuf-java that is at least as new as the protoc that generated the class");
+        }
     }
 
     @Override

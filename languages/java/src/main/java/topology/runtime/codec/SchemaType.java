@@ -22,6 +22,18 @@ public interface SchemaType<T> {
         return this;
     }
 
+    /**
+     * The same schema and bytes, with an existing {@code SpecificRecord} or protoc class for the values.
+     *
+     * @throws IllegalArgumentException if the class has another schema
+     */
+    default <C> SchemaType<C> withClass(Class<C> type) {
+        if (contract().kind() != Contract.Kind.AVRO) {
+            throw new ClassCheck(contract(), type).refusal("only Avro and Protobuf schemas can have an existing class");
+        }
+        return new SpecificType<>(this, type);
+    }
+
     /** The type of an Avro schema. */
     static <T> SchemaType<T> avro(Contract contract, Function<AvroReader, T> read, BiConsumer<AvroWriter, T> write) {
         boolean isBytes = BytesRoot.isRootOf(contract);
