@@ -27,9 +27,9 @@ use topology::ir::Language;
 use crate::file::File;
 use description::Description;
 
-/// The packages and the stubs of the languages that the topology's services use.
+/// The packages and the stubs of the languages that the manifest names.
 pub fn files(topology: &Topology) -> Vec<File> {
-    topology.languages().into_iter().flat_map(|language| files_in(topology, language)).collect()
+    topology.package_languages().into_iter().flat_map(|language| files_in(topology, language)).collect()
 }
 
 /// The package of one language, even if no service uses it, and the stubs of its services.

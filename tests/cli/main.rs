@@ -3,6 +3,7 @@
 //! Snapshots record whole runs: exit code, stdout and stderr. Temporary paths are filtered out.
 
 mod abandoned_offsets;
+mod applications;
 mod checkouts;
 mod cluster;
 mod commands;

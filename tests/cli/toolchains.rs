@@ -41,7 +41,7 @@ fn lint_names_the_alternative_to_what_needs_rust() {
         ("producers: { p: { language: java, topics: [orders], outbox: postgres } }", "send the records directly"),
         ("consumers: { c: { language: python, topics: [orders], guarantee: exactly_once } }", "idempotent"),
         ("processors: { p: { language: python, flow: { a: { source: orders } } } }", "a consumer with `produces`"),
-        ("consumers: { c: { language: python, topics: [orders], command: [sh] } }", "remove `language`"),
+        ("consumers: { c: { batch: 5, topics: [orders], command: [sh] } }", "add `language`"),
         ("consumers: { c: { language: java, topics: [orders] }, java: { topics: [orders] } }", "`was: java`"),
         ("consumers: { c: { language: go, topics: [orders] } }", "replace `language` with"),
     ] {

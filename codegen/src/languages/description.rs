@@ -37,7 +37,7 @@ pub struct Description<'t> {
     pub schemas: Vec<Schema<'t>>,
     /// All topics of the manifest, in its order.
     pub topics: Vec<Binding<'t>>,
-    /// The services in this language.
+    /// The services in this language, including those without a stub.
     pub services: Vec<Service<'t>>,
 }
 
@@ -53,8 +53,14 @@ impl<'t> Description<'t> {
             proto_files: protobuf.all,
             topics: topology.topics.iter().map(|topic| Binding::new(topology, topic, &schemas)).collect(),
             schemas,
-            services: topology.services_in(language).map(Service::new).collect(),
+            services: topology.package_services(language).map(Service::new).collect(),
         }
+    }
+
+    /// The services that get a stub: those without `command` and `external`.
+    pub(crate) fn stubs(&self, topology: &Topology) -> Vec<&Service<'t>> {
+        let has_stub = |name: &str| topology.services.iter().any(|it| it.is_generated() && it.name.as_str() == name);
+        self.services.iter().filter(|service| has_stub(service.name)).collect()
     }
 
     /// The name from which a language derives the identifier of each definition. That of a pinned type has its version.

@@ -49,7 +49,7 @@ pub fn extension(language: Language) -> &'static str {
 /// The directories that match the member patterns of the Cargo workspace, but are not Rust packages.
 pub fn non_rust_folders(topology: &Topology) -> Vec<String> {
     let topology = topology.as_declared();
-    let services = topology.services.iter().filter(|service| service.language().is_some());
-    let packages = topology.languages().into_iter().map(package_folder);
+    let services = topology.deployed_services().filter(|service| topology.package_language(service).is_some());
+    let packages = topology.package_languages().into_iter().map(package_folder);
     packages.chain(services.map(|service| service_folder(&service.name))).collect()
 }

@@ -56,7 +56,7 @@ pub(crate) fn variables(
 
 /// The services whose metrics the console reads, each with the HTTP port of its container.
 pub(crate) fn scraped(topology: &Topology) -> impl Iterator<Item = (&Service, u16)> {
-    let generated = topology.deployed_services().filter(|service| service.is_generated());
+    let generated = topology.deployed_services().filter(|service| topology.serves_metrics(service));
     generated.filter_map(|service| Some((service, service::http_port(service)?)))
 }
 

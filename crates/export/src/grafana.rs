@@ -109,7 +109,7 @@ pub fn files(topology: &Topology) -> [File; 2] {
     let rule = |service: &Service| {
         SERVICE_DOWN.replace("SERVICE", service.name.as_str()).replace("TOPOLOGY", &topology.prefixed_name())
     };
-    let down = topology.services.iter().filter(|service| service.is_generated()).map(rule);
+    let down = topology.services.iter().filter(|service| topology.serves_metrics(service)).map(rule);
     [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS.to_owned() + &down.collect::<String>())]
 }
 

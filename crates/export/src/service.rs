@@ -123,7 +123,8 @@ impl Credentials {
     pub(crate) fn http_token(self, topology: &Topology, service: &Service) -> Option<Variable> {
         let asks =
             matches!(&service.kind, ServiceKind::Producer(producer) if topology.asked(producer).next().is_some());
-        let is_needed = !self.no_http_token && service.language().is_none() && (asks || has_state(service));
+        let is_needed =
+            !self.no_http_token && topology.package_language(service).is_none() && (asks || has_state(service));
         is_needed.then(|| Variable::external("HTTP_TOKEN", SecretScope::Http, "token"))
     }
 }

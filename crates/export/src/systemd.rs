@@ -71,7 +71,7 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
             let declared = declared_ports(service, number).find(|(name, _)| *name == Port::HTTP);
             let port = declared.map(|(_, port)| port).or_else(|| free.next()).unwrap_or(u16::MAX);
             files.push(system.instance(service, &start, (number, port)));
-            scraped.extend(service.is_generated().then(|| (service, "127.0.0.1".to_owned(), port)));
+            scraped.extend(topology.serves_metrics(service).then(|| (service, "127.0.0.1".to_owned(), port)));
         }
     }
     files.extend(console.map(|console| system.console(console, console::addresses(scraped))));

@@ -24,8 +24,8 @@ pub use self::replay::{DlqReplay, DlqReplayOptions};
 
 const SINK_HELP: &str = "read the topic that a sink connector names under `dead_letters` with `topology topic tail`";
 const ENABLE_HELP: &str = "set `on_error: { then: dead_letter }` on a service to dead-letter the records that fail";
-const OWN_HANDLING_HELP: &str = "a service with `command`, or an external one, handles failed records in its own code; if it \
-                                 writes them to a topic, read that with `topology topic tail`";
+const OWN_HANDLING_HELP: &str = "without `language`, a service with `command` or `external` handles failed records in \
+                                 its own code; if it writes them to a topic, read that with `topology topic tail`";
 
 /// The dead-letter topic of a consumer group, up to the log end at the time it was opened.
 #[derive(Debug)]
@@ -84,7 +84,7 @@ impl<'c> DeadLetterQueue<'c> {
                 .help(SINK_HELP));
         }
         let topic = owner.dead_letter_topic();
-        let is_generated = context.service_of(&owner).is_none_or(Service::is_generated);
+        let is_generated = context.service_of(&owner).is_none_or(|service| context.has_generated_code(service));
         Self::find(context, owner)?.ok_or_else(|| {
             if !is_generated {
                 return Failure::usage(format!(
@@ -102,7 +102,7 @@ impl<'c> DeadLetterQueue<'c> {
         let queues = Some(Self::existing(context)?).filter(|queues| !queues.is_empty());
         let owners = context.owners();
         let services: Vec<&Service> = owners.iter().filter_map(|owner| context.service_of(owner)).collect();
-        let can_enable = services.is_empty() || services.into_iter().any(Service::is_generated);
+        let can_enable = services.is_empty() || services.into_iter().any(|service| context.has_generated_code(service));
         let mut sinks = context.topology().into_iter().flat_map(Topology::existing_connectors);
         let help = match (sinks.any(|sink| sink.dead_letters.is_some()), can_enable) {
             (true, _) => SINK_HELP,

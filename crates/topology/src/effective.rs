@@ -3,6 +3,7 @@
 //! Variables are shown by name and never substituted, and secrets are omitted.
 
 mod access;
+mod package;
 mod schemas;
 
 use std::num::NonZeroU32;
@@ -55,6 +56,12 @@ pub struct Resolved {
     /// The client quotas.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub quotas: Vec<Entry>,
+    /// The runtime, if it is a version or a Git revision.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub runtime: Vec<Setting>,
+    /// The declared names and version of the generated packages.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub package: Vec<Setting>,
 }
 
 /// A declaration, such as a topic or a service.
@@ -138,18 +145,27 @@ impl Resolved {
             acls: builder.acls(),
             users: builder.users(),
             quotas: builder.quotas(),
+            runtime: builder.runtime(),
+            package: builder.package(),
         }
     }
 
     /// The values as YAML, each with its origin in a comment.
     pub fn to_yaml(&self) -> String {
-        self.effective.yaml_with(&[
+        let mut text = self.effective.yaml_with(&[
             ("connectors", &self.connectors),
             ("schemas", &self.schemas),
             ("acls", &self.acls),
             ("users", &self.users),
             ("quotas", &self.quotas),
-        ])
+        ]);
+        for (key, values) in [("runtime", &self.runtime), ("package", &self.package)] {
+            if !values.is_empty() {
+                text += &format!("{key}:\n");
+                write_values(&mut text, "  ", values);
+            }
+        }
+        text
     }
 }
 

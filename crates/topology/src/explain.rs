@@ -11,6 +11,7 @@ mod flows;
 mod import;
 mod json_schema;
 mod manifest;
+mod package;
 mod protobuf;
 mod references;
 mod retired;
@@ -40,6 +41,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .iter()
         .chain(manifest::RULES)
         .chain(composition::RULES)
+        .chain(package::RULES)
         .chain(environments::RULES)
         .chain(topics::RULES)
         .chain(connectors::RULES)

@@ -11,6 +11,7 @@ pub(crate) mod delegation;
 pub(crate) mod environment;
 pub(crate) mod internal;
 pub(crate) mod kubernetes;
+pub(crate) mod package;
 pub(crate) mod policy;
 pub(crate) mod schema;
 pub(crate) mod service;
@@ -241,8 +242,8 @@ pub const MANIFEST: Shape = Shape {
         key("version", word::<word::Grammar>(), "The version of the manifest format."),
         key(
             "runtime",
-            Type::Either(&[Type::Word(|| vec!["vendored"]), Type::Mapping(&RUNTIME)]),
-            "The source of the runtime crates. Default: `vendored`, which copies them to `generated/`.",
+            Type::Either(&[Type::Word(|| vec!["vendored"]), Type::Mapping(&package::RUNTIME)]),
+            "The source of the runtime. Default: `vendored`, which copies it to `generated/`.",
         ),
         INCLUDE,
         delegation::DELEGATIONS,
@@ -259,6 +260,7 @@ pub const MANIFEST: Shape = Shape {
         ACCESS,
         POLICIES,
         key("cost", Type::Mapping(&COST), "The monthly budget, which `lint` compares with the cost estimate."),
+        key("package", Type::Mapping(&package::PACKAGE), "The names and the version of the generated packages."),
     ],
     later: &["registry", "console"],
 };
@@ -281,12 +283,6 @@ pub const INCLUDED: Shape = Shape {
         POLICIES,
     ],
     later: &[],
-};
-
-pub(crate) const RUNTIME: Shape = Shape {
-    noun: "`runtime`",
-    keys: &[key("path", Type::Text, "A directory that contains `runtime/` and `codec/`, relative to the manifest.")],
-    later: &["version", "git", "rev"],
 };
 
 pub(crate) const COST: Shape = Shape {

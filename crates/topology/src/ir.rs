@@ -30,6 +30,8 @@ mod connect;
 mod source_topics;
 mod sink;
 mod language;
+mod package;
+mod version;
 mod setting;
 mod workload;
 mod kubernetes;
@@ -99,9 +101,11 @@ pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
 pub(crate) use key_version::KeyVersions;
 pub use kubernetes::{KubernetesSettings, SpreadConstraint, TaintEffect, Toleration};
 pub use language::Language;
+pub(crate) use language::Library;
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub use namespace::Namespace;
+pub use package::{GitRevision, JavaDependency, JavaPackage, Package, PythonPackage, RuntimeDependency, RustPackage};
 pub(crate) use pinned::pinned_files;
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
@@ -130,6 +134,7 @@ pub use time_zone::TimeZone;
 pub use traffic::{Budget, Traffic};
 pub use user::{Credentials, PasswordSource, ScramMechanism, User};
 pub use value_rule::{Property, ValueRule};
+pub(crate) use version::Version;
 pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};
 
 /// A whole event-driven system.
@@ -137,8 +142,9 @@ pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};
 pub struct Topology {
     /// The prefix of crates and consumer groups.
     pub name: Spanned<TopologyName>,
-    /// The source of the runtime for generated services.
+    /// The source of the runtime for generated services, unless there is a [`Topology::runtime_dependency`].
     pub runtime: RuntimeSource,
+    pub(crate) runtime_dependency: Option<Arc<RuntimeDependency>>,
     /// The included files, each with the location of the `include` entry that names it.
     pub includes: BTreeMap<FileId, Location>,
     /// The environments. The list is never empty, and the first is the default.
@@ -338,7 +344,7 @@ impl Topology {
             .filter(|topic| topic.external.is_none() && topic.name.as_str() != Topic::OWNERSHIP_RECORDS)
     }
 
-    /// The services for which Rust crates are generated.
+    /// The services that are built from a Rust stub; see also [`Topology::rust_libraries`].
     pub fn generated_services(&self) -> impl Iterator<Item = &Service> + Clone {
         self.services.iter().filter(|service| service.is_rust())
     }

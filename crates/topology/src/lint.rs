@@ -39,6 +39,7 @@ mod definitions;
 mod framing;
 mod json;
 mod keys;
+mod package;
 mod expression;
 mod access;
 mod budget;
@@ -121,6 +122,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     framing::check(topology, &mut findings);
     json::check(topology, &mut findings);
     keys::check(topology, &mut findings);
+    package::check(topology, &mut findings);
     expression::check(topology, &mut findings);
     findings.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     findings
@@ -159,6 +161,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         definitions::RULES,
         framing::RULES,
         json::RULES,
+        package::RULES,
         expression::RULES,
         access::RULES,
         budget::RULES,

@@ -1,5 +1,8 @@
 //! Validated names, each with the rule that Kafka or Rust imposes.
 
+#[doc(hidden)]
+pub mod internal;
+
 use std::fmt;
 use std::str::FromStr;
 

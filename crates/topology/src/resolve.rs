@@ -14,11 +14,12 @@
 //! * [`setting`]: settings of services; [`workload`]: their ports and resources; [`kubernetes`]: their pods.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
-//! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
+//! * [`implementation`]: services without a stub; [`overrides`]: values that differ by environment.
 //! * [`presence`]: topics and services that exist only in some environments.
 //! * [`internal`]: the retention of internal topics.
 //! * [`policy`]: policies and their exemptions; [`delegation`]: what included files may do to the declarations of others.
 //! * [`access`]: grants, ACLs, users and quotas.
+//! * [`package`]: the generated packages and their runtime.
 //! * [`budget`]: the cost budget.
 //! * [`price`]: price files, which are not part of a manifest but are read in the same way.
 //! * [`damage`]: the declarations that the errors have affected.
@@ -47,6 +48,7 @@ mod presence;
 mod policy;
 mod delegation;
 mod access;
+mod package;
 mod budget;
 mod price;
 mod damage;
@@ -63,19 +65,19 @@ pub(crate) use include::tests::project as test_project;
 pub(crate) use price::prices;
 
 use connector::Connectors;
-use fields::{Field, Fields};
+use fields::Fields;
 use include::Included;
 use presence::Environments;
 use section::Roots;
 use service::Services;
 
 use crate::findings::Findings;
+use crate::grammar::MANIFEST;
 use crate::grammar::word::Grammar;
-use crate::grammar::{MANIFEST, RUNTIME};
-use crate::ir::{Extensions, Layers, Payload, RuntimeSource, Topology};
+use crate::ir::{Extensions, Layers, Payload, Topology};
 use crate::name::TopologyName;
 use crate::source::Spanned;
-use crate::syntax::{Kind, Tree};
+use crate::syntax::Tree;
 
 /// Resolves as much of a manifest as possible; `None` if the manifest is not a mapping.
 pub(crate) fn resolve(
@@ -110,7 +112,7 @@ fn resolve_with(
     if let Some(field) = root.require("version", "1", findings) {
         field.word::<Grammar>(findings);
     }
-    let runtime = root.get("runtime").map_or(RuntimeSource::Vendored, |field| runtime(&field, findings));
+    let (runtime, runtime_dependency) = package::runtime::resolve(&root, findings);
     let allowances =
         roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, project.rules, findings)).collect();
     let defaults = topic::defaults(root.get("defaults"), findings);
@@ -152,11 +154,13 @@ fn resolve_with(
     let boundaries = delegation::resolve(&root, included, (project.sources, &indexes), findings);
     let (access, all_access) = access::resolve(&mut known, &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
+    let package = package::resolve(&root, &contracts, findings);
     let contract::Contracts { schemas, files, avro, avro_files, .. } = contracts;
     let default_replicas = defaults.cluster_defaults(&settings, &environments);
     let topology = Topology {
         name,
         runtime,
+        runtime_dependency,
         includes: included.iter().map(|file| (file.source, file.named)).collect(),
         environments,
         schemas,
@@ -184,6 +188,7 @@ fn resolve_with(
             default_replicas,
         }),
         extensions: Arc::new(Extensions {
+            package,
             key_versions,
             services: services.extensions,
             environments: extensions,
@@ -195,6 +200,7 @@ fn resolve_with(
         damage: Arc::default(),
         with_untyped_topics: None,
     };
+    language::check_names(&topology, findings);
     internal::explain_references(&topology, findings);
     let damage = Arc::new(damage::assess((tree, included), &topology, project.sources, findings));
     Some(Topology { damage, ..topology })
@@ -207,19 +213,4 @@ fn topology_name(root: &Fields<'_>, findings: &mut Findings) -> Spanned<Topology
         let stand_in = "topology".parse().expect("`topology` is a valid name");
         Spanned::new(stand_in, root.place)
     })
-}
-
-fn runtime(field: &Field<'_>, findings: &mut Findings) -> RuntimeSource {
-    match field.value.kind() {
-        Kind::Scalar(scalar) if scalar.text == "vendored" => return RuntimeSource::Vendored,
-        Kind::Mapping(_) => {}
-        _ => {
-            field.report_mismatch("`vendored` or a mapping with `path`", findings);
-            return RuntimeSource::Vendored;
-        }
-    }
-    let fields = Fields::read(&RUNTIME, None, field.key, field.value, findings);
-    let path = fields.and_then(|fields| fields.require("path", "DIRECTORY", findings));
-    let path = path.and_then(|field| field.text("the path of a directory", findings));
-    path.map_or(RuntimeSource::Vendored, |path| RuntimeSource::Path(path.value.to_owned()))
 }

@@ -76,7 +76,7 @@ fn queue(view: &View, topology: Option<&Topology>, queue: &Queue) -> Markup {
         Some(service) if service.is_aggregate() => Some(
             "An aggregate processes its commands in order, so they cannot be replayed. Resend those that still apply.",
         ),
-        Some(service) if !service.is_generated() => {
+        Some(service) if topology.is_some_and(|topology| !topology.has_generated_code(service)) => {
             Some("Only generated services read a retry topic, so these dead letters cannot be replayed.")
         }
         Some(service)

@@ -160,7 +160,7 @@ impl System<'_> {
             mount(&mut pod, json!({ "name": "state", "mountPath": STATE }), None);
         }
         let mut metadata = json!({ "labels": self.labels(&client.name, service.noun()) });
-        if service.is_generated() {
+        if self.topology.serves_metrics(service) {
             metadata["annotations"] = json!({
                 "prometheus.io/scrape": "true",
                 "prometheus.io/port": service::http_port(service).map(|port| port.to_string()),
@@ -190,7 +190,7 @@ impl System<'_> {
         if service::has_sqlite(service) {
             container["workingDir"] = STATE.into();
         }
-        container["resources"] = resources(service);
+        container["resources"] = resources(service, self.topology.package_language(service));
         container
     }
 }
@@ -199,8 +199,8 @@ impl System<'_> {
 ///
 /// By default memory has a limit, because a pod that exhausts a node gets other pods killed. CPU has none, because a
 /// limit throttles the service even on an idle node.
-fn resources(service: &Service) -> Json {
-    let mebibytes = match service.language() {
+fn resources(service: &Service, language: Option<Language>) -> Json {
+    let mebibytes = match language {
         Some(Language::Java) => [256, 512],
         _ if service::has_state_dir(service) => [512, 2048],
         _ => [128, 512],

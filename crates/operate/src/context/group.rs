@@ -163,10 +163,14 @@ impl ClusterContext {
         }
     }
 
-    /// Fails for a service that is not generated, because it reads no retry topic, even if an earlier version of the
+    pub(crate) fn has_generated_code(&self, service: &Service) -> bool {
+        self.topology().is_some_and(|topology| topology.has_generated_code(service))
+    }
+
+    /// Fails for a service without generated code, because it reads no retry topic, even if an earlier version of the
     /// service left one behind.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
-        let mut others = self.services().iter().filter(|service| !service.is_generated());
+        let mut others = self.services().iter().filter(|service| !self.has_generated_code(service));
         let is_sink = self.topology().is_some_and(|topology| topology.connector(name).is_some());
         if !is_sink && others.all(|service| service.name.as_str() != name) {
             return Ok(());

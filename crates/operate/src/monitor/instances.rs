@@ -94,10 +94,13 @@ impl Directory<'_> {
         targets
     }
 
-    /// The target for a running process of a generated service. Services with `command` lack the runtime's metrics.
+    /// The target for a running process of a service that serves the runtime's metrics.
     fn supervised(&self, process: &ProcessRecord) -> Option<Target> {
         let name = process.service.as_deref().filter(|_| process.identity.is_some_and(Identity::is_alive))?;
-        self.topology.services.iter().find(|service| service.name.as_str() == name && service.command().is_none())?;
+        self.topology
+            .services
+            .iter()
+            .find(|service| service.name.as_str() == name && self.topology.serves_metrics(service))?;
         let port = process.ports.iter().find(|port| port.label == Port::HTTP)?;
         Some(Target {
             service: name.to_owned(),

@@ -3,7 +3,7 @@
 //! Only generated services are known to fail on such a record. Other programs and connectors may accept it.
 
 use provision::ClusterPoller;
-use topology::ir::{Implementation, Payload, Service, TopicId};
+use topology::ir::{Payload, Service, TopicId};
 
 use crate::context::ClusterContext;
 use crate::interrupt;
@@ -16,7 +16,7 @@ pub(super) fn refusal(context: &ClusterContext, name: &str) -> Option<String> {
         return Some(format!("`{name}` is compacted"));
     }
     let fails = |service: &&Service| decodes_keys(service, id) && topology.null_key_encoding(service, id).is_none();
-    if let Some(reader) = topology.services.iter().find(fails) {
+    if let Some(reader) = topology.services.iter().filter(|service| topology.has_generated_code(service)).find(fails) {
         return Some(format!("{} `{}` would treat it as a poison record", reader.noun(), reader.name));
     }
     match interrupt::block_on(async { Ok(Box::pin(is_compacted(context, name)).await) }) {
@@ -25,11 +25,8 @@ pub(super) fn refusal(context: &ClusterContext, name: &str) -> Option<String> {
     }
 }
 
-/// Whether generated code decodes the keys of a topic.
+/// Whether a service's generated code decodes the keys of a topic.
 fn decodes_keys(service: &Service, topic: TopicId) -> bool {
-    if !matches!(service.implementation, Implementation::Generated | Implementation::Package(_)) {
-        return false;
-    }
     let Some(processor) = service.processor() else { return service.reads().any(|input| input.value == topic) };
     // An aggregate reads its own events when it is rebuilt.
     let is_event_log = service.is_aggregate() && service.writes().next().is_some_and(|events| events.value == topic);

@@ -106,8 +106,9 @@ topics: { traces: { value: string, environments: [dev] } }
         code: "service::misplaced-key",
         severity: Severity::Error,
         summary: "A key that does not apply to the way in which a service is implemented.",
-        why: "Retries, batches and outboxes are features of generated services, and `image` and `ready` describe a service \
-              with `command`. Anywhere else they would have no effect.",
+        why: "Retries, batches and outboxes are features of generated code, which a service with `command` or \
+              `external` has only with `language`. `image` and `ready` describe a service with `command`. \
+              Anywhere else they would have no effect.",
         example: "\
 topics: { clicks: { value: string } }
 consumers: { log: { topics: [clicks], command: [python3, log.py], batch: 100 } }

@@ -23,13 +23,16 @@ const SETTINGS: Key = key(
     Type::Map(MapKey::Text, &Type::Either(&[Type::Text, Type::Mapping(&SETTING)])),
     "The service's own configuration: each setting with its default, or with `type`, `default` and `doc`.",
 );
-const LANGUAGE: Key =
-    key("language", word::<Option<Language>>(), "The language of the generated code. Default: `rust`.");
+const LANGUAGE: Key = key(
+    "language",
+    word::<Option<Language>>(),
+    "The language of the generated code. Default: `rust`, or none with `command` or `external`.",
+);
 const ONLY_RUST: Key = key("language", Type::Text, "The language of the generated code, which can only be `rust`.");
 const COMMAND: Key = key(
     "command",
     Type::List(&Type::Text),
-    "The program and arguments of a service in any language, run in the directory of this file. No crate is generated.",
+    "The program and arguments of a service in any language, run in the directory of this file. It gets no stub.",
 );
 pub(super) const IMAGE: Key = key("image", Type::Text, "The container image of a service with `command`, for exports.");
 const READY: Key = key(
@@ -38,7 +41,7 @@ const READY: Key = key(
     "The HTTP path on `TOPOLOGY_HTTP_LISTEN` at which a service with `command` reports readiness, such as `/ready`.",
 );
 const EXTERNAL: Key =
-    key("external", Type::Flag, "Whether the service runs elsewhere. It is then not generated, launched or exported.");
+    key("external", Type::Flag, "Whether the service runs elsewhere. It is then not built, launched or exported.");
 const GROUP: Key = key("group", Type::Text, "The consumer group (`group.id`). Default: `<topology>-<service>`.");
 const START: Key =
     key("start", word::<Start>(), "Where a group without committed offsets starts. Default: `earliest`.");

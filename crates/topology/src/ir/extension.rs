@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use super::{
-    DeclaredSubject, Environment, EnvironmentAccess, InternalKind, InternalRetention, KeyVersions, Policy, PolicyRules,
-    Schema, SchemaOverrides, Service, Topology,
+    DeclaredSubject, Environment, EnvironmentAccess, InternalKind, InternalRetention, KeyVersions, Library, Package,
+    Policy, PolicyRules, Schema, SchemaOverrides, Service, Topology,
 };
 use crate::kafka::acl::Operation;
 use crate::name::{EnvironmentName, SchemaName, ServiceName};
@@ -18,6 +18,7 @@ use crate::source::{Location, Spanned};
 /// The extensions of all declarations of a topology.
 #[derive(Debug)]
 pub(crate) struct Extensions {
+    pub(crate) package: Package,
     pub(crate) key_versions: KeyVersions,
     pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
     pub(crate) environments: BTreeMap<EnvironmentName, EnvironmentExtension>,
@@ -39,6 +40,8 @@ pub(crate) struct SchemaExtension {
 pub(crate) struct ServiceExtension {
     /// The retention of its internal topics, without `defaults`.
     pub(crate) internal_retention: InternalRetention,
+    /// Its explicit `language`, which the released implementations `Command` and `External` cannot express.
+    pub(crate) library: Option<Library>,
 }
 
 /// Extends an [`Environment`] and its overrides.

@@ -1,4 +1,7 @@
-//! The languages other than Rust for which packages are generated.
+//! The languages for which packages are generated, and the services that have code in them.
+//!
+//! A service with `command` or `external` has generated code if it declares a `language`, but it has no stub and is not
+//! built. The methods of [`Service`] describe only services with a stub; those of [`Topology`] cover both.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -12,6 +15,15 @@ pub enum Language {
     Python,
     /// Java.
     Java,
+}
+
+/// The generated code of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Library {
+    /// A Rust crate.
+    Crate,
+    /// A module of a language's package.
+    Package(Language),
 }
 
 impl Language {
@@ -37,7 +49,7 @@ impl fmt::Display for Language {
 }
 
 impl Service {
-    /// The language of its generated package; `None` for Rust, and for a service that is not generated.
+    /// The language of its stub; `None` for Rust, and for a service with `command` or `external`.
     pub fn language(&self) -> Option<Language> {
         match self.implementation {
             Implementation::Package(language) => Some(language),
@@ -45,7 +57,7 @@ impl Service {
         }
     }
 
-    /// Whether it runs generated code, in any language. Such a service has retries, dead letters, metrics and probes.
+    /// Whether it is built from a stub, in any language. Such a service has retries, dead letters, metrics and probes.
     pub fn is_generated(&self) -> bool {
         matches!(self.implementation, Implementation::Generated | Implementation::Package(_))
     }
@@ -57,13 +69,75 @@ impl Service {
 }
 
 impl Topology {
-    /// The languages other than Rust that its services use.
+    /// The languages other than Rust in which services are built.
     pub fn languages(&self) -> BTreeSet<Language> {
         self.services.iter().filter_map(Service::language).collect()
     }
 
-    /// The services in one language.
+    /// The services that are built in one language.
     pub fn services_in(&self, language: Language) -> impl Iterator<Item = &Service> + Clone {
         self.services.iter().filter(move |service| service.language() == Some(language))
+    }
+
+    /// The languages other than Rust that have a package, because a service or `package` names them. They are the same
+    /// in all environments.
+    pub fn package_languages(&self) -> BTreeSet<Language> {
+        let used = self.as_declared().services.iter().filter_map(|service| self.package_language(service));
+        used.chain(Language::ALL.into_iter().filter(|language| self.package().entry(*language).is_some())).collect()
+    }
+
+    /// Whether Rust crates are generated. Rust is the default for a manifest without services.
+    pub fn has_rust_package(&self) -> bool {
+        let declared = self.as_declared();
+        self.package().rust.is_some()
+            || declared.rust_libraries().next().is_some()
+            || (declared.services.is_empty() && self.package_languages().is_empty())
+    }
+
+    /// The services that have a generated Rust library, with or without a stub.
+    pub fn rust_libraries(&self) -> impl Iterator<Item = &Service> + Clone {
+        self.services.iter().filter(move |service| self.has_rust_library(service))
+    }
+
+    /// The services that have a module in a language's package, with or without a stub.
+    pub fn package_services(&self, language: Language) -> impl Iterator<Item = &Service> + Clone {
+        self.services.iter().filter(move |service| self.package_language(service) == Some(language))
+    }
+
+    /// Whether a service runs generated code, and so has retries and dead letters.
+    pub fn has_generated_code(&self, service: &Service) -> bool {
+        self.library(service).is_some()
+    }
+
+    /// Whether a service has a generated Rust library.
+    pub fn has_rust_library(&self, service: &Service) -> bool {
+        self.library(service) == Some(Library::Crate)
+    }
+
+    /// The language of the package that has a module for a service.
+    pub fn package_language(&self, service: &Service) -> Option<Language> {
+        match self.library(service)? {
+            Library::Package(language) => Some(language),
+            Library::Crate => None,
+        }
+    }
+
+    /// Whether a service is launched with an HTTP port that has the runtime's metrics. A `command` declares that by
+    /// using the runtime's readiness path.
+    pub fn serves_metrics(&self, service: &Service) -> bool {
+        match service.command() {
+            Some(command) => self.has_generated_code(service) && command.ready.as_deref() == Some("/ready"),
+            None => service.is_generated(),
+        }
+    }
+
+    fn library(&self, service: &Service) -> Option<Library> {
+        match service.implementation {
+            Implementation::Generated => Some(Library::Crate),
+            Implementation::Package(language) => Some(Library::Package(language)),
+            Implementation::Command(_) | Implementation::External => {
+                self.extensions.services.get(&service.name)?.library
+            }
+        }
     }
 }

@@ -56,7 +56,7 @@ pub enum Implementation {
     External,
 }
 
-/// The program of a service that is not generated.
+/// The program of a service with `command`.
 #[derive(Clone)]
 pub struct Command {
     /// The program and its arguments; not empty. The location is that of the program.

@@ -157,7 +157,7 @@ pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Dia
 /// that it writes, and its internal topics inherit that of its inputs. Reading alone works with any limit.
 fn compiled_limits(topology: &Topology) -> BTreeSet<TopicId> {
     let mut topics = BTreeSet::new();
-    for service in topology.services.iter().filter(|service| service.is_generated()) {
+    for service in topology.services.iter().filter(|service| topology.has_generated_code(service)) {
         let copies_inputs = !Topology::internal_topic_names(service).is_empty();
         topics.extend(service.writes().chain(service.reads().filter(|_| copies_inputs)).map(|topic| topic.value));
     }

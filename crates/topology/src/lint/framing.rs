@@ -32,7 +32,7 @@ pub(super) const RULES: &[Rule] = &[NEEDS_FRAMING];
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     findings.extend(topology.topics.iter().filter_map(|topic| declaration(topology, topic)));
     for service in &topology.services {
-        let Some(what) = needs_schema_ids(service) else { continue };
+        let Some(what) = needs_schema_ids(topology, service) else { continue };
         for used in service.reads().chain(service.writes()) {
             let topic = &topology[used.value];
             let Some(framing) = topic.unframed else { continue };
@@ -59,11 +59,11 @@ fn declaration(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
 }
 
 /// The reason why a service reads or writes only values with a schema id.
-fn needs_schema_ids(service: &Service) -> Option<String> {
+fn needs_schema_ids(topology: &Topology, service: &Service) -> Option<String> {
     match &service.kind {
         ServiceKind::Producer(producer) if producer.outbox.is_some() => Some("an outbox".to_owned()),
         _ if service.is_aggregate() => Some("an aggregate".to_owned()),
-        _ => service.language().map(|language| format!("a generated {language} service")),
+        _ => topology.package_language(service).map(|language| format!("a generated {language} service")),
     }
 }
 

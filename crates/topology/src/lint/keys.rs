@@ -10,7 +10,7 @@ use crate::ir::{SchemaId, SchemaKind, Side, Topology};
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for service in &topology.services {
-        let Some(language) = service.language() else { continue };
+        let Some(language) = topology.package_language(service) else { continue };
         for written in service.writes() {
             let topic = &topology[written.value];
             let schemas = topology.schemas_of(topic.payload(Side::Key).value);

@@ -203,8 +203,9 @@ impl Deployed<'_> {
             [Side::Key, Side::Value].into_iter().find(|side| {
                 topic.strategy(*side) == SubjectNameStrategy::Record && !topology.named(topic, *side).is_empty()
             })?;
-            let writes =
-                |service: &&Service| !service.is_generated() && service.writes().any(|written| written.value == id);
+            let writes = |service: &&Service| {
+                !topology.has_generated_code(service) && service.writes().any(|written| written.value == id)
+            };
             let source = topology.existing_connectors().find(|it| it.writes().any(|written| written.value == id));
             let writer = topology.services.iter().find(writes).map(|service| service.declared);
             let writer = writer.or(source.map(|connector| connector.declared));

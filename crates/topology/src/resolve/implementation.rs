@@ -1,41 +1,51 @@
-//! Resolves the keys of a service that is not generated: `command`, `ready`, `image` and `external`.
+//! Resolves the keys of a service without a stub: `command`, `ready`, `image` and `external`.
 
 use super::fields::{Field, Fields, Shortened};
-use super::language;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Command, Implementation};
+use crate::ir::{Command, Implementation, Library};
 use crate::source::{Location, Sources, Spanned};
 
-/// The keys that only generated services support, because the runtime implements them.
-const RUNTIME_KEYS: [&str; 6] = ["language", "outbox", "concurrency", "batch", "deadline", "on_error"];
+/// The keys that need generated code, because the runtime implements them.
+const RUNTIME_KEYS: [&str; 5] = ["outbox", "concurrency", "batch", "deadline", "on_error"];
 
-/// Reads how a producer or consumer is implemented.
-pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Findings) -> Option<Implementation> {
+/// Reads how a producer or consumer is implemented. `library` is its explicit `language`.
+pub(super) fn resolve(
+    fields: &Fields<'_>,
+    library: Option<Library>,
+    sources: &Sources,
+    findings: &mut Findings,
+) -> Option<Implementation> {
     let external = fields.get("external").filter(|field| field.flag(findings).unwrap_or(false));
     let command = fields.get("command");
     let Some(cause) = external.or(command) else {
         for field in ["image", "ready"].iter().filter_map(|key| fields.get(key)) {
             findings.push(needs_command(&field, fields.place));
         }
-        return Some(language::of_handlers(fields, findings));
+        return Some(match library {
+            Some(Library::Package(language)) => Implementation::Package(language),
+            Some(Library::Crate) | None => Implementation::Generated,
+        });
     };
     let of_launch: &[&str] =
         if external.is_some() { &["command", "image", "ready", "ports", "resources", "kubernetes"] } else { &[] };
-    for field in RUNTIME_KEYS.iter().chain(of_launch).filter_map(|key| fields.get(key)) {
+    for field in RUNTIME_KEYS.iter().filter(|_| library.is_none()).chain(of_launch).filter_map(|key| fields.get(key)) {
         let (key, cause_key) = (field.key_name(), cause.key_name());
         let message = format!("`{key}` of {} cannot be used with `{cause_key}`", fields.subject);
-        let why = if of_launch.contains(&key) {
-            "An external service is neither launched nor exported."
+        let (why, help) = if of_launch.contains(&key) {
+            ("An external service is neither launched nor exported.", format!("remove `{key}`"))
         } else {
-            "Only generated services implement this key; it would have no effect on another program."
+            (
+                "Only generated code implements this key; it would have no effect on another program.",
+                format!("remove `{key}`, or add `language` if the program runs the generated code"),
+            )
         };
         findings.push(
             Diagnostic::error("service::misplaced-key", message)
                 .label(field.key.location(), "this key")
-                .label(cause.key.location(), "the service is not generated")
+                .label(cause.key.location(), "topology does not build the service")
                 .note(why)
-                .help(format!("remove `{key}`")),
+                .help(help),
         );
     }
     if external.is_some() {

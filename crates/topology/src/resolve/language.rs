@@ -3,7 +3,7 @@
 use super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Implementation, Language, Service};
+use crate::ir::{Implementation, Language, Library, Topology};
 
 const UNSUPPORTED: &str = "service::unsupported-in-language";
 
@@ -28,9 +28,11 @@ const RUST_ONLY: [RustOnly; 2] = [
     },
 ];
 
-/// Reads the language of a producer or consumer that has neither `command` nor `external`.
-pub(super) fn of_handlers(fields: &Fields<'_>, findings: &mut Findings) -> Implementation {
-    let Some((declared, language)) = declared(fields, findings) else { return Implementation::Generated };
+/// Reads the language of a producer or consumer, if it declares one.
+pub(super) fn of_handlers(fields: &Fields<'_>, findings: &mut Findings) -> Option<Library> {
+    let Some((declared, language)) = declared(fields, findings) else {
+        return fields.get("language").map(|_| Library::Crate);
+    };
     for RustOnly { key, value, alternative } in RUST_ONLY {
         let Some(field) = fields.get(key).filter(|field| value.is_none_or(|value| field.value.text() == value)) else {
             continue;
@@ -43,7 +45,7 @@ pub(super) fn of_handlers(fields: &Fields<'_>, findings: &mut Findings) -> Imple
                 .help(format!("{alternative}; or write this service in Rust")),
         );
     }
-    Implementation::Package(language)
+    Some(Library::Package(language))
 }
 
 /// Reads the language of a processor or an aggregate, which must be Rust.
@@ -68,16 +70,16 @@ fn declared<'t>(fields: &Fields<'t>, findings: &mut Findings) -> Option<(Field<'
 }
 
 /// Reports a Rust service whose crate would be in the directory of a language's package.
-pub(super) fn check_names(services: &[Service], findings: &mut Findings) {
+pub(super) fn check_names(topology: &Topology, findings: &mut Findings) {
     for language in Language::ALL {
         let name = language.as_str();
-        let named = services.iter().find(|service| service.is_rust() && service.name.as_str() == name);
-        let user = services.iter().find(|service| service.language() == Some(language));
-        let Some((named, user)) = named.zip(user) else { continue };
+        let named = topology.rust_libraries().find(|service| service.name.as_str() == name);
+        let user = topology.package_services(language).next().map(|service| service.declared);
+        let Some((named, user)) = named.zip(user.or(topology.package().entry(language))) else { continue };
         findings.push(
             Diagnostic::error("name::reserved", format!("a Rust {} cannot be named `{name}`", named.noun()))
                 .label(named.declared, "this name")
-                .label(user.declared, format!("this service is written in {language}"))
+                .label(user, format!("this needs the {language} package"))
                 .note(format!("`generated/{name}` is the {language} package."))
                 .help(format!("choose another name, and set `was: {name}` to keep its code and committed offsets")),
         );

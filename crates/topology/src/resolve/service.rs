@@ -138,7 +138,6 @@ impl<'t> Services<'t> {
                 found.settings.push(own);
             }
         }
-        language::check_names(&found.list, findings);
         found
     }
 }
@@ -152,12 +151,13 @@ fn service<'t>(
     let fields = Fields::of_named(shape, entry.key, entry.value, findings)?;
     let was = fields.get("was").and_then(|field| field.name("service", findings));
     let kind = read(&fields, was.as_ref().map(|was| &was.value).or(name.as_ref()), (scope, project), findings);
+    let library = shape.key("command").and_then(|_| language::of_handlers(&fields, findings));
     let implementation = match shape.key("command") {
-        Some(_) => implementation::resolve(&fields, project.sources, findings),
+        Some(_) => implementation::resolve(&fields, library, project.sources, findings),
         None => Some(language::of_flow(&fields, findings)),
     };
     let own = own_settings(&fields, findings);
-    let extension = extension(&fields, findings);
+    let extension = ServiceExtension { library, ..extension(&fields, findings) };
     workload::check(&own.workload, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
@@ -193,7 +193,7 @@ pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> Serv
 
 /// Like [`own_settings`], for the values that [`ServiceSettings`] has no field for.
 pub(super) fn extension(fields: &Fields<'_>, findings: &mut Findings) -> ServiceExtension {
-    ServiceExtension { internal_retention: internal::retention(fields, findings) }
+    ServiceExtension { internal_retention: internal::retention(fields, findings), library: None }
 }
 
 fn producer<'t>(

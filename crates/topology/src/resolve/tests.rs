@@ -1,6 +1,7 @@
 //! Tests of resolution, with a snapshot of each kind of finding.
 
 mod environments;
+mod packages;
 mod services;
 mod topics;
 

@@ -1,21 +1,25 @@
 //! Finds the programs of services with `command`, and sets the variables that replace generated code for them.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
-use topology::ir::{Command, Service};
+use topology::ir::{Command, Language, Service};
+use topology::name::ServiceName;
 use topology::{Diagnostic, Topology};
 
 use crate::failure::Failure;
+use crate::internal::local::services::PackageProgram;
 use crate::internal::project::{Project, Reporter};
 
 const NOT_FOUND: &str = "service::command-not-found";
 
-/// Reports every program that is not installed, at its location in the manifest.
+/// Reports every program that is not installed, at its location in the manifest. The programs of Python services are
+/// not checked, because the build may install them.
 pub fn check(project: &Project, topology: &Topology, reporter: impl Reporter) -> Result<(), Failure> {
     let missing = |service: &Service| {
-        let command = service.command().filter(|command| program(&project.root, command).is_none())?;
+        let command = service.command().filter(|command| program(&project.root, command, None).is_none())?;
         let name = command.words.value.first()?;
         let (label, help) = if name.contains('/') {
             let path = directory(&project.root, command).join(name);
@@ -26,7 +30,9 @@ pub fn check(project: &Project, topology: &Topology, reporter: impl Reporter) ->
         let message = format!("program `{name}` of {} `{}` is not installed", service.noun(), service.name);
         Some(Diagnostic::error(NOT_FOUND, message).label(command.words.location, label).help(help))
     };
-    let findings: Vec<Diagnostic> = topology.services.iter().filter_map(missing).collect();
+    let checked =
+        topology.services.iter().filter(|service| topology.package_language(service) != Some(Language::Python));
+    let findings: Vec<Diagnostic> = checked.filter_map(missing).collect();
     if findings.is_empty() {
         return Ok(());
     }
@@ -34,19 +40,34 @@ pub fn check(project: &Project, topology: &Topology, reporter: impl Reporter) ->
     Err(Failure::environment("not every service can be started; nothing was started or changed"))
 }
 
+/// The failure for a program that is missing after the build.
+pub(super) fn not_installed(service: &ServiceName, command: &Command) -> Failure {
+    let name = command.words.value.first().map_or("", String::as_str);
+    Failure::environment(format!("program `{name}` of `{service}` is not installed")).help(format!(
+        "install it; for a Python service, add it to the dependencies in services/{service}/pyproject.toml"
+    ))
+}
+
+/// The variables with which a command finds the programs of the virtual environment, and the generated package.
+pub(super) fn activation(python: &PackageProgram) -> BTreeMap<String, String> {
+    let own = python.program.parent().map(|folder| folder.display().to_string());
+    let folders: Vec<String> = own.into_iter().chain(std::env::var("PATH").ok()).collect();
+    python.env.iter().cloned().chain([("PATH".to_owned(), folders.join(":"))]).collect()
+}
+
 pub(super) fn directory(root: &Path, command: &Command) -> PathBuf {
     root.join(&command.directory).components().collect()
 }
 
 /// The executable of a command. Symbolic links are not resolved, because Python finds its virtual environment by the
-/// link's path.
-pub(super) fn program(root: &Path, command: &Command) -> Option<PathBuf> {
+/// link's path. `search_path` replaces the `PATH` of this process.
+pub(super) fn program(root: &Path, command: &Command, search_path: Option<&str>) -> Option<PathBuf> {
     let name = command.words.value.first()?;
     let is_executable = |path: &PathBuf| path.is_file() && access(path, Access::EXEC_OK).is_ok();
     if name.contains('/') {
         return Some(directory(root, command).join(name)).filter(is_executable);
     }
-    let path = std::env::var_os("PATH")?;
+    let path = search_path.map(OsString::from).or_else(|| std::env::var_os("PATH"))?;
     std::env::split_paths(&path).filter_map(|folder| std::path::absolute(folder.join(name)).ok()).find(is_executable)
 }
 

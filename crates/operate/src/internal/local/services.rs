@@ -28,6 +28,7 @@ pub struct Instance {
     program: Program,
     number: u32,
     is_producer: bool,
+    has_metrics: bool,
     /// A digest of the schemas of the service's topics. It makes a schema change restart a `command`, whose executable,
     /// unlike a generated one, stays the same.
     schemas: u64,
@@ -43,7 +44,8 @@ enum Program {
     Command(Command),
 }
 
-/// How a built service in a language other than Rust is started.
+/// How a built service in a language other than Rust is started. A Python service with `command` takes only
+/// its environment from this.
 #[derive(Clone, Debug)]
 pub struct PackageProgram {
     /// The interpreter or virtual machine.
@@ -66,7 +68,7 @@ impl Instance {
 
     /// Whether the instance serves the runtime's metrics.
     pub fn has_metrics(&self) -> bool {
-        !matches!(self.program, Program::Command(_))
+        self.has_metrics
     }
 }
 
@@ -87,10 +89,18 @@ pub fn instances(topology: &Topology, binaries: Vec<String>) -> Vec<Instance> {
         ServiceKind::Producer(_) => 2,
     });
     let digests = SchemaDigests::new(topology);
-    services.into_iter().flat_map(|(service, program)| of_service(service, program, digests.of(service))).collect()
+    services
+        .into_iter()
+        .flat_map(|(service, program)| of_service(topology, service, program, digests.of(service)))
+        .collect()
 }
 
-fn of_service(service: &Service, program: Program, schemas: u64) -> impl Iterator<Item = Instance> {
+fn of_service(
+    topology: &Topology,
+    service: &Service,
+    program: Program,
+    schemas: u64,
+) -> impl Iterator<Item = Instance> {
     let (name, count) = (&service.name, service.instances.get());
     (1..=count).map(move |number| Instance {
         name: if count == 1 { name.to_string() } else { format!("{name}-{number}") },
@@ -98,6 +108,7 @@ fn of_service(service: &Service, program: Program, schemas: u64) -> impl Iterato
         program: program.clone(),
         number,
         is_producer: service.reading().is_none(),
+        has_metrics: topology.serves_metrics(service),
         schemas,
     })
 }
@@ -223,7 +234,8 @@ fn spec(
     spec.fingerprint = fingerprint(&spec)?;
     if matches!(instance.program, Program::Command(_)) {
         spec.fingerprint += &format!("-{:016x}", instance.schemas);
-    } else if let Some(package) = shared.packages.get(&instance.service) {
+    }
+    if let Some(package) = shared.packages.get(&instance.service) {
         spec.fingerprint += &format!("-{}", package.digest);
     }
     Ok(spec)
@@ -243,13 +255,15 @@ fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessS
             Ok(ProcessSpec { args, env, cwd: Some(root.to_path_buf()), ..new(program) })
         }
         Program::Command(command) => {
-            let removed =
-                || Failure::environment(format!("the program of `{}` is no longer installed", instance.service));
+            let env = shared.packages.get(&instance.service).map(commands::activation).unwrap_or_default();
+            let program = commands::program(root, command, env.get("PATH").map(String::as_str))
+                .ok_or_else(|| commands::not_installed(&instance.service, command))?;
             Ok(ProcessSpec {
                 args: command.words.value.iter().skip(1).cloned().collect(),
+                env,
                 cwd: Some(commands::directory(root, command)),
                 probe: Probe::Alive,
-                ..new(&commands::program(root, command).ok_or_else(removed)?)
+                ..new(&program)
             })
         }
     }

@@ -68,7 +68,9 @@ fn of_service(topology: &Topology, service: &Service, property: &Property) -> Op
         Property::Guarantee if is_stateful => word(text_of(&Guarantee::ExactlyOnce)),
         Property::Guarantee => word(text_of(&service.reading()?.guarantee)),
         Property::Start => word(text_of(&service.reading()?.start)),
-        Property::OnError if service.command().is_none() => word(text_of(&service.reading()?.on_error.then)),
+        Property::OnError if service.command().is_none() || topology.has_generated_code(service) => {
+            word(text_of(&service.reading()?.on_error.then))
+        }
         Property::Store if is_stateful => match &service.processor()?.state {
             Some(store) => Some((text_of(&store.value).to_owned(), store.location)),
             None => word(text_of(&Medium::Memory)),

@@ -1,0 +1,61 @@
+//! The keys of `runtime` and `package`.
+
+use super::{MapKey, Shape, Symbol, Type, key};
+
+pub(crate) const RUNTIME: Shape = Shape {
+    noun: "`runtime`",
+    keys: &[
+        key("path", Type::Text, "A directory that contains `runtime/` and `codec/`, relative to the manifest."),
+        key("version", Type::Text, "The version of the runtime in your own registries, for all languages."),
+        key("registry", Type::Text, "Cargo's name for the registry that has `version`."),
+        key("git", Type::Text, "The URL of a Git repository of topology, for Cargo and pip."),
+        key("rev", Type::Text, "The commit or tag of `git`."),
+    ],
+    later: &[],
+};
+
+pub(crate) const PACKAGE: Shape = Shape {
+    noun: "`package`",
+    keys: &[
+        key("version", Type::Text, "The semantic version of the generated packages, such as `1.4.0`."),
+        key("license", Type::Text, "An SPDX license expression, such as `MIT`."),
+        key("rust", Type::Mapping(&RUST), "The crates. With this key, the events crate is always generated."),
+        key("python", Type::Mapping(&PYTHON), "The Python package. With this key, it is always generated."),
+        key("java", Type::Mapping(&JAVA), "The Java library. With this key, it is always generated."),
+    ],
+    later: &[],
+};
+
+pub(crate) const RUST: Shape = Shape {
+    noun: "`package.rust`",
+    keys: &[
+        key("name", Type::Text, "The prefix of the crates' names. Default: the name of the topology."),
+        key("registry", Type::Text, "Cargo's name for the registry to which the crates are published."),
+    ],
+    later: &[],
+};
+
+pub(crate) const PYTHON: Shape = Shape {
+    noun: "`package.python`",
+    keys: &[
+        key("name", Type::Text, "The name of the distribution, which pip installs."),
+        key("module", Type::Text, "The module that applications import. Default: the name of the topology."),
+    ],
+    later: &[],
+};
+
+pub(crate) const JAVA: Shape = Shape {
+    noun: "`package.java`",
+    keys: &[
+        key("group", Type::Text, "Maven's `groupId`."),
+        key("name", Type::Text, "Maven's `artifactId`."),
+        key("package", Type::Text, "The Java package of the generated classes. Default: the name of the topology."),
+        key(
+            "classes",
+            Type::Map(MapKey::Reference(Symbol::Schema), &Type::Text),
+            "Existing `SpecificRecord` or protoc classes to use instead of generated ones, by schema.",
+        ),
+        key("dependencies", Type::List(&Type::Text), "The artifacts with those classes, as `GROUP:ARTIFACT:VERSION`."),
+    ],
+    later: &[],
+};
