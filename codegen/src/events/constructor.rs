@@ -122,7 +122,7 @@ fn with_struct(scope: &Scope<'_>, record: &Ident, required: &Ident, initializers
     let doc = format!(" The required fields of [`{record}`], for [`{record}::new`].");
     let fields = initializers.iter().filter(|initializer| initializer.default.is_none()).map(
         |Initializer { field, name, rust_type, .. }| {
-            let doc = doc::of(field.doc.as_deref(), &format!("The field `{}`.", field.name));
+            let doc = doc::written(field.doc.as_deref());
             let rust_type = scope.rust_type(rust_type);
             quote!(#doc pub #name: #rust_type)
         },

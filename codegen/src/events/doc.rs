@@ -15,6 +15,11 @@ pub(crate) fn of(doc: Option<&str>, fallback: &str) -> TokenStream {
     }
 }
 
+/// `#[doc]` attributes for a schema's `doc`, if it has one.
+pub(crate) fn written(doc: Option<&str>) -> TokenStream {
+    of(doc, "")
+}
+
 /// `#[doc]` attributes, one for each line of Markdown.
 pub(crate) fn lines(markdown: &str) -> TokenStream {
     let lines = markdown.lines().map(|line| if line.is_empty() { String::new() } else { format!(" {line}") });

@@ -48,7 +48,7 @@ fn member(
     field: &Field,
     rust_field: &RustField,
 ) -> (TokenStream, Option<TokenStream>) {
-    let doc = doc::of(field.doc.as_deref(), &format!("The field `{}`.", field.name));
+    let doc = doc::written(field.doc.as_deref());
     let name = ident(&rust_field.ident);
     let rust_type = scope.rust_type(&rust_field.rust_type);
     let (serde, default) = match scope.source.avro.wrapped(record) {

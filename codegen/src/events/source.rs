@@ -117,7 +117,7 @@ impl Source<'_> {
             #![doc = " which is also the encoding order."]
             #![forbid(unsafe_code)]
             #![allow(
-                clippy::approx_constant, clippy::derivable_impls, clippy::doc_lazy_continuation,
+                missing_docs, clippy::approx_constant, clippy::derivable_impls, clippy::doc_lazy_continuation,
                 clippy::doc_overindented_list_items, clippy::enum_variant_names, clippy::excessive_precision,
                 clippy::large_enum_variant, clippy::module_inception, clippy::too_many_arguments, clippy::type_complexity, rustdoc::bare_urls,
                 reason = "names, structure and documentation come from the schemas"

@@ -15,13 +15,12 @@ pub(super) fn definition(scope: &Scope<'_>, id: TypeId, symbols: &[Symbol]) -> T
     let name = ident(&scope.types().path(id).ident);
     let variants: Vec<_> = scope.types().symbols(id).iter().map(|variant| ident(variant)).collect();
     let texts: Vec<&str> = symbols.iter().map(|symbol| &*symbol.name).collect();
-    let variant_docs = texts.iter().map(|text| doc::lines(&format!("`{text}`")));
     let texts = string_conversions(&name, &full_name, &variants, &texts);
     quote! {
         #doc
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum #name {
-            #(#variant_docs #variants,)*
+            #(#variants,)*
         }
 
         #texts

@@ -22,10 +22,10 @@ pub(super) fn definition(scope: &Scope<'_>, id: UnionId) -> TokenStream {
     let equality = equality::of_union(&name, union);
     let (derives, serde) = (scope.derives(&RustType::Union(id), equality.as_ref()), attributes::of_type());
     let variants = union.variants.iter().map(|variant| {
-        let (doc, ident) = (doc::lines(&format!("Branch {} of the union.", variant.branch)), ident(&variant.ident));
+        let ident = ident(&variant.ident);
         let rust_type = scope.rust_type(&variant.rust_type);
         let serde = attributes::of_value(&variant.rust_type);
-        quote!(#doc #ident(#serde #rust_type))
+        quote!(#ident(#serde #rust_type))
     });
     let conversions = union.variants.iter().map(|variant| conversion(scope, union, variant));
     let codec = if union.null.is_some() { nullable_codec(scope, union) } else { codec(scope, union) };

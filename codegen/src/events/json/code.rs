@@ -39,7 +39,7 @@ impl Json {
 
     fn structure(&self, id: DefinitionId, fields: &[Field], rest: Option<&(String, Shape)>) -> TokenStream {
         let definition = &self.types.definitions()[id];
-        let (doc, name) = (documentation(definition, &Shape::Null), ident(&definition.name));
+        let (doc, name) = (documentation(definition.doc.as_deref(), &Shape::Null), ident(&definition.name));
         let read = self.read_object(&definition.name, fields, rest);
         let compared = fields.iter().map(|field| {
             let contents = if field.is_required { contents(&field.shape) } else { container_contents(&field.shape) };
@@ -77,9 +77,7 @@ impl Json {
 
     fn member(&self, owner: DefinitionId, field: &Field) -> TokenStream {
         let name = &field.ident;
-        let fallback = format!("The property `{}`.", field.key.replace('`', "'"));
-        let doc = doc::of(field.doc.as_deref(), &fallback);
-        let reason = reason(&field.shape);
+        let doc = documentation(field.doc.as_deref(), &field.shape);
         let rename = (name.trim_start_matches("r#") != field.key).then(|| {
             let key = &field.key;
             quote!(#[serde(rename = #key)])
@@ -87,13 +85,12 @@ impl Json {
         let rust_type = self.rust_type(owner, &field.shape, Storage::Direct);
         let (name, order) = (ident(name), self.order(&field.shape));
         if field.is_required {
-            return quote!(#doc #reason #rename #order pub #name: #rust_type,);
+            return quote!(#doc #rename #order pub #name: #rust_type,);
         }
         let is_nullable = matches!(field.shape, Shape::Option(_));
         let rust_type = if is_nullable { rust_type } else { quote!(::std::option::Option<#rust_type>) };
         quote! {
             #doc
-            #reason
             #rename
             #order
             #[serde(skip_serializing_if = "::std::option::Option::is_none")]
@@ -102,15 +99,14 @@ impl Json {
     }
 
     fn enumeration(&self, definition: &Definition, values: &[String]) -> TokenStream {
-        let (doc, name) = (documentation(definition, &Shape::Null), ident(&definition.name));
+        let (doc, name) = (documentation(definition.doc.as_deref(), &Shape::Null), ident(&definition.name));
         let wanted: Vec<&str> = values.iter().map(String::as_str).collect();
         let pairs: Vec<_> = values.iter().cloned().zip(allocate(&wanted, camel_case, &BTreeSet::new())).collect();
         let variants = pairs.iter().enumerate().map(|(position, (value, variant))| {
-            let doc = doc::lines(&format!("The string `{}`.", doc::plain_text(value).replace('`', "'")));
             let default = (position == 0).then(|| quote!(#[default]));
             let rename = (variant != value).then(|| quote!(#[serde(rename = #value)]));
             let variant = ident(variant);
-            quote!(#doc #default #rename #variant,)
+            quote!(#default #rename #variant,)
         });
         let read = self.read_text(&definition.name, &pairs);
         let idents: Vec<_> = pairs.iter().map(|(_, variant)| ident(variant)).collect();
@@ -130,7 +126,7 @@ impl Json {
 
     fn one_of(&self, id: DefinitionId, branches: &[(String, Shape)]) -> TokenStream {
         let definition = &self.types.definitions()[id];
-        let (doc, name) = (documentation(definition, &Shape::Null), ident(&definition.name));
+        let (doc, name) = (documentation(definition.doc.as_deref(), &Shape::Null), ident(&definition.name));
         let wanted: Vec<&str> = branches.iter().map(|(wanted, _)| wanted.as_str()).collect();
         let variants: Vec<_> = allocate(&wanted, camel_case, &BTreeSet::new()).iter().map(|name| ident(name)).collect();
         let docs = (1..=branches.len()).map(|number| format!(" Branch {number} of the schema."));
@@ -164,7 +160,7 @@ impl Json {
 
     fn wrapper(&self, id: DefinitionId, shape: &Shape) -> TokenStream {
         let definition = &self.types.definitions()[id];
-        let (doc, name) = (documentation(definition, shape), ident(&definition.name));
+        let (doc, name) = (documentation(definition.doc.as_deref(), shape), ident(&definition.name));
         let rust_type = self.rust_type(id, shape, Storage::Direct);
         let (read, order) = (self.read_wrapper(&definition.name, shape), self.order(shape));
         let equality = equality::of_struct(&name, &[(Literal::usize_unsuffixed(0), contents(shape))]);
@@ -322,11 +318,11 @@ fn container_contents(shape: &Shape) -> Contents {
     if contents(shape) == Contents::Floats { Contents::Floats } else { Contents::Exact }
 }
 
-fn documentation(definition: &Definition, shape: &Shape) -> TokenStream {
-    let fallback = format!("The type of `{}` in the schema.", doc::plain_text(&definition.wanted).replace('`', "'"));
-    let doc = doc::of(definition.doc.as_deref(), &fallback);
+fn documentation(description: Option<&str>, shape: &Shape) -> TokenStream {
+    let doc = doc::written(description);
     let reason = reason(shape);
-    quote!(#doc #reason)
+    let gap = (!doc.is_empty() && reason.is_some()).then(|| quote!(#[doc = ""]));
+    quote!(#doc #gap #reason)
 }
 
 /// Documents why a value is untyped JSON.
@@ -337,5 +333,5 @@ fn reason(shape: &Shape) -> Option<TokenStream> {
         _ => "",
     };
     let text = format!(" Any JSON: {reason}.");
-    (!reason.is_empty()).then(|| quote!(#[doc = ""] #[doc = #text]))
+    (!reason.is_empty()).then(|| quote!(#[doc = #text]))
 }

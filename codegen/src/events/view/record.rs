@@ -21,7 +21,7 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Fiel
     for (field, rust_field) in fields.iter().zip(scope.types().fields(id)) {
         let (name, rust_type) = (ident(&rust_field.ident), &rust_field.rust_type);
         let place = format!("{}.{}", scope.named(id).name, field.name);
-        let doc = doc::of(field.doc.as_deref(), &format!("The field `{}`.", field.name));
+        let doc = doc::written(field.doc.as_deref());
         let view_type = scope.view_type(rust_type);
         let copy = scope.owned(rust_type, &quote!(view.#name), &place);
         members.push(quote!(#doc pub #name: #view_type));

@@ -4,7 +4,6 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use topology::rust::{RustType, UnionId};
 
-use super::super::doc;
 use super::super::source::{Scope, ident};
 use super::super::union::{decode_body, former_name};
 
@@ -21,9 +20,8 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: UnionId) -> Option<Tok
     let former = companions.former_view_of_union(id).map(|former| former_name(view_path, former));
     let doc = format!(" A zero-copy view of an encoded [`{owned}`].");
     let variants = union.variants.iter().map(|variant| {
-        let doc = doc::lines(&format!("Branch {} of the union.", variant.branch));
         let (name, view_type) = (ident(&variant.ident), scope.view_type(&variant.rust_type));
-        quote!(#doc #name(#view_type))
+        quote!(#name(#view_type))
     });
     let copies = union.variants.iter().map(|variant| {
         let name = ident(&variant.ident);
