@@ -1,15 +1,20 @@
 //! Writes the generated code of a project, for `generate` and for every command that builds services.
 
+use codegen::project::internal::vendored_folder;
 use codegen::{File, Options, Ownership};
 use topology::{Topology, json_schema};
 
+use crate::dependents;
 use crate::disk::{self, Written};
 use crate::failure::Failure;
+use crate::plural::counted;
 use crate::project::Project;
 use crate::renamed;
 use crate::runtime_source;
 use crate::stubs::{self, Obsolete};
 use crate::terminal::Terminal;
+
+const GENERATED: &str = "generated/";
 
 /// Brings the project's generated files up to date.
 pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, Failure> {
@@ -21,20 +26,33 @@ pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, F
     obsolete.remove_stubs(root, &mut written)?;
     stubs::update_workspace(root, declared, &obsolete, &mut written)?;
     stubs::omit_written(root, declared, &mut files)?;
+    dependents::update(root, &files, &mut written)?;
     let written = disk::write(root, &files, written)?;
     stubs::remove_build_output(root)?;
     Ok(written)
 }
 
-/// Prints the files that changed.
+/// Prints the files that changed. Those of the runtimes share one line, and so do the others in `generated/`.
 pub(crate) fn report(written: &Written, terminal: Terminal) {
     for (from, to) in &written.moved {
         terminal.info(&format!("       moved {from} to {to}"));
     }
+    let mut vendored = 0;
+    let mut vendored_verbs = Vec::new();
     for (verb, paths) in [("created", &written.created), ("updated", &written.updated), ("removed", &written.removed)] {
-        for path in paths {
-            terminal.info(&format!("{verb:>12} {path}"));
+        let own: Vec<&String> = paths.iter().filter(|path| vendored_folder(path).is_none()).collect();
+        vendored += paths.len() - own.len();
+        vendored_verbs.extend((own.len() < paths.len()).then_some(verb));
+        for group in own.chunk_by(|a, b| a.starts_with(GENERATED) && b.starts_with(GENERATED)) {
+            terminal.info(&match group {
+                [path] => format!("{verb:>12} {path}"),
+                _ => format!("{verb:>12} {} files in {GENERATED}", group.len()),
+            });
         }
+    }
+    if vendored > 0 {
+        let verb = if let [verb] = vendored_verbs[..] { verb } else { "updated" };
+        terminal.info(&format!("{verb:>12} {} of the runtime", counted(vendored, "file")));
     }
     if let [first, others @ ..] = written.foreign.as_slice() {
         let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
@@ -50,7 +68,8 @@ pub(crate) fn report(written: &Written, terminal: Terminal) {
 
 /// Every generated file, including the vendored runtime, and the manifest's JSON Schema if the project has it.
 pub(crate) fn files(project: &Project, topology: &Topology) -> Result<Vec<File>, Failure> {
-    let mut files = codegen::generate(topology, &Options { vendored: runtime_source::files() });
+    let mut files =
+        codegen::generate(topology, &Options { vendored: runtime_source::vendored(&project.root, topology) });
     if disk::read(&project.root.join(json_schema::FILE_NAME))?.is_some_and(|text| json_schema::is_generated(&text)) {
         let path = json_schema::FILE_NAME.to_owned();
         files.push(File { path, text: json_schema::text(), ownership: Ownership::Generated });

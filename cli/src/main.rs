@@ -5,7 +5,8 @@
 //! * [`failure`]: the error of a command; [`terminal`]: output and prompts.
 //! * [`project`]: the selected project and environment; [`baseline`]: the project at another revision.
 //! * [`scaffold`]: new projects; [`generation`] and [`disk`]: generated files; [`runtime_source`]: the embedded source
-//!   of the runtime; [`renamed`]: the code of renamed and removed services; [`stubs`]: the same in other languages.
+//!   of the runtime; [`renamed`]: the code of renamed and removed services; [`stubs`]: the same in other languages;
+//!   [`dependents`]: the user's Cargo files.
 //! * [`toolchain`]: building all services; [`cargo`]: building those in Rust.
 //! * [`user_state`]: the directory for state outside a project.
 //! * [`render`]: diagnostics and records; [`table`], [`plural`] and [`humanize`]: text formatting.
@@ -22,6 +23,7 @@ mod args;
 mod exit;
 mod terminal;
 mod project;
+mod dependents;
 mod disk;
 mod runtime_source;
 mod render;

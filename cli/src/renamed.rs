@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use codegen::crates::{ServiceCrates, service_crates};
+use codegen::crates::{ServiceCrates, library_crates};
 use codegen::lock;
 use codegen::project::rename::{self, PackageNames};
 use topology::Topology;
@@ -38,10 +38,10 @@ struct Move<'a> {
 ///
 /// If code remains that only the user can decide about. Nothing is written in that case.
 pub(crate) fn reconcile(root: &Path, topology: &Topology) -> Result<Written, Failure> {
-    let crates = service_crates(topology);
+    let crates = library_crates(topology);
     let mut orphans = orphans(root, &crates)?;
     let mut moves = Vec::new();
-    for (service, crates) in topology.generated_services().zip(&crates) {
+    for (service, crates) in topology.rust_libraries().zip(&crates) {
         if let Some(here) = orphans.remove(&crates.binary_folder) {
             require_offsets_decision(service, &here)?;
             moves.push(Move { from: here, to: crates });

@@ -1,23 +1,33 @@
 //! Embeds the source of the crates that generated services link.
 //!
-//! `generate` writes these three crates into a project, so that it builds anywhere with only public crates besides
-//! them. A manifest with `runtime: { path: DIR }` uses the crates in that directory instead.
+//! `generate` copies the parts that a project needs into it, so that it builds anywhere with only public crates besides
+//! them. The manifest's `runtime` can name another source instead.
 
 use std::path::Path;
 
 use codegen::File;
+use codegen::project::internal::{is_vendored, vendored_crates, without_tests};
 use include_dir::{Dir, include_dir};
 use sha2::{Digest as _, Sha256};
 use topology::Topology;
 use topology::ir::RuntimeSource;
 
+use crate::dependents;
 use crate::failure::Failure;
 
 static RUNTIME: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/src");
 static AUTH: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/auth/src");
 static CODEC: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../codec/src");
 
-/// The files of `generated/runtime/` and `generated/codec/`.
+/// The project's copy of the crates; empty if it needs none.
+pub(crate) fn vendored(root: &Path, topology: &Topology) -> Vec<File> {
+    if !is_vendored(topology) || !topology.as_declared().has_rust_package() {
+        return Vec::new();
+    }
+    vendored_crates(topology, files(), &dependents::used_crates(root))
+}
+
+/// The crates with all features and without tests, under `generated/runtime/` and `generated/codec/`.
 pub(crate) fn files() -> Vec<File> {
     let mut files = package("generated/runtime", include_str!("../../runtime/Cargo.toml"), &RUNTIME);
     // Nested, because `generated/auth/` may be a service.
@@ -30,7 +40,7 @@ pub(crate) fn files() -> Vec<File> {
 pub(crate) fn check_path(root: &Path, topology: &Topology) -> Result<(), Failure> {
     let RuntimeSource::Path(path) = &topology.runtime else { return Ok(()) };
     let package = root.join(path).join("runtime/Cargo.toml");
-    if package.exists() || topology.as_declared().generated_services().next().is_none() {
+    if package.exists() || topology.as_declared().rust_libraries().next().is_none() {
         return Ok(());
     }
     let message = format!(
@@ -46,6 +56,7 @@ pub(crate) fn check_path(root: &Path, topology: &Topology) -> Result<(), Failure
 fn package(path: &str, manifest: &str, source: &Dir<'_>) -> Vec<File> {
     let mut files = Vec::new();
     add(source, &format!("{path}/src"), &mut files);
+    let mut files = without_tests(files);
     files.insert(0, File::generated(format!("{path}/Cargo.toml"), with_digest(manifest, &files)));
     files
 }
@@ -64,18 +75,10 @@ fn with_digest(manifest: &str, source: &[File]) -> String {
 
 fn add(folder: &Dir<'_>, prefix: &str, files: &mut Vec<File>) {
     for file in folder.files() {
-        // Tests and their `mod` declarations are omitted, because `cargo test` in a user's project would compile them.
-        let is_test = file.path().file_name().is_some_and(|name| name == "tests.rs");
-        if let (Some(text), false) = (file.contents_utf8(), is_test) {
-            let text = text.replace("#[cfg(test)]\nmod tests;\n", "");
-            files.push(File::generated(
-                format!("{prefix}/{}", file.path().display()),
-                text.trim_end().to_owned() + "\n",
-            ));
-        }
+        let path = format!("{prefix}/{}", file.path().display());
+        files.extend(file.contents_utf8().map(|text| File::generated(path, text)));
     }
-    // The submodules of `tests.rs` are omitted as well.
-    for inner in folder.dirs().filter(|inner| !inner.path().ends_with("tests")) {
+    for inner in folder.dirs() {
         add(inner, prefix, files);
     }
 }

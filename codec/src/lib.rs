@@ -78,6 +78,19 @@ pub use logical::{
 pub use same::Same;
 pub use view::{Viewable, view};
 
+/// The major, minor and patch version of this crate and of the runtime. Generated code checks it at compile time.
+pub const VERSION: (u32, u32, u32) = {
+    const fn number(digits: &str) -> u32 {
+        let Ok(number) = u32::from_str_radix(digits, 10) else { panic!("Cargo has validated the version") };
+        number
+    }
+    (
+        number(env!("CARGO_PKG_VERSION_MAJOR")),
+        number(env!("CARGO_PKG_VERSION_MINOR")),
+        number(env!("CARGO_PKG_VERSION_PATCH")),
+    )
+};
+
 /// A value that has an Avro encoding.
 pub trait Encode {
     /// Appends the value's bytes to `out`.

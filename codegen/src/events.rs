@@ -22,6 +22,7 @@
 //! * `protobuf`, `json`: the types of the other formats, which `prost` and `serde` encode.
 //! * `one_of`: enums for topics that have several schemas.
 //! * `catalog`: the paths of the types of all formats.
+//! * `runtime_version`: the check of the runtime's version.
 //!
 //! [`topology::rust`] has already chosen the Rust names and types for Avro.
 
@@ -45,6 +46,7 @@ pub(crate) mod protobuf;
 pub(crate) mod json;
 pub(crate) mod one_of;
 pub(crate) mod catalog;
+mod runtime_version;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +55,7 @@ use topology::rust::RustTypes;
 
 use crate::crates::events_package;
 use crate::file::File;
-use crate::package::{Dependency, Package, runtime_crate_path};
+use crate::package::{Dependency, Package, is_vendored};
 
 use catalog::Catalog;
 use companions::Companions;
@@ -71,9 +73,8 @@ const FEATURES: [(&str, &str); 4] = [
 pub fn files(topology: &Topology) -> Vec<File> {
     let types = RustTypes::new(&topology.avro);
     let catalog = Catalog::new(topology, &types);
-    let codec = Dependency::path("topology-codec", runtime_crate_path(&topology.runtime, "codec"));
     let mut dependencies = catalog.dependencies();
-    dependencies.push(codec);
+    dependencies.push(Dependency::runtime(topology, "codec"));
     let package = Package {
         name: events_package(topology),
         description: &format!("The event types of `{}` and their codecs.", topology.name.value),
@@ -83,6 +84,8 @@ pub fn files(topology: &Topology) -> Vec<File> {
     let contracts = topology.schemas().filter(|(id, _)| contract::has_references(topology, *id));
     let contracts: BTreeMap<_, _> =
         contracts.filter_map(|(id, schema)| Some((schema.avro_root()?, contract::of(topology, id)))).collect();
+    let mut others = catalog.root(topology);
+    others.extend((!is_vendored(topology)).then(runtime_version::check));
     let source = Source {
         name: topology.name.value.as_str(),
         avro: &topology.avro,
@@ -90,11 +93,11 @@ pub fn files(topology: &Topology) -> Vec<File> {
         companions: &Companions::new(&topology.avro, &types, &catalog.names_at_root()),
         roots: &roots,
         contracts: &contracts,
-        others: &catalog.root(topology),
+        others: &others,
     };
     let sources = source.files().into_iter().chain(catalog.files(topology));
     let sources = sources.map(|(path, text)| File::generated(format!("generated/events/{path}"), text));
-    sources.chain([File::generated("generated/events/Cargo.toml", package.generated(&FEATURES))]).collect()
+    sources.chain([File::generated("generated/events/Cargo.toml", package.generated(topology, &FEATURES))]).collect()
 }
 
 #[cfg(test)]

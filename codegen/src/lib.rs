@@ -9,6 +9,7 @@
 //! * [`services`]: one library crate for each service.
 //! * [`project`]: the workspace, and the scaffold of each service's binary.
 //! * [`languages`]: the packages and stubs in Python and Java.
+//! * `vendor`: the project's copies of the runtimes.
 //! * [`lock`]: the hashes of the generated files.
 //! * [`compare`]: compares the files on disk with their expected content.
 //! * [`locate`]: maps a span in generated code back to the manifest.
@@ -23,13 +24,13 @@ pub mod events;
 pub mod services;
 pub mod project;
 pub mod languages;
+mod vendor;
 pub mod lock;
 pub mod compare;
 pub mod locate;
 mod render;
 
 use topology::Topology;
-use topology::ir::RuntimeSource;
 
 pub use file::{File, Options, Ownership};
 
@@ -42,20 +43,25 @@ const UNFORMATTED: &str =
 /// The files do not depend on the selected environment. The result is empty if the topology has services, but none
 /// that is generated.
 pub fn generate(topology: &Topology, options: &Options) -> Vec<File> {
-    if !is_rust_project(topology) && topology.as_declared().languages().is_empty() {
+    let has_rust = topology.as_declared().has_rust_package();
+    if !has_rust && topology.as_declared().package_languages().is_empty() {
         return Vec::new();
     }
     let topology = &*topology.with_environment(None);
     let (mut files, mut scaffolds): (Vec<_>, Vec<_>) =
         languages::files(topology).into_iter().partition(|file| file.ownership == Ownership::Generated);
-    if is_rust_project(topology) {
+    let is_vendored = package::is_vendored(topology);
+    // An empty events crate is not worth a copy of the codec.
+    let is_needed = crates::has_event_crate(topology) || !is_vendored || !options.vendored.is_empty();
+    if has_rust && is_needed {
         files.extend(events::files(topology));
         files.extend(services::files(topology));
-        if topology.runtime == RuntimeSource::Vendored {
+        if is_vendored {
             files.extend(options.vendored.iter().cloned());
         }
         files.push(File::generated("generated/rustfmt.toml", UNFORMATTED));
     }
+    files.extend(vendor::git_attributes(&files));
     scaffolds.extend(project::files(topology));
     files.push(lock::file(topology, &files, &scaffolds));
     files.extend(scaffolds);
@@ -63,8 +69,8 @@ pub fn generate(topology: &Topology, options: &Options) -> Vec<File> {
     files
 }
 
-/// Whether the topology has Rust crates. It has none if it has services, but none in Rust.
+/// Whether Cargo builds the project. It does not if the project has services, but none with a Rust binary.
 pub fn is_rust_project(topology: &Topology) -> bool {
     let topology = topology.as_declared();
-    topology.services.is_empty() || topology.generated_services().next().is_some()
+    topology.generated_services().next().is_some() || (topology.services.is_empty() && topology.has_rust_package())
 }

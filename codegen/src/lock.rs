@@ -25,7 +25,7 @@ struct Lock<'a> {
     /// The hash of each schema, by its name in the manifest: the CRC-64-AVRO of the canonical form for Avro, and the
     /// SHA-256 of the normalised form otherwise.
     schemas: BTreeMap<&'a str, String>,
-    /// The SHA-256 of each generated file, by path.
+    /// The SHA-256 of each generated file and of each vendored directory, by path.
     files: BTreeMap<&'a str, String>,
     /// The SHA-256 of each service scaffold, by path. It shows whether the user has edited the file.
     scaffolds: BTreeMap<&'a str, String>,
@@ -67,7 +67,7 @@ pub fn file(topology: &Topology, files: &[File], scaffolds: &[File]) -> File {
         version: 1,
         generator: env!("CARGO_PKG_VERSION"),
         schemas: topology.schemas.iter().map(|node| (node.name.as_str(), fingerprint(topology, node))).collect(),
-        files: files.iter().map(|file| (file.path.as_str(), sha256(&file.text))).collect(),
+        files: crate::vendor::hashes(files),
         scaffolds: of_services.map(|file| (file.path.as_str(), sha256(&file.text))).collect(),
     };
     let mut text = serde_json::to_string_pretty(&lock).expect("maps of strings are JSON");

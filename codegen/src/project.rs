@@ -6,6 +6,7 @@
 //! * `example`: the sample values that a scaffolded producer sends.
 //! * `new`: the initial files of a new project.
 //! * [`rename`]: updates the user's package after its service was renamed.
+//! * `dependents`: updates the user's Cargo files after a generated crate got another name or version.
 
 mod scaffold;
 pub mod workspace;
@@ -13,6 +14,7 @@ mod example;
 mod new;
 mod workflow;
 pub mod rename;
+mod dependents;
 
 pub use new::new_project;
 pub use scaffold::files;
@@ -20,5 +22,10 @@ pub use scaffold::files;
 /// For the crates of this workspace. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use super::dependents::{PackageId, dependency_paths, with_package_names};
     pub use super::workflow::provisioning_workflow;
+    pub use crate::package::is_vendored;
+    pub use crate::vendor::modules::without_tests;
+    pub use crate::vendor::selection::vendored_crates;
+    pub use crate::vendor::vendored_folder;
 }

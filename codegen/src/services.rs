@@ -48,9 +48,9 @@ use topology::ir::{
 };
 use topology::name::TopicName;
 
-use crate::crates::{ServiceCrates, events_package, service_crates};
+use crate::crates::{ServiceCrates, library_crates};
 use crate::file::File;
-use crate::package::{Dependency, Package, runtime_crate_path};
+use crate::package::{Dependency, Package};
 use crate::render;
 
 use names::{Names, StageNames};
@@ -61,8 +61,8 @@ type Module = (&'static str, syn::File);
 /// The files of every service, under `generated/`.
 pub fn files(topology: &Topology) -> Vec<File> {
     let names = Names::new(topology);
-    let crates = service_crates(topology);
-    topology.generated_services().zip(&crates).flat_map(|(service, crates)| library(&names, service, crates)).collect()
+    let crates = library_crates(topology);
+    topology.rust_libraries().zip(&crates).flat_map(|(service, crates)| library(&names, service, crates)).collect()
 }
 
 fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<File> {
@@ -71,7 +71,7 @@ fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<
         ServiceKind::Processor(processor) => processor::modules(names, service, processor),
         ServiceKind::Consumer(consumer) => consumer::modules(names, service, consumer),
     };
-    let mut dependencies = vec![Dependency::path(events_package(names.topology), "../events"), runtime(names, service)];
+    let mut dependencies = vec![Dependency::events(names.topology), runtime(names, service)];
     dependencies.extend(logs(service, &modules).then(|| Dependency::version("tracing", "0.1", &[])));
     modules.push(("src/topics.rs", topics::module(names, service)));
     let folder = &crates.library_folder;
@@ -84,7 +84,7 @@ fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<
         description: service.doc.as_deref().unwrap_or("A service of the topology."),
         dependencies,
     };
-    let manifest = package.generated(&[("opentelemetry", "topology-runtime/opentelemetry")]);
+    let manifest = package.generated(names.topology, &[("opentelemetry", "topology-runtime/opentelemetry")]);
     sources.chain([File::generated(format!("{folder}/Cargo.toml"), manifest)]).collect()
 }
 
@@ -94,6 +94,12 @@ fn logs(service: &Service, modules: &[Module]) -> bool {
     let mut expressions = modules.iter().filter(|(path, _)| *path == expressions::PATH);
     functions.is_some_and(|functions| functions.logs)
         || expressions.any(|(_, file)| flow::mentions(&file.to_token_stream(), "tracing"))
+}
+
+/// The features of the runtime that the libraries enable.
+pub(crate) fn runtime_features(topology: &Topology) -> Vec<&'static str> {
+    let names = Names::new(topology);
+    topology.rust_libraries().flat_map(|service| runtime(&names, service).features).collect()
 }
 
 /// The runtime dependency, with only the features that the topology needs, because each adds build time.
@@ -122,8 +128,7 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     if let ServiceKind::Producer(producer) = &service.kind {
         features.extend(producer.outbox.map(outbox::feature));
     }
-    let path = runtime_crate_path(&topology.runtime, "runtime");
-    Dependency { features, ..Dependency::path("topology-runtime", path) }
+    Dependency { features, ..Dependency::runtime(topology, "runtime") }
 }
 
 /// The state store of a processor stage.

@@ -16,9 +16,9 @@ fn a_new_project_has_no_findings_and_fresh_code() {
     binary::run(&shop, &["generate"]).expect_code(0);
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
     assert!(shop.join("generated/runtime/Cargo.toml").exists(), "the runtime is vendored");
-    for file in ["generated/runtime/src/service/settings.rs", "generated/codec/src/lib.rs"] {
+    for file in ["generated/runtime/src/service/settings.rs", "generated/codec/src/plain.rs"] {
         let text = fs::read_to_string(shop.join(file)).expect("the runtime is vendored");
-        assert!(!text.contains("mod tests;"), "{file} declares tests that stay in this repository");
+        assert!(!text.contains("mod tests"), "{file} declares tests that stay in this repository");
     }
 }
 

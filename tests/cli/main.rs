@@ -11,6 +11,7 @@ mod compatibility;
 mod composition;
 mod connectors;
 mod cost;
+mod crates;
 mod docs;
 mod editor;
 mod export;

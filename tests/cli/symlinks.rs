@@ -184,7 +184,7 @@ fn generate_deletes_only_the_files_that_it_wrote() {
     let lock = fs::read_to_string(notes.join("topology.lock")).expect("the file exists");
     write(&notes, "topology.lock", &format!("<<<<<<< HEAD\n{lock}"));
 
-    // The vendored runtime has no header, so only the lock shows who wrote it.
+    // The edited file has no header, and the lock does not list it.
     write(&checkout.project, "topology.yaml", &format!("{MANIFEST}runtime: {{ path: ../.. }}\n"));
     let output = checkout.run("generate").expect_code(0).stderr;
     assert!(output.contains("kept `generated/codec/src/lib.rs` and 1 more"), "{output}");

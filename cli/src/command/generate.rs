@@ -1,6 +1,7 @@
 //! `generate`: writes the generated code, or checks that it is up to date.
 
 use codegen::compare::DifferenceKind;
+use codegen::project::internal::vendored_folder;
 use topology::Topology;
 use worktree::Files;
 
@@ -14,6 +15,9 @@ use crate::project::Project;
 use crate::runtime_source;
 use crate::stubs;
 use crate::terminal::Terminal;
+
+/// A few differences in a vendored runtime are edits, which are shown. More come from an upgrade, and take one line.
+const MAX_VENDORED_DIFFERENCES: usize = 5;
 
 pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;
@@ -42,8 +46,12 @@ fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<E
         }
     }
     let differences = codegen::compare::compare(&expected, |path| actual.get(path).cloned(), &listed);
-    for difference in &differences {
-        terminal.result(&format!("{difference}\n"));
+    for group in differences.chunk_by(|a, b| vendored_folder(&a.path) == vendored_folder(&b.path)) {
+        let folder = vendored_folder(&group[0].path).filter(|_| group.len() > MAX_VENDORED_DIFFERENCES);
+        terminal.result(&match folder {
+            Some(folder) => format!("stale: {folder} ({} files)\n", group.len()),
+            None => group.iter().map(|difference| format!("{difference}\n")).collect::<String>(),
+        });
     }
     if differences.is_empty() {
         terminal.info(&format!("{} generated files are up to date", listed.len()));

@@ -25,6 +25,8 @@ pub struct PackageNames {
     pub library_folder: String,
     /// The name of the library's type or trait: `Billing`.
     service_type: String,
+    /// The key of the dependency on the library, if it differs from the package. Code uses it instead of `library`.
+    alias: Option<String>,
 }
 
 /// The path from a service's directory to the manifest's directory.
@@ -40,6 +42,7 @@ impl PackageNames {
             library: crates.library.clone(),
             library_folder: crates.library_folder.clone(),
             service_type: service_type(&crates.service).to_string(),
+            alias: None,
         }
     }
 
@@ -47,15 +50,15 @@ impl PackageNames {
     pub fn read(cargo_toml: &str, is_wanted: impl Fn(&str) -> bool) -> Option<Self> {
         let document = Document::parse(cargo_toml).ok()?;
         let dependencies = DEPENDENCIES.iter().filter_map(|table| document.get(table)?.as_table_like());
-        let (library, library_folder) = dependencies.flat_map(TableLike::iter).find_map(|(key, item)| {
+        let (library, library_folder, alias) = dependencies.flat_map(TableLike::iter).find_map(|(key, item)| {
             let folder = item.get("path")?.as_str()?.strip_prefix(TO_ROOT)?.trim_end_matches('/');
             let is_generated = folder.starts_with("generated/") && is_wanted(folder);
             let package = item.get("package").and_then(Item::as_str).unwrap_or(key);
-            is_generated.then(|| (package.to_owned(), folder.to_owned()))
+            is_generated.then(|| (package.to_owned(), folder.to_owned(), (key != package).then(|| key.to_owned())))
         })?;
         let service: ServiceName = library_folder.strip_prefix("generated/")?.parse().ok()?;
         let binary = executable(&document)?.as_str()?.to_owned();
-        Some(Self { binary, library, library_folder, service_type: service_type(&service).to_string() })
+        Some(Self { binary, library, library_folder, service_type: service_type(&service).to_string(), alias })
     }
 }
 
@@ -147,7 +150,8 @@ pub fn source(text: &str, from: &PackageNames, to: &PackageNames) -> String {
     let (mark, code) = text.split_at(if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 });
     let Ok(tokens) = TokenStream::from_str(code) else { return text.to_owned() };
     let is_type_renamed = from.service_type != to.service_type && mentions(&tokens, &from.service_type);
-    let mut paths = Paths { from, to, old_crate: rust_name(&from.library), is_type_renamed, edits: Vec::new() };
+    let old_crate = rust_name(from.alias.as_ref().unwrap_or(&from.library));
+    let mut paths = Paths { from, to, old_crate, is_type_renamed, edits: Vec::new() };
     paths.visit(tokens, PathContext::Code);
     format!("{mark}{}", apply(code, paths.edits))
 }
@@ -189,7 +193,7 @@ impl Paths<'_> {
                     self.replace(token, format!("{{{}, *}}", self.imported_type()));
                 }
                 TokenTree::Ident(word) if *word == self.old_crate => {
-                    self.replace(token, rust_name(&self.to.library));
+                    self.replace(token, rust_name(self.from.alias.as_ref().unwrap_or(&self.to.library)));
                     after_library = true;
                     continue;
                 }
@@ -244,6 +248,7 @@ mod tests {
 
     fn names(service: &str, service_type: &str) -> PackageNames {
         PackageNames {
+            alias: None,
             binary: service.to_owned(),
             library: format!("shop-{service}"),
             library_folder: format!("generated/{service}"),
@@ -273,7 +278,7 @@ mod tests {
         let old = "[package]\nname = \"acme\"\n[[bin]]\nname = \"billing\"\npath = \"src/app.rs\"\n[dependencies.lib]\n\
                    package = \"shop-billing\"\npath = \"../../generated/billing/\"\n";
         let from = PackageNames::read(old, |_| true).unwrap();
-        assert_eq!(from, names("billing", "Billing"));
+        assert_eq!(from, PackageNames { alias: Some("lib".to_owned()), ..names("billing", "Billing") });
         let new = cargo_toml(old, &from, &names("sms", "Sms"));
         let expected = "[package]\nname = \"acme\"\n[[bin]]\nname = \"sms\"\npath = \"src/app.rs\"\n[dependencies.lib]\n\
                         package = \"shop-sms\"\npath = \"../../generated/sms\"\n";

@@ -15,7 +15,7 @@ use super::example::Examples;
 use crate::crates::{ServiceCrates, rust_name, service_crates};
 use crate::file::File;
 use crate::languages::layout::non_rust_folders;
-use crate::package::{Dependency, Package};
+use crate::package::{Dependency, Package, is_vendored};
 use crate::render;
 use crate::services::flow::Method;
 use crate::services::names::{Names, ident};
@@ -38,6 +38,15 @@ debug = "line-tables-only"
 debug = false
 "#;
 
+/// The vendored crates are members of the workspace, so `"*"` does not match them.
+const VENDORED_PROFILE: &str = r"
+[profile.dev.package]
+# The same for the runtime. You do not edit it, so incremental compilation would only slow its build.
+topology-client-auth = { debug = false, incremental = false }
+topology-codec = { debug = false, incremental = false }
+topology-runtime = { debug = false, incremental = false }
+";
+
 /// A pattern with a final `/` would not match a symbolic link to another disk.
 pub(super) const GITIGNORE: &str = "/target\n/.topology\n.DS_Store\n";
 
@@ -46,8 +55,9 @@ pub fn files(topology: &Topology) -> Vec<File> {
     let names = Names::new(topology);
     let crates = service_crates(topology);
     let mut files = vec![File::scaffold(".gitignore", GITIGNORE)];
+    let profile = if is_vendored(topology) { VENDORED_PROFILE } else { "" };
     // Cargo rejects a workspace with a member pattern that matches no package.
-    let workspace = super::workspace::with_exclusions(WORKSPACE, &non_rust_folders(topology), &[]);
+    let workspace = super::workspace::with_exclusions(WORKSPACE, &non_rust_folders(topology), &[]) + profile;
     files.extend((!crates.is_empty()).then(|| File::scaffold("Cargo.toml", workspace)));
     for (service, crates) in topology.generated_services().zip(&crates) {
         let (dependencies, main) = match &service.kind {

@@ -9,7 +9,7 @@ use topology::name::ServiceName;
 use topology::rust::ident::upper_camel_case;
 
 use super::names::{Names, ident};
-use crate::crates::{events_package, rust_name};
+use crate::crates::{events_alias, rust_name};
 use crate::events::doc;
 
 /// The names that generated libraries already use, so that a service's type cannot have them.
@@ -72,7 +72,7 @@ impl Names<'_> {
 
     /// Re-exports the events crate as `events`.
     pub(super) fn events_export(&self) -> TokenStream {
-        let events = ident(&rust_name(&events_package(self.topology)));
+        let events = ident(&rust_name(&events_alias(self.topology)));
         quote!(pub use #events as events;)
     }
 
