@@ -26,6 +26,7 @@ use topology::ir::Language;
 
 use crate::file::File;
 use description::Description;
+pub(crate) use java::runtime_project as java_runtime_project;
 
 /// The packages and the stubs of the languages that the manifest names.
 pub fn files(topology: &Topology) -> Vec<File> {
@@ -40,6 +41,6 @@ pub fn files_in(topology: &Topology, language: Language) -> Vec<File> {
     let type_names = description.type_names(topology);
     match language {
         Language::Python => python::files(&description, &type_names, &key_versions),
-        Language::Java => java::files(&description, &type_names, &key_versions),
+        Language::Java => java::files(topology, &description, &type_names, &key_versions),
     }
 }

@@ -5,27 +5,53 @@
 //!
 //! In reading order:
 //! * `names`: identifiers and packages.
-//! * `source`: one source file, with its imports and indentation.
+//! * `syntax`: lists, blocks, literals and Javadoc.
+//! * `source`: one source file with its imports; `wrapping` breaks its long lines.
 //! * `model`: the classes for the description's types.
-//! * `classes`: their declarations; `avro`, `defaults` and `json` add their codecs.
+//! * `classes`, `records`: their declarations; `avro`, `defaults` and `json` add their codecs.
 //! * `protobuf`: the files for protoc.
-//! * `topics`: the classes `Topics` and `Schemas`.
+//! * `schemas`, `topics`: the classes `Schemas` and `Topics`.
 //! * `services`: the class and the stub of each service.
 //! * `maven`: the POMs.
-//! * `runtime`: the copy of the run-time library.
+//! * `runtime`: the run-time library.
+
+/// The text of a file in `languages/java/templates`.
+macro_rules! template {
+    ($name:literal) => {
+        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../languages/java/templates/", $name))
+    };
+}
+
+/// `fill!` for Java code. The library classes that the template mentions are imported.
+macro_rules! code {
+    ($template:expr $(, $($values:tt)*)?) => {
+        $crate::languages::template::fill!(
+            &$crate::languages::java::source::with_references($template) $(, $($values)*)?
+        )
+    };
+}
 
 mod names;
+mod syntax;
 mod source;
+mod wrapping;
 mod model;
 mod classes;
+mod records;
 mod avro;
 mod defaults;
 mod json;
 mod protobuf;
+mod schemas;
 mod topics;
 mod services;
 mod maven;
 mod runtime;
+
+use topology::Topology;
+
+pub(crate) use names::default_package;
+pub(crate) use runtime::project as runtime_project;
 
 use super::description::Description;
 use crate::file::File;
@@ -34,18 +60,27 @@ use crate::file::File;
 const SOURCES: &str = "generated/java/src/main/java";
 
 /// The files of `generated/java`, and the scaffolds in `services/`.
-pub(super) fn files(description: &Description<'_>, type_names: &[&str], key_versions: &[Option<u32>]) -> Vec<File> {
-    let mut model = model::Model::new(description, type_names);
+pub(super) fn files(
+    topology: &Topology,
+    description: &Description<'_>,
+    type_names: &[&str],
+    key_versions: &[Option<u32>],
+) -> Vec<File> {
+    let mut model = model::Model::new(description, type_names, names::Packages::new(topology));
     let protobuf = protobuf::Protobuf::new(&description.proto_files, &mut model.packages);
-    let topics = topics::Topics::new(description, key_versions, &mut model, &protobuf);
+    let types = schemas::SchemaType::all(topology, description, &model, &protobuf);
+    let topics = topics::Topics::new(description, key_versions, &mut model, types);
     let services = services::Services::new(description, &mut model.packages, &topics);
     let proto_files = protobuf.files();
-    let mut files = maven::files(description, &model.packages, &proto_files);
-    files.extend(runtime::files(description));
+    let stubs = description.stubs(topology);
+    let mut files = maven::files(topology, &stubs, &proto_files);
+    if runtime::required_version(topology).is_none() {
+        files.extend(runtime::files(description));
+    }
     files.extend(proto_files);
     files.extend(classes::files(&model));
     files.extend(topics.files(&model));
-    files.extend(services.files(&model.packages));
+    files.extend(services.files(&model.packages, &stubs));
     files.extend(model.packages.infos());
     files
 }

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- @HEADER@ -->
+<!-- {{header}} -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>topology</groupId>
@@ -10,15 +10,16 @@
 
   <modules>
     <module>..</module>
-@MODULES@
+    {{modules}}
   </modules>
 
   <properties>
-@PROPERTIES@
+    {{properties}}
   </properties>
 
   <dependencyManagement>
     <dependencies>
+      {{protobuf}}
       <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-jdk14</artifactId>
@@ -42,11 +43,7 @@
         </file>
       </activation>
       <dependencies>
-        <dependency>
-          <groupId>@ROOT@</groupId>
-          <artifactId>@TOPOLOGY@-topology</artifactId>
-          <version>0.1.0-SNAPSHOT</version>
-        </dependency>
+        {{library}}
       </dependencies>
       <build>
         <finalName>service</finalName>
@@ -88,7 +85,7 @@
 
   <build>
     <plugins>
-@PLUGINS@
+      {{plugins}}
     </plugins>
   </build>
 </project>

@@ -8,10 +8,10 @@
     <version>0</version>
     <relativePath>../../generated/java/reactor</relativePath>
   </parent>
-  <artifactId>@SERVICE@</artifactId>
+  <artifactId>{{service}}</artifactId>
 
   <properties>
-    <main.class>@PACKAGE@.Main</main.class>
+    <main.class>{{package}}.Main</main.class>
   </properties>
 
   <dependencies>

@@ -2,9 +2,9 @@
 
 use schema::avro::{FixedLogical, Logical};
 
-use super::classes::RecordCodec;
 use super::model::{Model, Record, Shape, Union};
-use super::source::literal;
+use super::records::RecordCodec;
+use super::syntax::{block, lines, list, literal};
 use crate::languages::description::Type;
 
 const MILLIS: &str = "1_000";
@@ -20,41 +20,64 @@ pub(super) fn variable(name: &str, depth: usize) -> String {
 pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) -> RecordCodec {
     let shapes = record.fields.iter().map(|(_, shape)| shape);
     let writes = record.fields.iter().zip(values).map(|((field, shape), value)| {
-        format!("fieldName = {};\n{}\n", literal(&field.name), write(model, shape, value, 0))
+        lines([format!("fieldName = {};", literal(&field.name)), write(model, shape, value, 0)])
     });
-    let writes: String = writes.collect();
+    let template = r#"
+        String fieldName = "";
+        try {
+            {{writes}}
+        } catch (EncodeException e) {
+            throw e.in(fieldName);
+        }"#;
     RecordCodec {
         constants: String::new(),
-        before: "in.enter();".to_owned(),
         values: shapes.map(|shape| read(model, shape, 0)).collect(),
-        after: "in.leave",
-        write: format!(
-            "‹String› fieldName = \"\";\ntry {{\n{writes}}} catch (‹EncodeException› e) {{\nthrow e.in(fieldName);\n}}"
-        ),
+        read: "
+            in.enter();
+            return in.leave({{created}});",
+        write: code!(template, writes = lines(writes)),
     }
 }
 
 /// The two functions that read and write the root of a schema, as arguments.
 pub(super) fn functions(model: &Model<'_>, root: &Shape) -> String {
-    match root {
-        Shape::Class(id) => format!("{0}::read, {0}::write", model.classes[*id].marker()),
-        _ => format!("in -> {}, (out, value) -> {{\n{}\n}}", read(model, root, 0), write(model, root, "value", 0)),
+    [reader(model, root, 0), writer(model, root, 0)].join(", ")
+}
+
+fn reader(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
+    match shape {
+        Shape::Class(id) => format!("{}::read", model.classes[*id].reference()),
+        _ => format!("{} -> {}", variable("in", depth), read(model, shape, depth)),
     }
+}
+
+fn writer(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
+    if let Shape::Class(id) = shape {
+        return format!("{}::write", model.classes[*id].reference());
+    }
+    let item = variable("item", depth);
+    let body = write(model, shape, &item, depth);
+    let head = format!("({}) ->", list([variable("out", depth), item]));
+    if body.contains('\n') { block(&head, &body) } else { format!("{head} {}", body.trim_end_matches(';')) }
 }
 
 pub(super) fn read_union(model: &Model<'_>, union: &Union) -> String {
     let cases = union.branches.iter().filter_map(|branch| {
         let (index, shape) = branch.encoding.as_ref()?;
-        Some(format!("case {index} -> new {}({});\n", branch.name, read(model, shape, 0)))
+        Some(format!("case {index} -> new {}({});", branch.name, read(model, shape, 0)))
     });
-    let count = union.branches.len() + usize::from(union.null.is_some());
-    format!("return switch (in.readIndex({count})) {{\n{}default -> null;\n}};", cases.collect::<String>())
+    let template = "
+        return switch (in.readIndex({{count}})) {
+            {{cases}}
+            default -> null;
+        };";
+    code!(template, count = union.branches.len() + usize::from(union.null.is_some()), cases = lines(cases))
 }
 
 /// An expression that reads a value.
 pub(super) fn read(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
     let input = variable("in", depth);
-    let lambda = |inner| format!("{} -> {}", variable("in", depth + 1), read(model, inner, depth + 1));
+    let lambda = |inner| reader(model, inner, depth + 1);
     match shape {
         Shape::List(items) => format!("{input}.readList({})", lambda(items)),
         Shape::Map(values) => format!("{input}.readMap({})", lambda(values)),
@@ -62,7 +85,7 @@ pub(super) fn read(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
         Shape::Nullable(null, inner) => {
             format!("{input}.readIndex(2) == {null} ? null : {}", read(model, inner, depth))
         }
-        Shape::Class(id) => format!("{}.read({input})", model.classes[*id].marker()),
+        Shape::Class(id) => format!("{}.read({input})", model.classes[*id].reference()),
         Shape::Scalar(Type::Logical(Logical::Decimal { scale, .. })) => format!("{input}.readDecimal({scale})"),
         Shape::Fixed(size, FixedLogical::Decimal { scale, .. }) => format!("{input}.readFixedDecimal({size}, {scale})"),
         Shape::Scalar(_) | Shape::Fixed(..) => {
@@ -75,18 +98,15 @@ pub(super) fn read(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
 /// The statements that write a value.
 pub(super) fn write(model: &Model<'_>, shape: &Shape, value: &str, depth: usize) -> String {
     let out = variable("out", depth);
-    let lambda = |inner| {
-        let item = variable("item", depth + 1);
-        format!("({}, {item}) -> {{\n{}\n}}", variable("out", depth + 1), write(model, inner, &item, depth + 1))
-    };
+    let lambda = |inner| writer(model, inner, depth + 1);
     match shape {
         Shape::List(items) => format!("{out}.writeList({value}, {});", lambda(items)),
         Shape::Map(values) => format!("{out}.writeMap({value}, {});", lambda(values)),
-        Shape::Only(inner) => format!("{out}.writeLong(0);\n{}", write(model, inner, value, depth)),
+        Shape::Only(inner) => lines([format!("{out}.writeLong(0);"), write(model, inner, value, depth)]),
         Shape::Nullable(null, inner) => {
-            format!("if ({out}.writePresence({value}, {null})) {{\n{}\n}}", write(model, inner, value, depth))
+            block(&format!("if ({out}.writePresence({value}, {null}))"), &write(model, inner, value, depth))
         }
-        Shape::Class(id) => format!("{}.write({out}, {value});", model.classes[*id].marker()),
+        Shape::Class(id) => format!("{}.write({out}, {value});", model.classes[*id].reference()),
         Shape::Scalar(Type::Int) => format!("{out}.writeLong({value});"),
         Shape::Scalar(Type::Logical(Logical::Decimal { precision, scale })) => {
             format!("{out}.writeDecimal({value}, {precision}, {scale});")

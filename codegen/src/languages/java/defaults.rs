@@ -7,7 +7,7 @@ use schema::avro::Logical;
 use schema::json::{Json, JsonKind};
 
 use super::model::{Body, Model, Shape};
-use super::source::long_literal;
+use super::syntax::{list, long_literal};
 use super::{avro, names};
 use crate::languages::description::Type;
 
@@ -21,7 +21,8 @@ pub(super) fn expression(model: &Model<'_>, shape: &Shape, default: &Json) -> Op
     encoder.value(shape, default, 0)?;
     Some(literal(model, shape, default).unwrap_or_else(|| {
         let hex: String = encoder.bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        format!("‹AvroReader›.decodeDefault({}, in -> {})", long_literal(&hex), avro::read(model, shape, 0))
+        let arguments = list([long_literal(&hex), format!("in -> {}", avro::read(model, shape, 0))]);
+        code!("AvroReader.decodeDefault({{arguments}})", arguments)
     }))
 }
 
@@ -36,12 +37,12 @@ fn literal(model: &Model<'_>, shape: &Shape, default: &Json) -> Option<String> {
             format!("{:?}", text.parse::<f64>().ok().filter(|number| number.is_finite())?)
         }
         (Shape::Scalar(Type::String), JsonKind::String(text)) => long_literal(text),
-        (Shape::List(_), JsonKind::Array(items)) if items.is_empty() => "‹List›.of()".to_owned(),
-        (Shape::Map(_), JsonKind::Object(members)) if members.is_empty() => "‹Map›.of()".to_owned(),
+        (Shape::List(_), JsonKind::Array(items)) if items.is_empty() => code!("List.of()"),
+        (Shape::Map(_), JsonKind::Object(members)) if members.is_empty() => code!("Map.of()"),
         (Shape::Class(id), JsonKind::String(text)) => {
             let Body::Enum(symbols) = model.classes[*id].body else { return None };
             let constants = names::distinct(symbols.iter().map(String::as_str), names::constant);
-            format!("{}.{}", model.classes[*id].marker(), constants[symbols.iter().position(|it| **it == **text)?])
+            format!("{}.{}", model.classes[*id].reference(), constants[symbols.iter().position(|it| **it == **text)?])
         }
         _ => return None,
     })

@@ -1,17 +1,28 @@
 //! The calls of `JsonReader` and `JsonWriter` that read and write a shape.
 
 use super::avro::variable;
-use super::classes::RecordCodec;
 use super::model::{Model, Record, Shape, Union};
-use super::source::{literal, parenthesized};
+use super::records::RecordCodec;
+use super::syntax::{lines, list, literal};
 use crate::languages::description::Type;
 
-/// The constant with the declared properties. No class and no field can have this name.
-const DECLARED: &str = "DECLARED_NAMES";
+/// No class and no field can have the name of this constant.
+const DECLARED: &str = "private static final Set<String> DECLARED_NAMES = Set.of({{names}});";
+const READ_OPEN: &str = "
+    in.expectObject(node, null);
+    return {{created}};";
+const READ_CLOSED: &str = "
+    in.expectObject(node, DECLARED_NAMES);
+    return {{created}};";
+const WRITE: &str = "
+    out.beginObject();
+    {{writes}}
+    out.endObject();";
 
 /// `values` are the expressions for the components of the record that is written.
 pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) -> RecordCodec {
-    let (mut reads, mut writes) = (Vec::new(), String::new());
+    let mut reads = Vec::new();
+    let mut writes = Vec::new();
     for ((field, shape), value) in record.fields.iter().zip(values) {
         let (reader, writer) = match (field.is_required, model.is_nullable(shape)) {
             (true, false) => ("required", "property"),
@@ -22,20 +33,18 @@ pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) 
         };
         let name = literal(&field.name);
         reads.push(format!("in.{reader}(node, {name}, {})", decoder(model, shape, 0)));
-        writes += &format!("out.{writer}({name}, {value}, {});\n", encoder(model, shape, 0));
+        writes.push(format!("out.{writer}({name}, {value}, {});", encoder(model, shape, 0)));
     }
     if let Some((rest, value)) = record.rest.as_ref().zip(values.last()) {
-        reads.push(format!("in.readRest(node, {DECLARED}, {})", decoder(model, rest, 0)));
-        writes += &format!("out.writeRest({value}, {DECLARED}, {});\n", encoder(model, rest, 0));
+        reads.push(format!("in.readRest(node, DECLARED_NAMES, {})", decoder(model, rest, 0)));
+        writes.push(format!("out.writeRest({value}, DECLARED_NAMES, {});", encoder(model, rest, 0)));
     }
-    let names = parenthesized(record.fields.iter().map(|(field, _)| literal(&field.name)));
-    let constant = format!("private static final ‹Set›<‹String›> {DECLARED} = ‹Set›.of{names};");
+    let names = list(record.fields.iter().map(|(field, _)| literal(&field.name)));
     RecordCodec {
-        constants: if record.is_closed || record.rest.is_some() { constant } else { String::new() },
-        before: format!("in.expectObject(node, {});", if record.is_closed { DECLARED } else { "null" }),
+        constants: if record.is_closed || record.rest.is_some() { code!(DECLARED, names) } else { String::new() },
         values: reads,
-        after: "",
-        write: format!("out.beginObject();\n{writes}out.endObject();"),
+        read: if record.is_closed { READ_CLOSED } else { READ_OPEN },
+        write: code!(WRITE, writes = lines(writes)),
     }
 }
 
@@ -43,17 +52,18 @@ pub(super) fn read_union(model: &Model<'_>, name: &str, union: &Union) -> String
     let branches = union.branches.iter().filter_map(|branch| {
         Some(format!("(in1, node1) -> new {}({})", branch.name, read(model, &branch.encoding.as_ref()?.1, 1)))
     });
-    format!("return in.readUnion(node, {name}.class, ‹List›.of{});", parenthesized(branches))
+    code!("return in.readUnion(node, {{name}}.class, List.of({{branches}}));", name, branches = list(branches))
 }
 
 /// An expression that converts the variable `node`.
 pub(super) fn read(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
-    let (input, node) = (variable("in", depth), variable("node", depth));
+    let input = variable("in", depth);
+    let node = variable("node", depth);
     match shape {
         Shape::List(items) => format!("{input}.readList({node}, {})", decoder(model, items, depth)),
         Shape::Map(values) => format!("{input}.readMap({node}, {})", decoder(model, values, depth)),
         Shape::Nullable(_, inner) => format!("{node}.isNull() ? null : {}", read(model, inner, depth)),
-        Shape::Class(id) => format!("{}.read({input}, {node})", model.classes[*id].marker()),
+        Shape::Class(id) => format!("{}.read({input}, {node})", model.classes[*id].reference()),
         _ => format!("{input}.read{}({node})", method(shape)),
     }
 }
@@ -65,15 +75,15 @@ pub(super) fn write(model: &Model<'_>, shape: &Shape, value: &str, depth: usize)
         Shape::List(items) => format!("{out}.writeList({value}, {})", encoder(model, items, depth)),
         Shape::Map(values) => format!("{out}.writeMap({value}, {})", encoder(model, values, depth)),
         Shape::Nullable(_, inner) => format!("{out}.writeNullable({value}, {})", encoder(model, inner, depth)),
-        Shape::Class(id) => format!("{}.write({out}, {value})", model.classes[*id].marker()),
+        Shape::Class(id) => format!("{}.write({out}, {value})", model.classes[*id].reference()),
         _ => format!("{out}.write{}({value})", method(shape)),
     }
 }
 
 fn decoder(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
     match shape {
-        Shape::Scalar(_) => format!("‹JsonReader›::read{}", method(shape)),
-        Shape::Class(id) => format!("{}::read", model.classes[*id].marker()),
+        Shape::Scalar(_) => code!("JsonReader::read{{method}}", method = method(shape)),
+        Shape::Class(id) => format!("{}::read", model.classes[*id].reference()),
         _ => format!("(in{0}, node{0}) -> {1}", depth + 1, read(model, shape, depth + 1)),
     }
 }
@@ -81,8 +91,8 @@ fn decoder(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
 fn encoder(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
     let item = variable("item", depth + 1);
     match shape {
-        Shape::Scalar(_) => format!("‹JsonWriter›::write{}", method(shape)),
-        Shape::Class(id) => format!("{}::write", model.classes[*id].marker()),
+        Shape::Scalar(_) => code!("JsonWriter::write{{method}}", method = method(shape)),
+        Shape::Class(id) => format!("{}::write", model.classes[*id].reference()),
         _ => format!("(out{}, {item}) -> {}", depth + 1, write(model, shape, &item, depth + 1)),
     }
 }

@@ -1,51 +1,176 @@
-//! Fills in the POMs of `languages/java/templates`, with the versions that the run-time library is tested with.
+//! Writes the POMs, with the versions that the run-time library is tested with.
 
 use sha2::{Digest, Sha256};
+use topology::Topology;
+use topology::ir::SchemaKind;
 
-use super::names::Packages;
-use super::services::stub_package;
+use super::names::{default_package, stub_package};
+use super::runtime;
+use super::syntax::lines;
 use crate::file::File;
-use crate::languages::description::Description;
+use crate::languages::description::Service;
 use crate::languages::layout::JAVA_REACTOR;
+use crate::languages::template::fill;
 use crate::render::HEADER;
 
-/// The line before and after each part of the library's POM that only Protobuf needs.
-const PROTOBUF: &str = "    <!-- protobuf -->\n";
+const RUNTIME: Artifact<'static> = Artifact::new("topology", "topology-runtime", runtime::VERSION);
+/// The dependencies of the run-time library. Without `jackson-core`, an application's Avro would select its version.
+const LIBRARIES: [Artifact<'static>; 6] = [
+    Artifact::new("org.apache.kafka", "kafka-clients", "${kafka.version}"),
+    Artifact::new("org.apache.avro", "avro", "${avro.version}"),
+    Artifact::new("com.fasterxml.jackson.core", "jackson-core", "${jackson.version}"),
+    Artifact::new("com.fasterxml.jackson.core", "jackson-databind", "${jackson.version}"),
+    Artifact::new("org.jspecify", "jspecify", "${jspecify.version}"),
+    Artifact::new("org.slf4j", "slf4j-api", "${slf4j.version}"),
+];
+/// The oldest supported version, because classes do not run on an older one than they were compiled against.
+const PROTOBUF: Artifact<'static> = Artifact::new("com.google.protobuf", "protobuf-java", "${protoc.version}");
 /// The plugins of Maven's life cycle, whose default versions depend on Maven's own.
-const PLUGINS: [&str; 4] = ["resources", "compiler", "surefire", "jar"];
+const PLUGINS: &str = template!("plugins.xml");
+const DEPENDENCY: &str = "
+    <dependency>
+      {{coordinates}}
+      {{optional}}
+    </dependency>";
+const LICENSE: &str = "
+    <licenses>
+      <license>
+        <name>{{name}}</name>
+      </license>
+    </licenses>";
 const IGNORED: &str = "/target/\n";
 
-pub(super) fn files(description: &Description<'_>, packages: &Packages, proto_files: &[File]) -> Vec<File> {
-    let [(_, runtime), (_, library), (_, reactor), (_, stub)] = runtime_sources!(
-        "java",
-        ["pom.xml", "templates/library.xml", "templates/reactor.xml", "templates/service.xml"]
-    );
-    let properties = runtime.split("  <properties>\n").flat_map(|part| part.split("\n  </properties>")).nth(1);
-    let plugins = PLUGINS.map(|name| {
-        format!(
-            "      <plugin>\n        <artifactId>maven-{name}-plugin</artifactId>\n        \
-             <version>${{{name}-plugin.version}}</version>\n      </plugin>"
-        )
-    });
-    let fill = |template: &str| {
-        let text = template.replace("@ROOT@", &packages.root).replace("@TOPOLOGY@", description.name);
-        let text = text.replace("@PROPERTIES@", properties.unwrap_or_default());
-        text.replace("@PLUGINS@", &plugins.join("\n")).replace("@HEADER@", HEADER)
+#[derive(Clone, Copy)]
+struct Artifact<'a> {
+    group: &'a str,
+    name: &'a str,
+    version: &'a str,
+}
+
+/// A POM without a parent, which can be published as it is.
+struct Library<'a> {
+    artifact: Artifact<'a>,
+    description: &'a str,
+    license: Option<&'a str>,
+    dependencies: String,
+    proto_files: &'a [File],
+}
+
+/// The POMs of the library, of the reactor and of the services with a stub.
+pub(super) fn files(topology: &Topology, stubs: &[&Service<'_>], proto_files: &[File]) -> Vec<File> {
+    let name = topology.name.value.as_str();
+    let package = topology.package();
+    let group = package.java.as_ref().and_then(|it| it.group.clone()).unwrap_or_else(|| default_package(name));
+    let artifact = package.java.as_ref().and_then(|it| it.name.clone()).unwrap_or_else(|| format!("{name}-topology"));
+    let library = Library {
+        artifact: Artifact::new(&group, &artifact, package.version().unwrap_or("0.1.0-SNAPSHOT")),
+        description: &format!("The types, topics and services of the topology {name}."),
+        license: package.license.as_deref(),
+        dependencies: lines(dependencies(topology).iter().map(Artifact::dependency)),
+        proto_files,
     };
-    let library: String = library.split(PROTOBUF).step_by(if proto_files.is_empty() { 2 } else { 1 }).collect();
-    let digest = Sha256::digest(proto_files.iter().map(|file| file.text.as_str()).collect::<String>());
-    let digest: String = digest.iter().take(6).map(|byte| format!("{byte:02x}")).collect();
-    let modules =
-        description.services.iter().map(|service| format!("    <module>../../../{}</module>", service.folder));
+    let protobuf = declared(topology).find(|it| it.is_version_of(&PROTOBUF));
+    let reactor = fill!(
+        template!("reactor.xml"),
+        header = HEADER,
+        modules = lines(stubs.iter().map(|service| format!("<module>../../../{}</module>", service.folder))),
+        properties = properties(),
+        protobuf = protobuf.unwrap_or(Artifact { version: "${protobuf.version}", ..PROTOBUF }).dependency(),
+        library = library.artifact.dependency(),
+        plugins = PLUGINS,
+    );
     let mut files = vec![
-        File::generated("generated/java/pom.xml", fill(&library).replace("@DIGEST@", &digest)),
-        File::generated(JAVA_REACTOR, fill(reactor).replace("@MODULES@", &modules.collect::<Vec<_>>().join("\n"))),
+        File::generated("generated/java/pom.xml", library.pom()),
+        File::generated(JAVA_REACTOR, reactor),
         File::generated("generated/java/.gitignore", format!("# {HEADER}\n{IGNORED}")),
     ];
-    for service in &description.services {
-        let pom = stub.replace("@SERVICE@", service.name).replace("@PACKAGE@", &stub_package(service, packages));
+    for service in stubs {
+        let pom = fill!(template!("service.xml"), service = service.name, package = stub_package(name, service.name));
         files.push(File::scaffold(format!("{}/pom.xml", service.folder), pom));
         files.push(File::scaffold(format!("{}/.gitignore", service.folder), IGNORED));
     }
     files
+}
+
+/// The POM of the run-time library as an artifact of its own.
+pub(super) fn runtime_pom() -> String {
+    let protobuf = fill!(DEPENDENCY, coordinates = PROTOBUF.coordinates(), optional = "<optional>true</optional>");
+    let library = Library {
+        artifact: RUNTIME,
+        description: "The run-time code of the Java libraries that topology generates.",
+        license: Some(env!("CARGO_PKG_LICENSE")),
+        dependencies: lines(LIBRARIES.iter().map(Artifact::dependency).chain([protobuf])),
+        proto_files: &[],
+    };
+    library.pom()
+}
+
+/// The dependencies of the generated library. Those of the manifest replace ours.
+fn dependencies(topology: &Topology) -> Vec<Artifact<'_>> {
+    let is_protobuf = |kind: &SchemaKind| matches!(kind, SchemaKind::Protobuf { .. });
+    let mut all: Vec<Artifact<'_>> = Vec::new();
+    all.extend(runtime::required_version(topology).map(|version| Artifact { version, ..RUNTIME }));
+    all.extend(LIBRARIES);
+    // An existing class brings the protobuf-java that it needs. Maven would prefer ours, which is nearer.
+    let mut bound = topology.package().java.iter().flat_map(|java| java.classes.keys());
+    if topology.schemas.iter().any(|it| is_protobuf(&it.kind)) && !bound.any(|id| is_protobuf(&topology[*id].kind)) {
+        all.push(PROTOBUF);
+    }
+    all.retain(|ours| !declared(topology).any(|it| it.is_version_of(ours)));
+    all.extend(declared(topology));
+    all
+}
+
+fn declared(topology: &Topology) -> impl Iterator<Item = Artifact<'_>> {
+    let dependencies = topology.package().java.iter().flat_map(|java| &java.dependencies);
+    dependencies.map(|it| Artifact::new(&it.group, &it.artifact, &it.version))
+}
+
+/// The properties of the POM that tests the run-time library.
+fn properties() -> String {
+    let [(_, pom)] = runtime_sources!("java", ["pom.xml"]);
+    let inside = pom.lines().map(str::trim).skip_while(|line| *line != "<properties>").skip(1);
+    lines(inside.take_while(|line| *line != "</properties>").map(str::to_owned))
+}
+
+impl<'a> Artifact<'a> {
+    const fn new(group: &'a str, name: &'a str, version: &'a str) -> Self {
+        Self { group, name, version }
+    }
+
+    fn is_version_of(&self, other: &Artifact<'_>) -> bool {
+        self.group == other.group && self.name == other.name
+    }
+
+    fn coordinates(&self) -> String {
+        let Self { group, name, version } = self;
+        let template = "
+            <groupId>{{group}}</groupId>
+            <artifactId>{{name}}</artifactId>
+            <version>{{version}}</version>";
+        fill!(template, group, name, version)
+    }
+
+    fn dependency(&self) -> String {
+        fill!(DEPENDENCY, coordinates = self.coordinates(), optional = "")
+    }
+}
+
+impl Library<'_> {
+    fn pom(&self) -> String {
+        let digest = Sha256::digest(self.proto_files.iter().map(|file| file.text.as_str()).collect::<String>());
+        let digest: String = digest.iter().take(6).map(|byte| format!("{byte:02x}")).collect();
+        let protoc = if self.proto_files.is_empty() { "" } else { template!("protoc.xml") };
+        fill!(
+            template!("library.xml"),
+            header = HEADER,
+            coordinates = self.artifact.coordinates(),
+            description = self.description,
+            license = self.license.map(|name| fill!(LICENSE, name)).unwrap_or_default(),
+            properties = properties(),
+            dependencies = self.dependencies,
+            plugins = PLUGINS,
+            protoc = fill!(protoc, digest),
+        )
+    }
 }

@@ -4,7 +4,8 @@ use schema::Format;
 use schema::avro::{FixedLogical, Logical};
 
 use super::names::{self, Packages};
-use super::source::{doc_or, escape_doc, nullable};
+use super::source::{nullable, reference};
+use super::syntax::javadoc;
 use crate::languages::description::{self, Definition, Description, Kind, Type};
 
 /// The Java form of a value.
@@ -75,9 +76,8 @@ pub(super) struct Model<'d> {
 }
 
 impl<'d> Model<'d> {
-    pub(super) fn new(description: &'d Description<'d>, type_names: &[&str]) -> Self {
+    pub(super) fn new(description: &'d Description<'d>, type_names: &[&str], mut packages: Packages) -> Self {
         let definitions = description.definitions.as_slice();
-        let mut packages = Packages::new(description.name);
         let mut classes: Vec<Class<'d>> =
             definitions.iter().zip(type_names).map(|(it, name)| Class::new(it, name, &packages)).collect();
         // A name that needs no conversion has the first choice.
@@ -147,11 +147,7 @@ impl<'d> Model<'d> {
         let suffix = if self.packages.has(&package, wanted) { "Union" } else { "" };
         let name = self.packages.claim(&package, &format!("{wanted}{suffix}"));
         let body = self.union_body(types, owner, &name);
-        let doc = match self.definitions[owner].kind {
-            Kind::Alias(_) => format!("A union in the schema <code>{}</code>.", self.classes[owner].name),
-            _ => format!("A union in {{@link {}}}.", self.classes[owner].name),
-        };
-        self.classes.push(Class { package, name, doc, format: Some(Format::Avro), body });
+        self.classes.push(Class { package, name, doc: String::new(), format: Some(Format::Avro), body });
         Shape::Class(self.classes.len() - 1)
     }
 
@@ -199,14 +195,14 @@ impl<'d> Model<'d> {
     /// The type of an item.
     pub(super) fn boxed(&self, shape: &Shape) -> String {
         let name = match shape {
-            Shape::Scalar(of) => format!("‹{}›", scalar(of).1),
-            Shape::Fixed(_, FixedLogical::Decimal { .. }) => "‹BigDecimal›".to_owned(),
-            Shape::Fixed(_, FixedLogical::Duration) => "‹AvroDuration›".to_owned(),
-            Shape::Fixed(_, FixedLogical::Uuid) => "‹UUID›".to_owned(),
-            Shape::List(items) => format!("‹List›<{}>", self.boxed(items)),
-            Shape::Map(values) => format!("‹Map›<‹String›, {}>", self.boxed(values)),
+            Shape::Scalar(of) => code!(scalar(of).1),
+            Shape::Fixed(_, FixedLogical::Decimal { .. }) => code!("BigDecimal"),
+            Shape::Fixed(_, FixedLogical::Duration) => code!("AvroDuration"),
+            Shape::Fixed(_, FixedLogical::Uuid) => code!("UUID"),
+            Shape::List(items) => code!("List<{{item}}>", item = self.boxed(items)),
+            Shape::Map(values) => code!("Map<String, {{value}}>", value = self.boxed(values)),
             Shape::Nullable(_, inner) | Shape::Only(inner) => self.boxed(inner),
-            Shape::Class(id) => self.classes[*id].marker(),
+            Shape::Class(id) => self.classes[*id].reference(),
         };
         if self.is_nullable(shape) { nullable(&name) } else { name }
     }
@@ -224,19 +220,18 @@ impl<'d> Model<'d> {
 impl Class<'_> {
     /// A class whose name is not yet unique, and whose body is not yet known.
     fn new(definition: &Definition<'_>, name: &str, packages: &Packages) -> Self {
-        let (folder, noun) = if definition.format == Format::Avro { ("", "Avro") } else { ("json", "JSON Schema") };
-        let fallback = format!("The {noun} type <code>{}</code>.", escape_doc(&definition.full_name()));
+        let folder = if definition.format == Format::Avro { "" } else { "json" };
         Self {
             package: packages.below(["events", folder].into_iter().chain(definition.module.iter().map(String::as_str))),
             name: names::class(name),
-            doc: doc_or(definition.doc.as_deref(), &fallback),
+            doc: javadoc(definition.doc.as_deref()),
             format: Some(definition.format),
             body: Body::Native,
         }
     }
 
-    pub(super) fn marker(&self) -> String {
-        format!("‹{}.{}›", self.package, self.name)
+    pub(super) fn reference(&self) -> String {
+        reference(&self.package, &self.name)
     }
 }
 

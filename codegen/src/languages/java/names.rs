@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use topology::Topology;
 use topology::rust::ident::{allocate, snake_case, type_name, upper_camel_case};
 
 use super::SOURCES;
+use super::source::with_header;
 use crate::file::File;
-use crate::render::HEADER;
+use crate::languages::template::fill;
 
 const KEYWORDS: &str = "_ abstract assert boolean break byte case catch char class const continue default do double \
     else enum extends false final finally float for goto if implements import instanceof int interface long native new \
@@ -15,6 +17,12 @@ const KEYWORDS: &str = "_ abstract assert boolean break byte case catch char cla
 /// The methods that every record and its builder have.
 const METHODS: &str = "build builder clone components equals finalize getClass hashCode notify notifyAll toBuilder \
     toString wait yield";
+const PACKAGE_INFO: &str = "
+    @NullMarked
+    package {{package}};
+
+    import org.jspecify.annotations.NullMarked;
+    ";
 
 /// The classes of all generated packages.
 pub(super) struct Packages {
@@ -24,9 +32,9 @@ pub(super) struct Packages {
 }
 
 impl Packages {
-    pub(super) fn new(topology: &str) -> Self {
-        // The JVM reserves the package `java`.
-        let root = Some(segment(topology)).filter(|root| root != "java").unwrap_or_else(|| "java_".to_owned());
+    pub(super) fn new(topology: &Topology) -> Self {
+        let declared = topology.package().java.as_ref().and_then(|java| java.package.clone());
+        let root = declared.unwrap_or_else(|| default_package(topology.name.value.as_str()));
         let classes = [(root.clone(), ["Topics", "Schemas"].map(str::to_owned).into())].into();
         Self { root, classes }
     }
@@ -53,12 +61,20 @@ impl Packages {
     pub(super) fn infos(&self) -> impl Iterator<Item = File> {
         let protobuf = self.below(["events", "protobuf"]);
         self.classes.keys().filter(move |package| !package.starts_with(&protobuf)).map(|package| {
-            let text = format!(
-                "// {HEADER}\n\n@NullMarked\npackage {package};\n\nimport org.jspecify.annotations.NullMarked;\n"
-            );
+            let text = with_header(&fill!(PACKAGE_INFO, package));
             File::generated(format!("{SOURCES}/{}/package-info.java", package.replace('.', "/")), text)
         })
     }
+}
+
+/// The package and the Maven group of a topology whose manifest sets none. The JVM reserves the package `java`.
+pub(crate) fn default_package(topology: &str) -> String {
+    Some(segment(topology)).filter(|root| root != "java").unwrap_or_else(|| "java_".to_owned())
+}
+
+/// The package of a service's own code. It does not follow that of the library, because the user's files would not move.
+pub(super) fn stub_package(topology: &str, service: &str) -> String {
+    format!("{}.{}", default_package(topology), segment(service))
 }
 
 /// The name, or the first numbered one that is not taken.

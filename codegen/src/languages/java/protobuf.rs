@@ -10,9 +10,11 @@ use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto};
 
 use super::names::{self, Packages};
-use super::source::indent;
+use super::source::reference;
+use super::syntax::{block, lines, paragraphs};
 use crate::file::File;
 use crate::languages::description::ProtoFile;
+use crate::languages::template::fill;
 use crate::proto_set::declared_package;
 use crate::render::HEADER;
 
@@ -71,7 +73,8 @@ impl<'d> Protobuf<'d> {
     ) {
         let (root, is_printed) = (self.root.clone(), self.files[file].text.is_some());
         let mut path = |name: &str| {
-            let is_refused = names::is_keyword(name) || RESERVED.contains(&name) || name == root;
+            let is_refused =
+                names::is_keyword(name) || RESERVED.contains(&name) || root.split('.').next() == Some(name);
             let legal = if is_refused { format!("{}Type", names::capitalized(name)) } else { name.to_owned() };
             let name = if is_printed { claim(&names::free(&legal, |it| outer.iter().any(|o| o == it))) } else { legal };
             [outer, &[name]].concat()
@@ -97,12 +100,12 @@ impl<'d> Protobuf<'d> {
     }
 
     /// The class of a message.
-    pub(super) fn marker(&self, full_name: &str) -> String {
+    pub(super) fn reference(&self, full_name: &str) -> String {
         let Some(Declared { file, path, .. }) = self.types.get(&format!(".{full_name}")) else {
-            return "‹com.google.protobuf.Empty›".to_owned();
+            return reference("com.google.protobuf", "Empty");
         };
         let package = if self.files[*file].text.is_some() { &self.java[*file].0 } else { "com.google.protobuf" };
-        format!("‹{package}.{}›", path.join("$"))
+        reference(package, &path.join("$"))
     }
 
     pub(super) fn files(&self) -> Vec<File> {
@@ -157,27 +160,26 @@ struct Printer<'p> {
 
 impl Printer<'_> {
     fn file(mut self, index: usize) -> String {
-        let (descriptor, scope) = (&self.file.descriptor, scope(self.file));
-        let mut body = String::new();
-        for (message, at) in descriptor.message_type.iter().zip(0..) {
-            body += &self.message(message, &scope, &[4, at]);
-        }
-        body.extend(descriptor.enum_type.iter().zip(0..).map(|(it, at)| self.enumeration(it, &scope, &[5, at])));
+        let descriptor = &self.file.descriptor;
+        let scope = scope(self.file);
+        let mut types: Vec<String> = Vec::new();
+        types.extend(descriptor.message_type.iter().zip(0..).map(|(it, at)| self.message(it, &scope, &[4, at])));
+        types.extend(descriptor.enum_type.iter().zip(0..).map(|(it, at)| self.enumeration(it, &scope, &[5, at])));
         let imports = self.imports.iter().filter(|file| **file != index);
-        let imports: String =
-            imports.map(|file| format!("import \"{}\";\n", self.protobuf.files[*file].name)).collect();
-        let package = scope.strip_prefix('.').map(|name| format!("package {name};")).unwrap_or_default();
-        let ((java_package, outer), version) = (&self.protobuf.java[index], if self.is_proto3() { 3 } else { 2 });
+        let (java_package, outer) = &self.protobuf.java[index];
         // The specialized code for a group calls deprecated methods, and the compiler warns about each call.
-        let has_group = descriptor.message_type.iter().any(has_group);
-        let size = if has_group { "option optimize_for = CODE_SIZE;" } else { "" };
-        indent(&format!(
-            "// {HEADER}\n\nsyntax = \"proto{version}\";\n{package}\n\n{imports}
-            option java_package = \"{java_package}\";
-            option java_outer_classname = \"{outer}\";
-            option java_string_check_utf8 = true;
-            option java_multiple_files = true;\n{size}\n\n{body}"
-        ))
+        let size = if descriptor.message_type.iter().any(has_group) { "option optimize_for = CODE_SIZE;" } else { "" };
+        fill!(
+            template!("schema.proto"),
+            header = HEADER,
+            version = if self.is_proto3() { "3" } else { "2" },
+            package = scope.strip_prefix('.').map(|name| format!("package {name};")).unwrap_or_default(),
+            imports = lines(imports.map(|file| format!("import \"{}\";", self.protobuf.files[*file].name))),
+            java_package,
+            outer,
+            size,
+            types = paragraphs(types),
+        )
     }
 
     fn is_proto3(&self) -> bool {
@@ -188,8 +190,8 @@ impl Printer<'_> {
         let mut locations = self.file.descriptor.source_code_info.iter().flat_map(|info| &info.location);
         let location = locations.find(|location| location.path == path);
         let text = location.and_then(|it| it.leading_comments.as_ref().or(it.trailing_comments.as_ref()));
-        let lines = text.into_iter().flat_map(|text| text.lines());
-        lines.map(|line| format!("//{}\n", line.replace(char::is_control, " "))).collect()
+        let text = text.map_or("", String::as_str);
+        lines(text.lines().map(|line| format!("//{}", line.replace(char::is_control, " "))))
     }
 
     fn name(&self, full_name: &str) -> &str {
@@ -199,37 +201,39 @@ impl Printer<'_> {
     fn message(&mut self, message: &DescriptorProto, scope: &str, path: &[i32]) -> String {
         let full_name = &format!("{scope}.{}", message.name());
         let body = self.body(Scope { message, full_name, path });
-        format!("{}message {} {body}\n\n", self.comment(path), self.name(full_name))
+        lines([self.comment(path), block(&format!("message {}", self.name(full_name)), &body)])
     }
 
     fn body(&mut self, scope: Scope<'_>) -> String {
         let Scope { message, full_name, path } = scope;
         let oneof_of = |field: &FieldDescriptorProto| field.oneof_index.filter(|_| !field.proto3_optional());
-        let (mut text, mut printed) = (String::new(), BTreeSet::new());
+        let mut fields = Vec::new();
+        let mut printed = BTreeSet::new();
         for (field, at) in message.field.iter().zip(0..) {
             let Some(oneof) = oneof_of(field) else {
-                text += &self.field(scope, field, at);
+                fields.push(self.field(scope, field, at));
                 continue;
             };
             let declared = message.oneof_decl.iter().zip(0..).find(|(_, index)| *index == oneof);
             if let Some((declared, _)) = declared.filter(|_| printed.insert(oneof)) {
                 let members = message.field.iter().zip(0..).filter(|(field, _)| oneof_of(field) == Some(oneof));
-                let members: String = members.map(|(field, at)| self.field(scope, field, at)).collect();
-                let comment = self.comment(&[path, &[8, oneof]].concat());
-                text += &format!("{comment}oneof {} {{\n{members}}}\n", member_name(declared.name(), oneof));
+                let members = lines(members.map(|(field, at)| self.field(scope, field, at)));
+                fields.push(self.comment(&[path, &[8, oneof]].concat()));
+                fields.push(block(&format!("oneof {}", member_name(declared.name(), oneof)), &members));
             }
         }
+        let mut parts = vec![lines(fields)];
         for (nested, at) in message.nested_type.iter().zip(0..) {
             let own = format!("{full_name}.{}", nested.name());
             let is_group = message.field.iter().any(|field| field.r#type() == Type::Group && field.type_name() == own);
             if !is_group && !self.is_map(nested) {
-                text += &format!("\n{}", self.message(nested, full_name, &[path, &[3, at]].concat()));
+                parts.push(self.message(nested, full_name, &[path, &[3, at]].concat()));
             }
         }
         for (declared, at) in message.enum_type.iter().zip(0..) {
-            text += &format!("\n{}", self.enumeration(declared, full_name, &[path, &[4, at]].concat()));
+            parts.push(self.enumeration(declared, full_name, &[path, &[4, at]].concat()));
         }
-        format!("{{\n{text}}}")
+        paragraphs(parts)
     }
 
     fn field(&mut self, scope: Scope<'_>, field: &FieldDescriptorProto, at: i32) -> String {
@@ -245,18 +249,20 @@ impl Printer<'_> {
         let (name, rest) =
             (member_name(field.name(), field.number()), format!("= {}{}", field.number(), self.options(field)));
         let mut nested = scope.message.nested_type.iter().zip(0..);
-        match nested.find(|(it, _)| field.type_name() == format!("{}.{}", scope.full_name, it.name())) {
+        let declaration = match nested.find(|(it, _)| field.type_name() == format!("{}.{}", scope.full_name, it.name()))
+        {
             Some((entry, _)) if self.is_map(entry) => {
                 let value = self.type_name(&entry.field[1]);
-                format!("{comment}map<{}, {value}> {name} {rest};\n", self.type_name(&entry.field[0]))
+                format!("map<{}, {value}> {name} {rest};", self.type_name(&entry.field[0]))
             }
             Some((message, at)) if field.r#type() == Type::Group => {
                 let body =
                     self.body(Scope { message, full_name: field.type_name(), path: &[scope.path, &[3, at]].concat() });
-                format!("{comment}{label}group {} {rest} {body}\n", self.name(field.type_name()))
+                block(&format!("{label}group {} {rest}", self.name(field.type_name())), &body)
             }
-            _ => format!("{comment}{label}{} {name} {rest};\n", self.type_name(field)),
-        }
+            _ => format!("{label}{} {name} {rest};", self.type_name(field)),
+        };
+        lines([comment, declaration])
     }
 
     /// Whether a message is the entry of a map that protoc accepts. Any other map is printed as a list of entries.
@@ -300,12 +306,13 @@ impl Printer<'_> {
     fn enumeration(&self, declared: &EnumDescriptorProto, scope: &str, path: &[i32]) -> String {
         let full_name = format!("{scope}.{}", declared.name());
         let numbers: BTreeSet<i32> = declared.value.iter().map(prost_types::EnumValueDescriptorProto::number).collect();
-        let alias = if numbers.len() < declared.value.len() { "option allow_alias = true;\n" } else { "" };
+        let alias = (numbers.len() < declared.value.len()).then(|| "option allow_alias = true;".to_owned());
         let values = declared.value.iter().zip(0..).map(|(value, at)| {
             let name = &self.protobuf.types[&full_name].values[value.name()];
-            format!("{}{name} = {};\n", self.comment(&[path, &[2, at]].concat()), value.number())
+            lines([self.comment(&[path, &[2, at]].concat()), format!("{name} = {};", value.number())])
         });
-        format!("{}enum {} {{\n{alias}{}}}\n\n", self.comment(path), self.name(&full_name), values.collect::<String>())
+        let body = lines(alias.into_iter().chain(values));
+        lines([self.comment(path), block(&format!("enum {}", self.name(&full_name)), &body)])
     }
 }
 

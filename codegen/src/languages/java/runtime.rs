@@ -1,14 +1,33 @@
-//! Copies the run-time library from `languages/java`.
+//! Provides the run-time library of `languages/java`, as a copy in a generated library or as a Maven project.
 
-use super::SOURCES;
+use topology::Topology;
+
+use super::source::with_header;
+use super::{SOURCES, maven};
 use crate::file::File;
 use crate::languages::description::Description;
-use crate::render::HEADER;
 
-/// The only file that depends on protobuf-java.
-const PROTOBUF: &str = "codec/ProtobufType.java";
+pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+/// The Maven project of `topology:topology-runtime`, with paths relative to its directory.
+pub(crate) fn project() -> Vec<File> {
+    let sources = sources().map(|(path, text)| File::generated(format!("src/main/java/topology/runtime/{path}"), text));
+    sources.chain([File::generated("pom.xml", maven::runtime_pom())]).collect()
+}
+
+/// The version that the generated library depends on; `None` if it has a copy. Maven cannot depend on a Git revision.
+pub(super) fn required_version(topology: &Topology) -> Option<&str> {
+    topology.runtime_dependency()?.version.as_deref()
+}
+
+/// The copy, which needs protobuf-java only if a schema does.
 pub(super) fn files(description: &Description<'_>) -> impl Iterator<Item = File> {
+    let has_protobuf = !description.proto_files.is_empty();
+    let needed = sources().filter(move |(_, text)| has_protobuf || !text.contains("import com.google.protobuf"));
+    needed.map(|(path, text)| File::generated(format!("{SOURCES}/topology/runtime/{path}"), with_header(text)))
+}
+
+fn sources() -> impl Iterator<Item = (&'static str, &'static str)> {
     let sources = runtime_sources!(
         "java/src/main/java/topology/runtime",
         [
@@ -95,9 +114,5 @@ pub(super) fn files(description: &Description<'_>) -> impl Iterator<Item = File>
             "codec/package-info.java"
         ]
     );
-    let has_protobuf = !description.proto_files.is_empty();
-    let needed = sources.into_iter().filter(move |(path, _)| has_protobuf || *path != PROTOBUF);
-    needed.map(|(path, text)| {
-        File::generated(format!("{SOURCES}/topology/runtime/{path}"), format!("// {HEADER}\n\n{text}"))
-    })
+    sources.into_iter()
 }

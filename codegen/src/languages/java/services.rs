@@ -5,12 +5,25 @@ use std::time::Duration;
 use topology::ir::{Setting, SettingKind, Start, Then};
 
 use super::names::{self, Packages};
-use super::source::{Source, comment, doc_or, literal, parenthesized};
+use super::source::{Source, reference};
+use super::syntax::{comment, javadoc, lines, list, literal, paragraphs, parameter_tag};
 use super::topics::{Topic, Topics};
 use crate::file::File;
 use crate::languages::description::{Codec, Consuming, Description, Service};
 
 const NESTED: [&str; 6] = ["Connected", "Handler", "Output", "Producer", "Settings", "Source"];
+const CONSUMER_STUB: &str = "
+    @Override
+    public {{method}} {
+        {{print}};
+    }";
+const PRODUCER_STUB: &str = "
+    @Override
+    public void produce({{class}}.Producer producer, Context context) {
+        while (context.sleep(Duration.ofSeconds(1))) {
+            // producer.queue{{method}}(...);
+        }
+    }";
 
 pub(super) struct Services<'d> {
     all: Vec<Generator<'d>>,
@@ -34,27 +47,17 @@ impl<'d> Services<'d> {
         Self { all: all.collect() }
     }
 
-    pub(super) fn files(&self, packages: &Packages) -> Vec<File> {
-        self.all.iter().flat_map(|generator| [generator.class(packages), generator.stub(packages)]).collect()
+    /// The classes of all services, and the stubs of some.
+    pub(super) fn files(&self, packages: &Packages, stubs: &[&Service<'_>]) -> Vec<File> {
+        let with_stub = self.all.iter().filter(|it| stubs.iter().any(|stub| stub.name == it.service.name));
+        self.all.iter().map(|it| it.class(packages)).chain(with_stub.map(|it| it.stub(packages))).collect()
     }
-}
-
-/// The package of a service's own code.
-pub(super) fn stub_package(service: &Service<'_>, packages: &Packages) -> String {
-    packages.below([service.name])
 }
 
 impl Generator<'_> {
     fn class(&self, packages: &Packages) -> File {
         let Self { service, class, .. } = self;
-        let (noun, members) = match &service.consumer {
-            Some(consumer) => ("consumer", self.consumer(consumer)),
-            None => ("producer", self.producer()),
-        };
-        let doc = comment(&doc_or(service.doc, &format!("The {noun} <code>{}</code>.", service.name)));
-        let settings = settings(service.settings);
-        let text =
-            format!("{doc}\npublic final class {class} {{\nprivate {class}() {{}}\n\n{members}\n\n{settings}\n}}");
+        let text = service.consumer.as_ref().map_or_else(|| self.producer(), |consumer| self.consumer(consumer));
         Source { package: &packages.root, name: class, nested: NESTED.map(str::to_owned).into(), text }
             .generated(packages)
     }
@@ -65,62 +68,43 @@ impl Generator<'_> {
 
     /// The declaration of the method that handles a topic. `output` is the class of its output.
     fn handler_method(&self, consumer: &Consuming<'_>, topic: &Topic<'_>, output: &str) -> String {
-        let message = format!("‹Message›{}", topic.type_arguments());
         let input =
-            if consumer.batch.is_some() { format!("‹List›<{message}> messages") } else { message + " message" };
+            if consumer.batch.is_some() { "List<Message<{{types}}>> messages" } else { "Message<{{types}}> message" };
+        let input = code!(input, types = topic.type_arguments());
         let output = if self.service.writes.is_empty() { String::new() } else { format!(", {output} output") };
         format!("void on{}({input}{output})", topic.method)
     }
 
     fn consumer(&self, consumer: &Consuming<'_>) -> String {
         let methods = consumer.reads.iter().map(|topic| &self.topics[*topic]).map(|topic| {
-            let doc = match consumer.batch {
-                Some(size) => format!("Handles up to {size} records of one partition of"),
-                None => "Handles a record of".to_owned(),
-            };
-            let method = self.handler_method(consumer, topic, "Output");
-            format!("/** {doc} <code>{}</code>. */\n{method} throws ‹Exception›;\n\n", topic.binding.name)
+            let doc = consumer.batch.map(|size| format!("Handles up to {size} records of one partition."));
+            let method = code!("{{method}} throws Exception;", method = self.handler_method(consumer, topic, "Output"));
+            lines([comment(&doc.unwrap_or_default()), method])
         });
-        let (methods, output, declaration) = (methods.collect::<String>(), self.output(), self.declaration(consumer));
-        format!(
-            "/**
-             * The business logic. Several threads call it at once, so it must be thread-safe.
-             *
-             * <p>After an exception, <code>on_error</code> applies. A {{@link ‹RejectException›}} is not retried.
-             */
-            public interface Handler {{\n{methods}}}
-
-            {output}
-
-            /** Runs the service as this process, and exits when it stops. */
-            public static void run(Handler handler) {{
-                declare(handler).run();
-            }}
-
-            /** Starts the service inside an application. */
-            public static ‹RunningService› start(‹Connection› connection, Handler handler) {{
-                return declare(handler).start(connection);
-            }}
-
-            /** Runs the service without a cluster, for a test. */
-            public static ‹Harness› harness(Handler handler) {{
-                return declare(handler).harness();
-            }}
-
-            private static ‹ConsumerService› declare(Handler handler) {{\n{declaration}\n}}"
-        )
-    }
-
-    fn declaration(&self, consumer: &Consuming<'_>) -> String {
         let on_error = consumer.on_error;
         let then = match on_error.then {
             Then::Stop => "STOP",
             Then::Skip => "SKIP",
             Then::DeadLetter => "DEAD_LETTER",
         };
-        let retries = i32::try_from(on_error.retries).unwrap_or(i32::MAX).to_string();
-        let policy =
-            [retries, duration(on_error.backoff_min), duration(on_error.backoff_max), format!("‹OnError›.Then.{then}")];
+        code!(
+            template!("Consumer.java"),
+            doc = comment(&javadoc(self.service.doc)),
+            class = self.class,
+            methods = paragraphs(methods),
+            output = self.output(),
+            retries = i32::try_from(on_error.retries).unwrap_or(i32::MAX),
+            backoff_min = duration(on_error.backoff_min),
+            backoff_max = duration(on_error.backoff_max),
+            then,
+            names = list([self.topology, self.service.name, consumer.group].map(literal)),
+            calls = lines(self.calls(consumer).iter().map(|call| format!(".{call}"))),
+            settings = settings(self.service.settings),
+        )
+    }
+
+    /// The calls that configure the `ConsumerService`.
+    fn calls(&self, consumer: &Consuming<'_>) -> Vec<String> {
         let output = if self.service.writes.is_empty() { "" } else { ", new Output(output)" };
         let handle = |topic: &usize| {
             let Topic { constant, method, .. } = &self.topics[*topic];
@@ -138,12 +122,7 @@ impl Generator<'_> {
         calls.extend(consumer.deadline.map(|time| format!("deadline({})", duration(time))));
         calls.extend(consumer.concurrency.map(|records| format!("concurrency({records})")));
         calls.extend((consumer.start == Start::Latest).then(|| "startAtLatest()".to_owned()));
-        let names = [self.topology, self.service.name, consumer.group].map(literal).join(", ");
-        format!(
-            "‹OnError› onError = new ‹OnError›{};\nreturn new ‹ConsumerService›({names}, onError)\n.{};",
-            parenthesized(policy),
-            calls.join("\n.")
-        )
+        calls
     }
 
     fn output(&self) -> String {
@@ -152,100 +131,30 @@ impl Generator<'_> {
         }
         let methods = self.writes().map(|topic| {
             let (parameters, arguments) = parameters(topic);
-            format!(
-                "/** Adds a record for <code>{}</code>. */
-                public ‹Outgoing› send{}({}) {{\nreturn buffer.send({arguments});\n}}\n\n",
-                topic.binding.name,
-                topic.method,
-                parameters.join(", ")
-            )
+            let template = "
+                public Outgoing send{{method}}({{parameters}}) {
+                    return buffer.send({{arguments}});
+                }";
+            code!(template, method = topic.method, parameters = list(parameters), arguments)
         });
-        format!(
-            "/** The output of one call of a handler. It is written only if the handler returns normally. */
-            public static final class Output {{
-                private final ‹OutputBuffer› buffer;
-
-                private Output(‹OutputBuffer› buffer) {{
-                    this.buffer = buffer;
-                }}
-
-                {}
-            }}",
-            methods.collect::<String>()
-        )
+        code!(template!("Output.java"), methods = paragraphs(methods))
     }
 
     fn producer(&self) -> String {
-        let methods: String = self.writes().map(producer_methods).collect();
-        let names = [self.topology, self.service.name].map(literal).join(", ");
-        let topics = parenthesized(self.writes().map(|topic| topic.constant.clone()));
-        format!(
-            "/** The business logic. */
-            @‹FunctionalInterface›
-            public interface Source {{
-                /** Produces until it is done, or until the context is stopping. An exception stops the service. */
-                void produce(Producer producer, ‹Context› context) throws ‹Exception›;
-            }}
-
-            /** Writes the topics of the service. It is thread-safe, and its methods throw {{@link ‹SendException›}}. */
-            public static class Producer {{
-                private final ‹Sender› sender;
-
-                private Producer(‹Sender› sender) {{
-                    this.sender = sender;
-                }}
-
-                {methods}
-                /** Waits until all queued records are acknowledged. */
-                public void flush() {{
-                    sender.flush();
-                }}
-            }}
-
-            /** A producer inside an application. */
-            public static final class Connected extends Producer implements ‹AutoCloseable› {{
-                private final ‹RunningService› service;
-
-                private Connected(‹ProducerService›.Connected connected) {{
-                    super(connected.sender());
-                    service = connected.service();
-                }}
-
-                /** Its readiness and its metrics. */
-                public ‹RunningService› service() {{
-                    return service;
-                }}
-
-                /** Waits for the queued records, and disconnects. */
-                @‹Override›
-                public void close() {{
-                    service.close();
-                }}
-            }}
-
-            /** Runs the service as this process, and exits when the source returns or the service is stopped. */
-            public static void run(Source source) {{
-                declare().run((sender, context) -> source.produce(new Producer(sender), context));
-            }}
-
-            /** Connects inside an application, and waits up to 30 seconds for the topics and their schemas. */
-            public static Connected connect(‹Connection› connection) {{
-                return new Connected(declare().connect(connection));
-            }}
-
-            /** Runs the source without a cluster, for a test, and asks it to stop after some time. */
-            public static ‹Written› runInMemory(‹Duration› time, Source source) {{
-                return declare().runInMemory(time, (sender, context) -> source.produce(new Producer(sender), context));
-            }}
-
-            private static ‹ProducerService› declare() {{
-                return new ‹ProducerService›({names}, ‹List›.of{topics});
-            }}"
+        code!(
+            template!("Producer.java"),
+            doc = comment(&javadoc(self.service.doc)),
+            class = self.class,
+            methods = paragraphs(self.writes().map(producer_methods)),
+            names = list([self.topology, self.service.name].map(literal)),
+            topics = list(self.writes().map(|topic| topic.constant.clone())),
+            settings = settings(self.service.settings),
         )
     }
 
     fn stub(&self, packages: &Packages) -> File {
-        let (service, class) = (self.service, format!("‹{}.{}›", packages.root, self.class));
+        let service = self.service;
+        let class = reference(&packages.root, &self.class);
         let (interface, methods) = if let Some(consumer) = &service.consumer {
             let print = if consumer.batch.is_some() {
                 "messages.forEach(System.out::println)"
@@ -254,47 +163,26 @@ impl Generator<'_> {
             };
             let methods = consumer.reads.iter().map(|topic| {
                 let method = self.handler_method(consumer, &self.topics[*topic], &format!("{class}.Output"));
-                format!("@‹Override›\npublic {method} {{\n{print};\n}}\n\n")
+                code!(CONSUMER_STUB, method, print)
             });
-            ("Handler", methods.collect())
+            ("Handler", paragraphs(methods))
         } else {
-            let example = self.writes().next().map_or("", |topic| topic.method.as_str());
-            let method = format!(
-                "@‹Override›
-                public void produce({class}.Producer producer, ‹Context› context) {{
-                    while (context.sleep(‹Duration›.ofSeconds(1))) {{
-                        // producer.queue{example}(...);
-                    }}
-                }}\n\n"
-            );
-            ("Source", method)
+            let method = self.writes().next().map_or("", |topic| topic.method.as_str());
+            ("Source", code!(PRODUCER_STUB, class, method))
         };
-        let has_settings = !service.settings.is_empty();
-        let settings = if has_settings {
-            format!("private final {class}.Settings settings = {class}.settings();")
-        } else {
-            String::new()
-        };
-        let text = format!(
-            "/** The service <code>{}</code>. */
-            public final class Main implements {class}.{interface} {{
-                {settings}
-
-                {methods}
-                public static void main(‹String›[] args) {{
-                    {class}.run(new Main());
-                }}
-            }}",
-            service.name
-        );
-        let source = Source { package: &stub_package(service, packages), name: "Main", nested: Vec::new(), text };
+        let settings = "private final {{class}}.Settings settings = {{class}}.settings();";
+        let settings = if service.settings.is_empty() { String::new() } else { code!(settings, class) };
+        let text = code!(template!("Main.java"), name = service.name, class, interface, settings, methods);
+        let package = &names::stub_package(self.topology, service.name);
+        let source = Source { package, name: "Main", nested: Vec::new(), text };
         File::scaffold(source.path(&format!("{}/src/main/java", service.folder)), source.render(packages))
     }
 }
 
 /// The parameters for a record of a topic, and the arguments that pass them on after the topic.
 fn parameters(topic: &Topic<'_>) -> (Vec<String>, String) {
-    let (mut parameters, mut arguments) = (Vec::new(), topic.constant.clone());
+    let mut parameters = Vec::new();
+    let mut arguments = topic.constant.clone();
     for (name, codec, side) in [("key", &topic.binding.key, &topic.key), ("value", &topic.binding.value, &topic.value)]
     {
         let is_present = *codec != Codec::Nothing;
@@ -305,21 +193,14 @@ fn parameters(topic: &Topic<'_>) -> (Vec<String>, String) {
 }
 
 fn producer_methods(topic: &Topic<'_>) -> String {
-    let ((parameters, arguments), name, method) = (parameters(topic), topic.binding.name, &topic.method);
-    let with_options = [parameters.as_slice(), &["‹Consumer›<‹Outgoing›> options".to_owned()]].concat().join(", ");
-    let parameters = parameters.join(", ");
-    format!(
-        "/** Queues a record for <code>{name}</code>. If it is not written, a later call fails. */
-        public void queue{method}({parameters}) {{\nsender.queue({arguments}, null);\n}}
-
-        /** Queues a record for <code>{name}</code> with headers, a timestamp or a partition. */
-        public void queue{method}({with_options}) {{\nsender.queue({arguments}, options);\n}}
-
-        /** Writes a record to <code>{name}</code>, and waits for its acknowledgement. */
-        public ‹RecordMetadata› send{method}({parameters}) {{\nreturn sender.send({arguments}, null);\n}}
-
-        /** Writes a record to <code>{name}</code> with headers, a timestamp or a partition, and waits. */
-        public ‹RecordMetadata› send{method}({with_options}) {{\nreturn sender.send({arguments}, options);\n}}\n\n"
+    let (parameters, arguments) = parameters(topic);
+    code!(
+        template!("ProducerMethods.java"),
+        name = topic.binding.name,
+        method = topic.method,
+        with_options = list(parameters.iter().cloned().chain([code!("Consumer<Outgoing> options")])),
+        parameters = parameters.join(", "),
+        arguments,
     )
 }
 
@@ -328,47 +209,32 @@ fn settings(settings: &[Setting]) -> String {
         return String::new();
     }
     let fields = names::distinct(settings.iter().map(|setting| setting.name.as_str()), names::member);
-    let (mut tags, mut components, mut reads) = (String::new(), Vec::new(), Vec::new());
+    let mut tags = Vec::new();
+    let mut components = Vec::new();
+    let mut reads = Vec::new();
     for (setting, field) in settings.iter().zip(fields) {
         let (java, method) = match setting.kind {
-            SettingKind::String => ("‹String›", "String"),
+            SettingKind::String => ("String", "String"),
             SettingKind::Int => ("long", "Long"),
             SettingKind::Float => ("double", "Double"),
             SettingKind::Bool => ("boolean", "Boolean"),
-            SettingKind::Duration => ("‹Duration›", "Duration"),
-            SettingKind::Secret => ("‹Secret›", "Secret"),
+            SettingKind::Duration => ("Duration", "Duration"),
+            SettingKind::Secret => ("Secret", "Secret"),
         };
-        let (name, default) =
-            (setting.name.as_str(), setting.default.as_deref().map_or_else(|| "null".to_owned(), literal));
-        tags += &format!(
-            "\n@param {field} {}",
-            doc_or(setting.doc.as_deref(), &format!("The setting <code>{name}</code>."))
-        );
-        components.push(format!("{java} {field}"));
-        reads.push(format!("in.read{method}({}, {default})", literal(name)));
+        let default = setting.default.as_deref().map_or_else(|| "null".to_owned(), literal);
+        tags.push(parameter_tag(&field, &javadoc(setting.doc.as_deref())));
+        components.push(format!("{} {field}", code!(java)));
+        reads.push(format!("in.read{method}({}, {default})", literal(setting.name.as_str())));
     }
-    let (doc, components, reads) =
-        (comment(&format!("The settings of the service.\n{tags}")), parenthesized(components), parenthesized(reads));
-    format!(
-        "{doc}
-        public record Settings{components} {{
-            /** Reads <code>TOPOLOGY_SETTING_*</code> from a map, and fails with {{@link ‹ServiceException›}}. */
-            public static Settings from(‹Map›<‹String›, ‹String›> variables) {{
-                return ‹SettingsReader›.read(variables, Settings::read);
-            }}
-
-            private static Settings read(‹SettingsReader› in) {{
-                return new Settings{reads};
-            }}
-        }}
-
-        /** Reads the settings of this process, or prints the problems of its variables and exits with code 1. */
-        public static Settings settings() {{
-            return ‹SettingsReader›.readOrExit(Settings::read);
-        }}"
-    )
+    code!(template!("Settings.java"), doc = comment(&lines(tags)), components = list(components), reads = list(reads))
 }
 
+/// A duration in the largest unit that divides it.
 fn duration(time: Duration) -> String {
-    format!("‹Duration›.ofMillis({}L)", i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
+    let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+    let mut units = [("Hours", 3_600_000_i64), ("Minutes", 60_000), ("Seconds", 1_000)].into_iter();
+    let (unit, size) = units.find(|(_, size)| millis > 0 && millis % size == 0).unwrap_or(("Millis", 1));
+    let count = millis / size;
+    let suffix = if i32::try_from(count).is_ok() { "" } else { "L" };
+    code!("Duration.of{{unit}}({{count}}{{suffix}})", unit, count, suffix)
 }

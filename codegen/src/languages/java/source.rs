@@ -1,19 +1,19 @@
-//! Turns the template of a class into a source file.
+//! Turns the code of a class into a source file with imports.
 //!
-//! The template names a class as `‹List›` or `‹shop.events.Order›`, a nested one as `‹shop.Outer$Inner›`, and a
-//! nullable one as `‹?List›`. Each is imported, unless a schema has a type of the same name. Lines are indented by
-//! their brackets.
+//! A schema may have a type named `List`, so the spelling of a class is known only when the file is complete. Until
+//! then, the code has a reference with the full name. `code!` creates the references to the library classes that a
+//! template mentions, and [`reference()`] creates any other.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 
-use super::SOURCES;
 use super::names::Packages;
+use super::{SOURCES, wrapping};
 use crate::file::File;
+use crate::languages::template::fill;
 use crate::render::HEADER;
 
-/// The packages of the classes that a template may name without one.
-const KNOWN: [(&str, &str); 12] = [
+/// The classes that a template may mention, by package.
+const KNOWN: [(&str, &str); 15] = [
     ("java.lang", "AutoCloseable Boolean Double Exception Float IllegalArgumentException Integer Long Object"),
     ("java.lang", "Override String Void FunctionalInterface"),
     ("java.math", "BigDecimal BigInteger"),
@@ -24,15 +24,17 @@ const KNOWN: [(&str, &str); 12] = [
     ("org.apache.kafka.clients.producer", "RecordMetadata"),
     ("org.apache.kafka.common.utils", "Bytes"),
     ("org.jspecify.annotations", "Nullable"),
-    ("topology.runtime.codec", "EncodeException"),
-    (
-        "topology.runtime.codec",
-        "AvroDuration AvroReader AvroWriter Contract JsonNullable JsonReader JsonWriter ProtobufType SchemaType",
-    ),
+    ("topology.runtime", "Connection ConsumerService Context Format Harness Message OnError Outgoing OutputBuffer"),
+    ("topology.runtime", "ProducerService RejectException RunningService Secret SendException Sender"),
+    ("topology.runtime", "ServiceException SettingsReader Topic Versions Written"),
+    ("topology.runtime.codec", "AvroDuration AvroReader AvroWriter Contract EncodeException"),
+    ("topology.runtime.codec", "JsonNullable JsonReader JsonWriter ProtobufType SchemaType"),
 ];
-/// The most characters in one constant, whose limit is 65,535 bytes.
-const CONSTANT_LENGTH: usize = 10_000;
-const LINE_LENGTH: usize = 80;
+/// Encloses a reference. Literals and comments have no control characters.
+const MARK: char = '\u{1}';
+/// The start of a reference with the annotation [`NULLABLE`], which follows the package in a qualified name.
+const NULLABLE_MARK: &str = "\u{1}?";
+const NULLABLE: &str = "org.jspecify.annotations.Nullable";
 
 /// A top-level class.
 pub(super) struct Source<'a> {
@@ -46,7 +48,7 @@ pub(super) struct Source<'a> {
 impl Source<'_> {
     /// The file in the library.
     pub(super) fn generated(&self, packages: &Packages) -> File {
-        File::generated(self.path(SOURCES), format!("// {HEADER}\n\n{}", self.render(packages)))
+        File::generated(self.path(SOURCES), with_header(&self.render(packages)))
     }
 
     pub(super) fn path(&self, folder: &str) -> String {
@@ -54,163 +56,133 @@ impl Source<'_> {
     }
 
     /// The first parts of the names that cannot be imported. A field of that name would hide the package.
-    pub(super) fn qualified_roots(&self, packages: &Packages) -> BTreeSet<String> {
-        let qualified =
-            self.spellings(packages).into_values().filter_map(|name| Some(name.split_once('.')?.0.to_owned()));
-        qualified.collect()
+    pub(super) fn qualified_roots(&self) -> BTreeSet<String> {
+        self.spellings().into_values().filter_map(root).collect()
+    }
+
+    /// The first parts of the names whose imports hide a class of this package.
+    pub(super) fn shadowing_roots(&self, packages: &Packages) -> BTreeSet<String> {
+        self.classes().filter(|class| self.shadows(class, packages)).filter_map(root).collect()
     }
 
     pub(super) fn render(&self, packages: &Packages) -> String {
-        let spellings = self.spellings(packages);
-        let mut parts = self.text.split(['‹', '›']);
+        let spellings = self.spellings();
+        let mut parts = self.text.split(MARK);
         let mut body = parts.next().unwrap_or_default().to_owned();
-        while let (Some(marker), Some(after)) = (parts.next(), parts.next()) {
-            let inner = marker.find('$').map_or_else(String::new, |at| marker[at..].replace('$', "."));
-            let mut name = format!("{}{inner}", spellings[&full_name(marker)]);
-            if marker.starts_with('?') {
-                let annotation = format!("@{} ", spellings[&full_name("Nullable")]);
-                name.insert_str(name.rfind('.').map_or(0, |dot| dot + 1), &annotation);
+        while let (Some(name), Some(after)) = (parts.next(), parts.next()) {
+            let inner = name.find('$').map_or_else(String::new, |at| name[at..].replace('$', "."));
+            let mut spelling = format!("{}{inner}", spellings[top_level(name)]);
+            if name.starts_with('?') {
+                spelling
+                    .insert_str(spelling.rfind('.').map_or(0, |dot| dot + 1), &format!("@{} ", spellings[NULLABLE]));
             }
-            body += &(name + after);
+            body += &(spelling + after);
         }
-        let is_implicit = |name: &str| [self.package, "java.lang"].contains(&split(name).0);
-        let imported = spellings.iter().filter(|(name, spelling)| name != spelling && !is_implicit(name));
-        let imports: String = imported.map(|(name, _)| format!("import {name};\n")).collect();
-        let gap = if imports.is_empty() { "" } else { "\n" };
-        format!("package {};\n\n{imports}{gap}{}", self.package, indent(&body))
+        let is_implicit =
+            |class: &str| [self.package, "java.lang"].contains(&split(class).0) && !self.shadows(class, packages);
+        let imported = spellings.iter().filter(|(class, spelling)| class != spelling && !is_implicit(class));
+        fill!(
+            "
+            package {{package}};
+
+            {{imports}}
+
+            {{body}}
+            ",
+            package = self.package,
+            imports = imported.map(|(class, _)| format!("import {class};\n")).collect::<String>(),
+            body = wrapping::wrap(&body),
+        )
     }
 
-    /// How each class is written, by its full name.
-    fn spellings(&self, packages: &Packages) -> BTreeMap<String, String> {
-        let markers = self.text.split(['‹', '›']).skip(1).step_by(2);
-        let names = markers.flat_map(|marker| [Some(marker), marker.starts_with('?').then_some("Nullable")]).flatten();
-        let mut owners: BTreeMap<String, String> = BTreeMap::new();
-        let spell = |name: String| {
-            let (package, simple) = split(&name);
-            let is_hidden = self.nested.iter().any(|nested| nested == simple)
-                || package != self.package && (simple == self.name || packages.has(self.package, simple));
-            let is_simple = !is_hidden && *owners.entry(simple.to_owned()).or_insert_with(|| name.clone()) == name;
-            let spelling = if is_simple { simple.to_owned() } else { name.clone() };
-            (name, spelling)
-        };
-        names.map(full_name).map(spell).collect()
+    fn shadows(&self, class: &str, packages: &Packages) -> bool {
+        let (package, simple) = split(class);
+        package != self.package && packages.has(self.package, simple)
     }
-}
 
-fn split(full_name: &str) -> (&str, &str) {
-    full_name.rsplit_once('.').unwrap_or_default()
-}
-
-/// The top-level class of a marker. A simple name that is not in [`KNOWN`] belongs to the run-time library.
-fn full_name(marker: &str) -> String {
-    let name = marker.trim_start_matches('?').split('$').next().unwrap_or_default();
-    if name.contains('.') {
-        return name.to_owned();
+    /// The full names of the top-level classes that the code refers to.
+    fn classes(&self) -> impl Iterator<Item = &str> {
+        let names = self.text.split(MARK).skip(1).step_by(2);
+        names.flat_map(|name| [Some(top_level(name)), name.starts_with('?').then_some(NULLABLE)]).flatten()
     }
-    let known = KNOWN.iter().find(|(_, classes)| classes.split(' ').any(|class| class == name));
-    format!("{}.{name}", known.map_or("topology.runtime", |(package, _)| package))
-}
 
-/// Indents the lines, and removes blank lines at the edges of a block and after another.
-pub(super) fn indent(text: &str) -> String {
-    let (mut result, mut depth, mut has_gap) = (String::new(), 0_usize, false);
-    for line in text.lines().map(str::trim) {
-        let is_comment = line.starts_with(['*', '/']);
-        if line.is_empty() {
-            has_gap = !result.is_empty() && !result.ends_with("{\n");
-            continue;
+    /// How each class is written. A simple name belongs to the class of this package, or else to the first.
+    fn spellings(&self) -> BTreeMap<&str, &str> {
+        let (own, others): (Vec<&str>, Vec<&str>) = self.classes().partition(|class| split(class).0 == self.package);
+        let mut owners = BTreeMap::from([(self.name, self.package)]);
+        let mut spellings = BTreeMap::new();
+        for class in own.into_iter().chain(others) {
+            let (package, simple) = split(class);
+            let is_nested = self.nested.iter().any(|nested| nested == simple);
+            let is_simple = !is_nested && *owners.entry(simple).or_insert(package) == package;
+            spellings.insert(class, if is_simple { simple } else { class });
         }
-        if line.starts_with(['}', ')']) {
-            depth = depth.saturating_sub(1);
-        } else if has_gap {
-            result.push('\n');
-        }
-        has_gap = false;
-        let is_continued = line.starts_with('+') || line.starts_with('.') && line.contains('(');
-        let width = 4 * depth + usize::from(line.starts_with('*')) + if is_continued { 4 } else { 0 };
-        writeln!(result, "{:width$}{line}", "").expect("writing to a string cannot fail");
-        depth += usize::from(!is_comment && line.ends_with(['{', '(']));
-    }
-    result
-}
-
-/// The arguments or parameters in parentheses: on one line if they are short, and otherwise on one line each.
-pub(super) fn parenthesized(items: impl IntoIterator<Item = String>) -> String {
-    let items: Vec<String> = items.into_iter().collect();
-    let line = items.join(", ");
-    if line.len() <= LINE_LENGTH && !line.contains('\n') {
-        format!("({line})")
-    } else {
-        format!("(\n{}\n)", items.join(",\n"))
+        spellings
     }
 }
 
-/// A nullable form of a type that starts with a marker, or of an array.
+/// A source file that says that it is generated.
+pub(super) fn with_header(text: &str) -> String {
+    format!("// {HEADER}\n\n{text}")
+}
+
+/// The reference to a class. The name of a nested class follows a `$`.
+pub(super) fn reference(package: &str, name: &str) -> String {
+    format!("{MARK}{package}.{name}{MARK}")
+}
+
+/// The last part of the name in a reference.
+pub(super) fn simple_name(of: &str) -> &str {
+    of.rsplit(MARK).nth(1).and_then(|name| name.rsplit(['.', '$']).next()).unwrap_or_default()
+}
+
+/// The nullable form of a class or an array.
 pub(super) fn nullable(of: &str) -> String {
     match of.strip_suffix("[]") {
-        Some(item) => format!("{item} @‹Nullable› []"),
-        None if of.starts_with("‹?") => of.to_owned(),
-        None => of.replacen('‹', "‹?", 1),
+        Some(item) => code!("{{item}} @Nullable []", item),
+        None => non_null(of).replacen(MARK, NULLABLE_MARK, 1),
     }
 }
 
-/// A string literal in ASCII.
-pub(super) fn literal(text: &str) -> String {
-    let escape = |unit: u16| match u8::try_from(unit) {
-        Ok(b'"') => "\\\"".to_owned(),
-        Ok(b'\\') => "\\\\".to_owned(),
-        Ok(b'\n') => "\\n".to_owned(),
-        Ok(byte @ b' '..=b'~') => char::from(byte).to_string(),
-        // The compiler replaces Unicode escapes before it finds the ends of lines.
-        Ok(byte) => format!("\\{byte:03o}"),
-        Err(_) => format!("\\u{unit:04x}"),
-    };
-    format!("\"{}\"", text.encode_utf16().map(escape).collect::<String>())
+/// The inverse of [`nullable`] for a class.
+pub(super) fn non_null(of: &str) -> String {
+    of.strip_prefix(NULLABLE_MARK).map_or_else(|| of.to_owned(), |rest| format!("{MARK}{rest}"))
 }
 
-/// An expression for a string of any length.
-pub(super) fn long_literal(text: &str) -> String {
-    let characters: Vec<char> = text.chars().collect();
-    let constant = |part: &[char]| {
-        let lines = part.split_inclusive(|c| *c == '\n').flat_map(|line| line.chunks(LINE_LENGTH));
-        lines.map(|line| literal(&String::from_iter(line))).collect::<Vec<_>>().join("\n+ ")
-    };
-    let constants: Vec<String> = characters.chunks(CONSTANT_LENGTH).map(constant).collect();
-    match constants.as_slice() {
-        [] => literal(""),
-        [only] => only.clone(),
-        _ => format!("‹String›.join{}", parenthesized([literal("")].into_iter().chain(constants))),
-    }
+pub(super) fn is_nullable(of: &str) -> bool {
+    of.starts_with(NULLABLE_MARK)
 }
 
-/// Plain text as Javadoc, whose lines are separated by line feeds.
-pub(super) fn escape_doc(text: &str) -> String {
-    let escape = |c: char| match c {
-        '<' => "&lt;".to_owned(),
-        '>' => "&gt;".to_owned(),
-        '&' => "&amp;".to_owned(),
-        '@' | '\\' | '‹' | '›' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
-            format!("&#{};", u32::from(c))
+pub(super) fn is_primitive(of: &str) -> bool {
+    !of.starts_with(MARK)
+}
+
+/// Replaces the classes of [`KNOWN`] in a template with references. In a comment, only a link names a class.
+pub(super) fn with_references(template: &str) -> String {
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '_';
+    let mut text = String::new();
+    for line in template.split_inclusive('\n') {
+        for token in line.split_inclusive(is_separator) {
+            let word = token.trim_end_matches(is_separator);
+            let is_class = word.starts_with(char::is_uppercase)
+                && if wrapping::is_comment(line) { text.ends_with("{@link ") } else { !text.ends_with('.') };
+            match KNOWN.iter().find(|(_, classes)| is_class && classes.split(' ').any(|class| class == word)) {
+                Some((package, _)) => text += &(reference(package, word) + &token[word.len()..]),
+                None => text += token,
+            }
         }
-        '\n' => c.to_string(),
-        _ if c.is_control() => " ".to_owned(),
-        _ => c.to_string(),
-    };
-    let escaped = text.trim().chars().map(escape).collect::<String>().replace("*/", "*&#47;");
-    escaped.replace("\n\n", "\n\n<p>")
-}
-
-/// The schema's or the manifest's documentation as Javadoc, or else the fallback, which is Javadoc already.
-pub(super) fn doc_or(doc: Option<&str>, fallback: &str) -> String {
-    doc.map(escape_doc).filter(|doc| !doc.is_empty()).unwrap_or_else(|| fallback.to_owned())
-}
-
-/// A Javadoc comment.
-pub(super) fn comment(javadoc: &str) -> String {
-    let javadoc = javadoc.trim();
-    if javadoc.contains('\n') {
-        format!("/**\n* {}\n*/", javadoc.replace('\n', "\n* "))
-    } else {
-        format!("/** {javadoc} */")
     }
+    text.replace(&format!("@{MARK}{NULLABLE}{MARK} {MARK}"), NULLABLE_MARK)
+}
+
+fn split(class: &str) -> (&str, &str) {
+    class.rsplit_once('.').unwrap_or_default()
+}
+
+fn root(class: &str) -> Option<String> {
+    Some(class.split_once('.')?.0.to_owned())
+}
+
+fn top_level(name: &str) -> &str {
+    name.trim_start_matches('?').split('$').next().unwrap_or_default()
 }

@@ -2,14 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use schema::Format;
-
 use super::model::{Body, Branch, Class, Model, Union};
-use super::protobuf::Protobuf;
-use super::source::{Source, comment, doc_or, literal, long_literal, nullable, parenthesized};
-use super::{avro, names};
+use super::schemas::SchemaType;
+use super::source::{Source, is_nullable, nullable, reference, simple_name};
+use super::syntax::{comment, javadoc, list, literal, paragraphs};
+use super::{names, runtime};
 use crate::file::File;
-use crate::languages::description::{Alternative, Binding, Codec, Description, Root, Schema};
+use crate::languages::description::{Alternative, Binding, Codec, Description};
+
+const CHOICE: &str = "
+    static Format<{{java}}> oneOf_{{name}}() {
+        return Format.oneOf(List.of({{alternatives}}));
+    }";
+const ALTERNATIVE: &str = "
+    new Format.Alternative<{{java}}, {{class}}>(
+            {{subject}},
+            {{method}}(),
+            {{java}}.{{branch}}::new,
+            it -> it instanceof {{java}}.{{branch}} branch ? branch.value() : null)";
 
 /// A topic as the Java code names it.
 pub(super) struct Topic<'d> {
@@ -33,12 +43,10 @@ pub(super) struct Side {
 
 pub(super) struct Topics<'d> {
     pub(super) all: Vec<Topic<'d>>,
-    schemas: &'d [Schema<'d>],
-    /// The class of each schema, and the method of `Schemas` that returns its `SchemaType`.
-    types: Vec<(String, String)>,
+    types: Vec<SchemaType<'d>>,
     used: BTreeSet<usize>,
     /// The methods of `Schemas` for the topics with several schemas.
-    choices: String,
+    choices: Vec<String>,
 }
 
 impl<'d> Topics<'d> {
@@ -46,17 +54,9 @@ impl<'d> Topics<'d> {
         description: &'d Description<'d>,
         key_versions: &[Option<u32>],
         model: &mut Model<'d>,
-        protobuf: &Protobuf<'_>,
+        types: Vec<SchemaType<'d>>,
     ) -> Self {
-        let schemas = description.schemas.as_slice();
-        let classes = schemas.iter().map(|schema| match schema.root {
-            Root::Definition(id) => model.boxed(&model.named(id)),
-            Root::Message { file, full_name } => {
-                protobuf.marker(&description.proto_files[file].message_name(full_name, schema.contract.indexes))
-            }
-        });
-        let types = classes.zip(names::distinct(schemas.iter().map(|schema| schema.name), names::member)).collect();
-        let mut this = Self { all: Vec::new(), schemas, types, used: BTreeSet::new(), choices: String::new() };
+        let mut this = Self { all: Vec::new(), types, used: BTreeSet::new(), choices: Vec::new() };
         let written = description.topics.iter().map(|topic| topic.name);
         let constants = names::distinct(written.clone(), names::constant);
         let methods = names::distinct(written, names::capitalized);
@@ -68,7 +68,7 @@ impl<'d> Topics<'d> {
             if binding.tombstones {
                 value = Side { java: nullable(&value.java), format: value.format + ".orNull()" };
             }
-            let constant = format!("‹{}.Topics›.{constant}", model.packages.root);
+            let constant = format!("{}.{constant}", reference(&model.packages.root, "Topics"));
             this.all.push(Topic { binding, constant, method, key, value, key_version });
         }
         this
@@ -76,120 +76,87 @@ impl<'d> Topics<'d> {
 
     /// `wanted` is the name of the interface that several schemas get.
     fn side(&mut self, model: &mut Model<'d>, codec: &Codec, topic: &Binding<'_>, wanted: &str) -> Side {
-        let plain = |java: &str, name: &str| Side { java: java.to_owned(), format: format!("‹Format›.{name}") };
+        let plain = |java: &str, name: &str| Side { java: code!(java), format: code!("Format.{{name}}", name) };
         let alternatives = match codec {
-            Codec::Nothing => return plain("‹?Void›", "NOTHING"),
+            Codec::Nothing => return plain("@Nullable Void", "NOTHING"),
             Codec::Bytes => return plain("byte[]", "BYTES"),
-            Codec::String => return plain("‹String›", "STRING"),
-            Codec::Int => return plain("‹Integer›", "INT"),
-            Codec::Long => return plain("‹Long›", "LONG"),
+            Codec::String => return plain("String", "STRING"),
+            Codec::Int => return plain("Integer", "INT"),
+            Codec::Long => return plain("Long", "LONG"),
             Codec::Registered { alternatives, .. } => alternatives,
         };
         self.used.extend(alternatives.iter().map(|alternative| alternative.schema));
-        let schemas = format!("‹{}.Schemas›", model.packages.root);
-        if let [Alternative { schema, subject }] = alternatives.as_slice() {
-            let (class, method) = &self.types[*schema];
-            let is_nullable =
-                matches!(self.schemas[*schema].root, Root::Definition(id) if model.is_nullable(&model.named(id)));
-            let or_null = if is_nullable { ".orNull()" } else { "" };
-            return Side {
-                java: class.clone(),
-                format: format!("‹Format›.of({}, {schemas}.{method}()){or_null}", literal(subject)),
-            };
+        let Side { java, mut format } = match alternatives.as_slice() {
+            [only] => self.only(model, only),
+            _ => self.one_of(model, alternatives, topic, wanted),
+        };
+        // In the initializer of `Topics`, a problem with protobuf-java would make all topics unusable.
+        if alternatives.iter().any(|alternative| self.types[alternative.schema].is_protobuf()) {
+            format = code!("Format.lazy(() -> {{format}})", format);
         }
+        Side { format: format + if is_nullable(&java) { ".orNull()" } else { "" }, java }
+    }
+
+    fn only(&self, model: &Model<'_>, alternative: &Alternative) -> Side {
+        let of = &self.types[alternative.schema];
+        let format = code!(
+            "Format.of({{subject}}, {{schemas}}.{{method}}())",
+            subject = literal(&alternative.subject),
+            schemas = reference(&model.packages.root, "Schemas"),
+            method = of.method,
+        );
+        Side { java: of.java().to_owned(), format }
+    }
+
+    fn one_of(&mut self, model: &mut Model<'d>, all: &[Alternative], topic: &Binding<'_>, wanted: &str) -> Side {
         let package = model.packages.below(["events"]);
         let name = model.packages.claim(&package, &names::class(wanted));
-        let java = format!("‹{package}.{name}›");
-        let (mut branches, mut arguments) = (Vec::new(), Vec::new());
-        for Alternative { schema, subject } in alternatives {
-            let (class, method) = &self.types[*schema];
-            let label = class.trim_matches(['‹', '›']).rsplit(['.', '$']).next().unwrap_or_default();
-            let branch = Branch::free_name(label, &name, &branches);
-            let unwrap = format!("it -> it instanceof {java}.{branch} branch ? branch.value() : null");
-            let parts = [literal(subject), format!("{method}()"), format!("{java}.{branch}::new"), unwrap];
-            arguments.push(format!("new ‹Format›.Alternative<{java}, {class}>{}", parenthesized(parts)));
-            branches.push(Branch { name: branch, java: class.clone(), encoding: None });
+        let java = reference(&package, &name);
+        let mut branches = Vec::new();
+        let mut alternatives = Vec::new();
+        for Alternative { schema, subject } in all {
+            let of = &self.types[*schema];
+            let class = of.java();
+            let branch = Branch::free_name(simple_name(&of.generated), &name, &branches);
+            alternatives.push(code!(ALTERNATIVE, java, class, subject = literal(subject), method = of.method, branch));
+            branches.push(Branch { name: branch, java: class.to_owned(), encoding: None });
         }
-        let list = parenthesized(arguments);
-        self.choices +=
-            &format!("static ‹Format›<{java}> oneOf_{name}() {{\nreturn ‹Format›.oneOf(‹List›.of{list});\n}}\n\n");
-        let format = format!("{schemas}.oneOf_{name}()");
-        let doc = format!("One of the schemas of the topic <code>{}</code>.", topic.name);
-        model.classes.push(Class {
-            package,
-            name,
-            doc,
-            format: None,
-            body: Body::Union(Union { branches, null: None }),
-        });
+        self.choices.push(code!(CHOICE, java, name, alternatives = list(alternatives)));
+        let format = format!("{}.oneOf_{name}()", reference(&model.packages.root, "Schemas"));
+        let doc = code!("One of the schemas of the topic {@code {{topic}}}.", topic = topic.name);
+        let body = Body::Union(Union { branches, null: None });
+        model.classes.push(Class { package, name, doc, format: None, body });
         Side { java, format }
     }
 
     pub(super) fn files(&self, model: &Model<'_>) -> [File; 2] {
-        let constants: String = self.all.iter().map(Topic::declaration).collect();
-        let topics = format!(
-            "/** The topics of the manifest, with the formats of their keys and values. */
-            public final class Topics {{\n{constants}private Topics() {{}}\n}}"
-        );
-        let methods: String = self.used.iter().map(|schema| self.schema_type(model, *schema)).collect();
-        let schemas = format!(
-            "/** The schemas of the topics, as `topology apply` registers them. */
-            final class Schemas {{\nprivate Schemas() {{}}\n\n{methods}{}}}",
-            self.choices
-        );
         let package = &model.packages.root;
+        let constants = paragraphs(self.all.iter().map(Topic::declaration));
+        let topics = code!(template!("Topics.java"), package, version = runtime::VERSION, constants);
+        let types = paragraphs(self.used.iter().map(|schema| self.types[*schema].declaration(model)));
+        let schemas = code!(template!("Schemas.java"), types, choices = paragraphs(self.choices.clone()));
         let file = |(name, text)| Source { package, name, nested: Vec::new(), text }.generated(&model.packages);
         [("Topics", topics), ("Schemas", schemas)].map(file)
-    }
-
-    fn schema_type(&self, model: &Model<'_>, schema: usize) -> String {
-        let ((class, method), contract) = (&self.types[schema], &self.schemas[schema].contract);
-        let source = |name: &str, text: &str, refers_to: &[&str]| {
-            let refers_to = format!("‹List›.of{}", parenthesized(refers_to.iter().map(|name| literal(name))));
-            format!("new ‹Contract›.Source{}", parenthesized([literal(name), long_literal(text), refers_to]))
-        };
-        let references = contract.references.iter().map(|it| source(it.name, &it.text, &it.refers_to));
-        let (kind, creation) = match self.schemas[schema].root {
-            Root::Definition(id) if contract.format == Format::Avro => {
-                ("AVRO", format!("‹SchemaType›.avro(contract, {})", avro::functions(model, &model.named(id))))
-            }
-            Root::Definition(_) => ("JSON", format!("‹SchemaType›.json(contract, {class}::read, {class}::write)")),
-            Root::Message { .. } => ("PROTOBUF", format!("new ‹ProtobufType›<>(contract, {class}.parser())")),
-        };
-        let arguments = parenthesized([
-            format!("‹Contract›.Kind.{kind}"),
-            literal(&contract.name),
-            source("", &contract.text, &contract.refers_to),
-            format!("‹List›.of{}", parenthesized(references)),
-            long_literal(&contract.definition),
-            format!("‹List›.of{}", parenthesized(contract.indexes.iter().map(u32::to_string))),
-        ]);
-        format!(
-            "static ‹SchemaType›<{class}> {method}() {{
-                ‹Contract› contract = new ‹Contract›{arguments};
-                return {creation};
-            }}\n\n"
-        )
     }
 }
 
 impl Topic<'_> {
     /// The type arguments of its `Topic` and of its messages.
     pub(super) fn type_arguments(&self) -> String {
-        format!("<{}, {}>", self.key.java, self.value.java)
+        format!("{}, {}", self.key.java, self.value.java)
     }
 
     fn declaration(&self) -> String {
         let Binding { name, doc, max_message_bytes, .. } = self.binding;
-        let doc = comment(&doc_or(*doc, &format!("The topic <code>{name}</code>.")));
+        let doc = comment(&javadoc(*doc));
         let limit = max_message_bytes.and_then(|bytes| i32::try_from(bytes).ok());
-        let limit = limit.map_or_else(|| "‹Topic›.DEFAULT_MAX_MESSAGE_BYTES".to_owned(), |bytes| bytes.to_string());
+        let limit = limit.map_or_else(|| code!("Topic.DEFAULT_MAX_MESSAGE_BYTES"), |bytes| bytes.to_string());
         let arguments = [literal(name), self.key.format.clone(), self.value.format.clone(), limit];
-        let arguments = parenthesized(arguments.into_iter().chain(self.key_version.map(|version| version.to_string())));
+        let arguments = list(arguments.into_iter().chain(self.key_version.map(|version| version.to_string())));
         let constant = self.constant.rsplit('.').next().unwrap_or_default();
-        format!(
-            "{doc}\npublic static final ‹Topic›{} {constant} = new ‹Topic›<>{arguments};\n\n",
-            self.type_arguments()
-        )
+        let template = "
+            {{doc}}
+            public static final Topic<{{types}}> {{constant}} = new Topic<>({{arguments}});";
+        code!(template, doc, types = self.type_arguments(), constant, arguments)
     }
 }

@@ -5,6 +5,7 @@ package topology.runtime;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import topology.runtime.codec.DecodeException;
 import topology.runtime.codec.SchemaType;
@@ -42,15 +43,15 @@ public final class Format<T> {
 
     private final Function<Side, Codec<T>> codec;
     /** Empty for a format without a schema. */
-    private final List<Alternative<T, ?>> alternatives;
+    private final Supplier<List<Alternative<T, ?>>> alternatives;
 
     final boolean isNullable;
 
     private Format(Function<Side, Codec<T>> codec) {
-        this(codec, List.of(), false);
+        this(codec, List::of, false);
     }
 
-    private Format(Function<Side, Codec<T>> codec, List<Alternative<T, ?>> alternatives, boolean isNullable) {
+    private Format(Function<Side, Codec<T>> codec, Supplier<List<Alternative<T, ?>>> alternatives, boolean isNullable) {
         this.codec = codec;
         this.alternatives = alternatives;
         this.isNullable = isNullable;
@@ -63,7 +64,12 @@ public final class Format<T> {
 
     /** The wire format of the schema registry, with several schemas. */
     public static <T> Format<T> oneOf(List<Alternative<T, ?>> alternatives) {
-        return new Format<>(side -> new FramedCodec<>(alternatives, side), alternatives, false);
+        return new Format<>(side -> new FramedCodec<>(alternatives, side), () -> alternatives, false);
+    }
+
+    /** A format that is created when its topic is bound, so that a failure affects no other topic. */
+    public static <T> Format<T> lazy(Supplier<Format<T>> format) {
+        return new Format<>(side -> format.get().bind(side), () -> format.get().alternatives.get(), false);
     }
 
     /** This format, or null: the tombstone of a compacted topic. */
@@ -73,6 +79,7 @@ public final class Format<T> {
 
     /** {@code what} names the keys or the values of a topic, for errors. */
     <C> Format<C> withClass(Class<C> type, String what) {
+        List<Alternative<T, ?>> alternatives = this.alternatives.get();
         if (alternatives.size() != 1) {
             String reason = alternatives.isEmpty()
                     ? "they have no schema"

@@ -1,0 +1,8 @@
+{{doc}}
+public record {{name}}({{parameters}}) {
+    {{constants}}
+
+    {{constructor}}
+
+    {{members}}
+}

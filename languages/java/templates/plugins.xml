@@ -1,0 +1,16 @@
+<plugin>
+  <artifactId>maven-resources-plugin</artifactId>
+  <version>${resources-plugin.version}</version>
+</plugin>
+<plugin>
+  <artifactId>maven-compiler-plugin</artifactId>
+  <version>${compiler-plugin.version}</version>
+</plugin>
+<plugin>
+  <artifactId>maven-surefire-plugin</artifactId>
+  <version>${surefire-plugin.version}</version>
+</plugin>
+<plugin>
+  <artifactId>maven-jar-plugin</artifactId>
+  <version>${jar-plugin.version}</version>
+</plugin>
