@@ -74,7 +74,7 @@ fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>,
     git::check_revision(&project.root, revision)?;
     let mut files = Revision::open(&project.root, revision)?;
     let manifest = project.manifest.to_string_lossy();
-    let old = match files.read(&manifest) {
+    let mut old = match files.read(&manifest) {
         Ok(text) => Some(topology::load_project(&manifest, text, &files)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => moved::find(project, revision, &mut files)?,
         Err(error) => {
@@ -83,6 +83,9 @@ fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>,
                 .help("compare with a revision that has the manifest"));
         }
     };
+    if let Some(topology) = old.as_mut().and_then(|old| old.topology.as_mut()) {
+        topology::rust::internal::read_lock(topology, &files.read(codegen::lock::PATH).unwrap_or_default());
+    }
     Ok(old.map(|old| (old, files)))
 }
 

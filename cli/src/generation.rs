@@ -68,6 +68,7 @@ pub(crate) fn report(written: &Written, terminal: Terminal) {
 
 /// Every generated file, including the vendored runtime, and the manifest's JSON Schema if the project has it.
 pub(crate) fn files(project: &Project, topology: &Topology) -> Result<Vec<File>, Failure> {
+    check_names(topology)?;
     let mut files =
         codegen::generate(topology, &Options { vendored: runtime_source::vendored(&project.root, topology) });
     if disk::read(&project.root.join(json_schema::FILE_NAME))?.is_some_and(|text| json_schema::is_generated(&text)) {
@@ -75,4 +76,17 @@ pub(crate) fn files(project: &Project, topology: &Topology) -> Result<Vec<File>,
         files.push(File { path, text: json_schema::text(), ownership: Ownership::Generated });
     }
     Ok(files)
+}
+
+/// Fails if two merged branches have given one name to different types, because the code of one would get the wrong type.
+pub(crate) fn check_names(topology: &Topology) -> Result<(), Failure> {
+    let contested = topology::rust::internal::contested(topology);
+    if contested.is_empty() {
+        return Ok(());
+    }
+    let names = contested.iter().map(|(name, [first, second])| format!("`{name}` to both {first} and {second}"));
+    let names = names.collect::<Vec<_>>().join(", and ");
+    Err(Failure::findings(format!("`{}` gives {names}; nothing was changed", codegen::lock::PATH)).help(
+        "delete the lines of one type from that file, run `topology generate`, and use the type's new name in your code",
+    ))
 }

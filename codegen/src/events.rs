@@ -22,6 +22,7 @@
 //! * `protobuf`, `json`: the types of the other formats, which `prost` and `serde` encode.
 //! * `one_of`: enums for topics that have several schemas.
 //! * `catalog`: the paths of the types of all formats.
+//! * `root`: which of them the crate root re-exports.
 //! * `runtime_version`: the check of the runtime's version.
 //!
 //! [`topology::rust`] has already chosen the Rust names and types for Avro.
@@ -46,18 +47,17 @@ pub(crate) mod protobuf;
 pub(crate) mod json;
 pub(crate) mod one_of;
 pub(crate) mod catalog;
+pub(crate) mod root;
 mod runtime_version;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology::Topology;
-use topology::rust::RustTypes;
 
 use crate::crates::events_package;
 use crate::file::File;
 use crate::package::{Dependency, Package, is_vendored};
 
-use catalog::Catalog;
 use companions::Companions;
 use source::Source;
 
@@ -71,8 +71,7 @@ const FEATURES: [(&str, &str); 4] = [
 
 /// The files of the events crate, under `generated/events/`.
 pub fn files(topology: &Topology) -> Vec<File> {
-    let types = RustTypes::new(&topology.avro);
-    let catalog = Catalog::new(topology, &types);
+    let (types, catalog) = root::names(topology);
     let mut dependencies = catalog.dependencies();
     dependencies.push(Dependency::runtime(topology, "codec"));
     let package = Package {

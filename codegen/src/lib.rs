@@ -47,7 +47,7 @@ pub fn generate(topology: &Topology, options: &Options) -> Vec<File> {
     if !has_rust && topology.as_declared().package_languages().is_empty() {
         return Vec::new();
     }
-    let topology = &*topology.with_environment(None);
+    let topology = &topology::rust::internal::recording(&topology.with_environment(None));
     let (mut files, mut scaffolds): (Vec<_>, Vec<_>) =
         languages::files(topology).into_iter().partition(|file| file.ownership == Ownership::Generated);
     let is_vendored = package::is_vendored(topology);

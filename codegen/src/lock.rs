@@ -1,4 +1,4 @@
-//! `generated/topology.lock`: the generator's version, and the hashes of the schemas and the generated files.
+//! `generated/topology.lock`: the generator's version, the names of types, and the hashes of schemas and files.
 //!
 //! Its diff shows a reviewer which schemas changed semantically. A merge that mixes the output of two runs conflicts in
 //! this file, instead of compiling by chance. The text of the manifest is not hashed, because editing a comment does
@@ -25,6 +25,8 @@ struct Lock<'a> {
     /// The hash of each schema, by its name in the manifest: the CRC-64-AVRO of the canonical form for Avro, and the
     /// SHA-256 of the normalised form otherwise.
     schemas: BTreeMap<&'a str, String>,
+    /// The type that owns each generated name, which it keeps in the next generation.
+    names: BTreeMap<String, String>,
     /// The SHA-256 of each generated file and of each vendored directory, by path.
     files: BTreeMap<&'a str, String>,
     /// The SHA-256 of each service scaffold, by path. It shows whether the user has edited the file.
@@ -67,6 +69,7 @@ pub fn file(topology: &Topology, files: &[File], scaffolds: &[File]) -> File {
         version: 1,
         generator: env!("CARGO_PKG_VERSION"),
         schemas: topology.schemas.iter().map(|node| (node.name.as_str(), fingerprint(topology, node))).collect(),
+        names: topology::rust::internal::recorded(topology),
         files: crate::vendor::hashes(files),
         scaffolds: of_services.map(|file| (file.path.as_str(), sha256(&file.text))).collect(),
     };

@@ -11,6 +11,7 @@ use schema::Document;
 use schema::protobuf::FileDescriptor;
 use topology::Topology;
 use topology::ir::{Schema, SchemaFile, SchemaId};
+use topology::rust::internal::{NameKey, NameScope};
 use topology::source::FileId;
 
 /// The package of the types that every Protobuf library includes.
@@ -82,7 +83,7 @@ impl<'t> ProtoSet<'t> {
             }
             set.roots.insert(id, linking.indexes[document.file().name()]);
         }
-        set.rename();
+        set.rename(topology);
         set
     }
 
@@ -192,30 +193,64 @@ impl<'t> ProtoSet<'t> {
         index
     }
 
-    /// Leaves each name to the first file without a version, or else to the latest version.
-    fn rename(&mut self) {
-        let mut taken: BTreeSet<String> = self.files.iter().flat_map(Member::symbols).collect();
-        let mut claimed = BTreeSet::new();
+    /// Leaves each name to its owner in the lock, or else to the first file without a version, or the latest version.
+    fn rename(&mut self, topology: &Topology) {
         let mut order: Vec<&mut Member<'_>> = self.files.iter_mut().collect();
         order.sort_by_key(|member| (member.source.is_some(), member.version.map(std::cmp::Reverse)));
+        let mut packages: BTreeMap<String, Vec<&mut Member<'_>>> = BTreeMap::new();
         for member in order {
-            let package = member.file.package_name();
-            let conflicts: BTreeSet<String> = member.symbols().filter(|name| !claimed.insert(name.clone())).collect();
-            let mut renamed = BTreeMap::new();
-            for name in member.types().filter(|name| conflicts.contains(&qualified(package, name))) {
-                let wanted = member.version.map_or_else(|| name.to_owned(), |version| format!("{name}V{version}"));
-                let mut free = wanted.clone();
-                let mut number = 1;
-                while !taken.insert(qualified(package, &free)) {
-                    number += 1;
-                    free = format!("{wanted}{number}");
-                }
-                renamed.insert(name.to_owned(), free);
+            packages.entry(member.file.package_name().to_owned()).or_default().push(member);
+        }
+        for (package, mut members) in packages {
+            let mut types: Vec<(usize, String)> = Vec::new();
+            for (index, member) in members.iter().enumerate() {
+                types.extend(member.types().map(|name| (index, name.to_owned())));
             }
-            member.has_conflict = !conflicts.is_empty();
-            member.renamed = renamed;
+            let keys = types.iter().map(|(index, name)| NameKey::new(qualified(&package, name), &members[*index].path));
+            let names = NameScope::new(topology, &format!("protobuf.{package}"), keys.collect()).keep(|items| {
+                let chosen = items.iter().map(|item| (&*members[types[*item].0], types[*item].1.as_str()));
+                numbered(&package, &chosen.collect::<Vec<_>>())
+            });
+            for ((index, declared), name) in types.into_iter().zip(names) {
+                if declared != name {
+                    members[index].renamed.insert(declared, name);
+                }
+            }
+            members.sort_by_key(|member| !member.renamed.is_empty());
+            let mut claimed: BTreeSet<String> = BTreeSet::new();
+            for member in members {
+                let is_taken = member.symbols().any(|name| claimed.contains(&name));
+                claimed.extend(member.symbols());
+                member.has_conflict = is_taken || !member.renamed.is_empty();
+            }
         }
     }
+}
+
+/// The names of top-level types of a package. A type whose name an earlier file declares gets a version or a number.
+fn numbered(package: &str, types: &[(&Member<'_>, &str)]) -> Vec<String> {
+    let files: Vec<_> = types.chunk_by(|one, other| one.0.path == other.0.path).collect();
+    let mut taken: BTreeSet<String> = files.iter().flat_map(|file| file[0].0.symbols()).collect();
+    let mut claimed: BTreeSet<String> = BTreeSet::new();
+    let mut names = Vec::new();
+    for file in files {
+        for &(member, name) in file {
+            if !claimed.contains(&qualified(package, name)) {
+                names.push(name.to_owned());
+                continue;
+            }
+            let wanted = member.version.map_or_else(|| name.to_owned(), |version| format!("{name}V{version}"));
+            let mut free = wanted.clone();
+            let mut number = 1;
+            while !taken.insert(qualified(package, &free)) {
+                number += 1;
+                free = format!("{wanted}{number}");
+            }
+            names.push(free);
+        }
+        claimed.extend(file[0].0.symbols());
+    }
+    names
 }
 
 impl Member<'_> {

@@ -110,6 +110,8 @@ fn a_name_without_a_reference_means_the_current_version() {
     project::edit(&manifest, ", subject: money, version: 1", "");
     assert_contains(&binary::run(folder.path(), &["lint"]).expect_code(1).transcript(), &["schema::duplicate-type"]);
     project::edit(&manifest, "bill.avsc", "{ file: bill.avsc, references: { pay.Money: new } }");
+    assert_contains(&generated(&folder), &["total: Money\n"]);
+    fs::remove_dir_all(folder.path().join("generated")).expect("the project is writable");
     assert_contains(&generated(&folder), &["total: Money2\n"]);
 }
 

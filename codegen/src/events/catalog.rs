@@ -11,6 +11,7 @@ use schema::Format;
 use topology::Topology;
 use topology::ir::{ChoiceId, Payload, SchemaId, SchemaKind, Side};
 use topology::rust::ident::{allocate, upper_camel_case};
+use topology::rust::internal::is_in_prelude;
 use topology::rust::json::Kind;
 use topology::rust::{RustTypes, TypePath};
 
@@ -155,7 +156,11 @@ impl Catalog {
         &self.choice_views[&id]
     }
 
-    fn paths(&self) -> impl Iterator<Item = &TypePath> {
+    pub(super) fn paths_mut(&mut self) -> impl Iterator<Item = &mut TypePath> {
+        self.schemas.values_mut().chain(self.choices.values_mut()).chain(self.choice_views.values_mut())
+    }
+
+    pub(super) fn paths(&self) -> impl Iterator<Item = &TypePath> {
         self.schemas.values().chain(self.choices.values()).chain(self.choice_views.values())
     }
 
@@ -302,6 +307,11 @@ impl Catalog {
         }
         dependencies
     }
+}
+
+/// Whether a type of this name at the crate root could shadow another item.
+pub(super) fn is_reserved(name: &str) -> bool {
+    LOGICAL_TYPES.contains(&name) || PRELUDE.contains(&name) || is_in_prelude(name) || name.starts_with('_')
 }
 
 /// The `crate::` path of a type.

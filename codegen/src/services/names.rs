@@ -39,8 +39,7 @@ impl<'a> Names<'a> {
     pub(crate) fn new(topology: &'a Topology) -> Self {
         let names: Vec<&str> = topology.topics.iter().map(|topic| topic.name.as_str()).collect();
         let topics = rust_ident::allocate(&names, rust_ident::snake_case, &BTreeSet::new());
-        let types = RustTypes::new(&topology.avro);
-        let catalog = Catalog::new(topology, &types);
+        let (types, catalog) = crate::events::root::names(topology);
         let companions = Companions::new(&topology.avro, &types, &catalog.names_at_root());
         Self { topology, types, catalog, companions, topics, flow_records: OnceCell::new() }
     }

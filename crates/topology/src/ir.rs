@@ -19,6 +19,7 @@ mod user;
 mod quota;
 mod contract;
 mod pinned;
+pub(crate) mod name_lock;
 mod subjects;
 mod key_version;
 mod failure;
@@ -181,6 +182,8 @@ pub struct Topology {
     pub(crate) layers: Arc<Layers>,
     /// The data that the released structs of the declarations have no field for.
     pub(crate) extensions: Arc<Extensions>,
+    /// The names that generated types already have.
+    pub(crate) name_lock: Arc<name_lock::NameLock>,
     /// The declarations that errors in the manifest have affected.
     pub(crate) damage: Arc<Damage>,
     /// Set if topics were omitted because of errors: a copy of this topology that keeps those topics, with `bytes` for

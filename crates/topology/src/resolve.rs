@@ -199,6 +199,7 @@ fn resolve_with(
         as_declared: None,
         damage: Arc::default(),
         with_untyped_topics: None,
+        name_lock: Arc::default(),
     };
     language::check_names(&topology, findings);
     internal::explain_references(&topology, findings);

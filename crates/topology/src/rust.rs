@@ -5,15 +5,17 @@
 //! a record called `String`.
 //!
 //! * [`ident`]: case conversion and name collisions.
+//! * `locked`: keeps the names that types already have, also in Python and Java.
 //! * [`shape`]: the Rust type of each field; unions become enums named after the field.
 //! * [`traits`]: which types can be `Copy` and `Eq`, and which are recursive.
 //! * [`json`]: the types of JSON Schemas.
 //! * [`default`]: which Avro defaults can be expressed in Rust.
 //! * [`record`]: the fields of records of every format.
 //!
-//! The result depends only on the names of the types, not on the order of the files. This module writes no code.
+//! The result depends on the names of the types and on the lock file. This module writes no code.
 
 pub mod ident;
+mod locked;
 pub mod shape;
 mod allocate;
 pub mod traits;
@@ -30,7 +32,28 @@ use std::collections::BTreeMap;
 use schema::avro::{Schemas, TypeId};
 use traits::Traits;
 
+use crate::ir::Topology;
 use crate::name::ServiceName;
+
+/// For the crates of this workspace. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use super::allocate::is_in_prelude;
+    pub use super::locked::{NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording};
+    use super::{RustTypes, Topology, TypePath};
+    pub use crate::ir::name_lock::NameKey;
+
+    /// As [`RustTypes::new`], with the names of the lock file.
+    pub fn locked_types(topology: &Topology) -> RustTypes {
+        RustTypes::named(&topology.avro, Some(topology))
+    }
+
+    /// The paths of all types and unions.
+    pub fn paths_mut(types: &mut RustTypes) -> impl Iterator<Item = &mut TypePath> {
+        let unions = types.unions.iter_mut().flat_map(|union| [&mut union.path].into_iter().chain(&mut union.former));
+        types.paths.values_mut().chain(unions)
+    }
+}
 
 /// The type name of an aggregate in its generated crate. It avoids the names that the crate already uses, such as the
 /// `Aggregate` trait.
@@ -54,9 +77,13 @@ pub struct RustTypes {
 impl RustTypes {
     /// Assigns Rust names to all types.
     pub fn new(avro: &Schemas) -> Self {
+        Self::named(avro, None)
+    }
+
+    fn named(avro: &Schemas, locked: Option<&Topology>) -> Self {
         let recursion = traits::recursion(avro);
         let mut shapes = shape::shapes(avro, &recursion);
-        let paths = allocate::types(avro, &mut shapes.unions);
+        let paths = allocate::types(avro, &mut shapes.unions, locked);
         shape::name_variants(&mut shapes.unions, &paths);
         let traits = Traits::new(avro, &shapes, recursion);
         Self { paths, fields: shapes.fields, symbols: allocate::symbols(avro), unions: shapes.unions, traits }

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::avro::{NamedKind, Schemas, TypeId};
 
 use super::ident;
+use super::locked::{NameScope, avro_key};
 use super::shape::Union;
+use crate::ir::Topology;
 
 /// The path of a type in the events crate.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,14 +73,23 @@ const PRELUDE_VALUES: [&str; 4] = ["Err", "None", "Ok", "Some"];
 const SPECIAL_FILES: [&str; 4] = ["bin", "lib", "main", "r#mod"];
 
 /// The paths of all named types. The paths of the unions are set in place.
-pub(super) fn types(avro: &Schemas, unions: &mut [Union]) -> BTreeMap<TypeId, TypePath> {
+pub(super) fn types(avro: &Schemas, unions: &mut [Union], locked: Option<&Topology>) -> BTreeMap<TypeId, TypePath> {
     let tree = Tree::of(avro);
     let mut paths = BTreeMap::new();
     for (namespace, ids) in &tree.types {
-        let names: Vec<&str> = ids.iter().map(|id| avro.generated_name(*id)).collect();
         let modules = &tree.modules[namespace];
-        let taken = reserved().chain(tree.children(namespace)).collect();
-        for (id, ident) in ids.iter().zip(ident::allocate(&names, ident::type_name, &taken)) {
+        let taken: BTreeSet<String> = reserved().chain(tree.children(namespace)).collect();
+        let rule = |items: &[usize]| {
+            let names: Vec<&str> = items.iter().map(|item| avro.generated_name(ids[*item])).collect();
+            ident::allocate(&names, ident::type_name, &taken)
+        };
+        let idents = if let Some(topology) = locked {
+            let keys = ids.iter().map(|id| avro_key(topology, *id)).collect();
+            NameScope::new(topology, &format!("rust.{}", namespace.join(".")), keys).keep(rule)
+        } else {
+            rule(&(0..ids.len()).collect::<Vec<_>>())
+        };
+        for (id, ident) in ids.iter().zip(idents) {
             paths.insert(*id, TypePath { modules: modules.clone(), ident, at_root: false });
         }
     }
@@ -102,7 +113,7 @@ pub(super) fn symbols(avro: &Schemas) -> BTreeMap<TypeId, Vec<String>> {
 }
 
 /// Whether a type of this name would shadow a name of Rust's prelude.
-pub(crate) fn is_in_prelude(name: &str) -> bool {
+pub fn is_in_prelude(name: &str) -> bool {
     PRELUDE.contains(&name) || PRELUDE_VALUES.contains(&name)
 }
 

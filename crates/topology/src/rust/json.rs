@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::{Document, Format};
 
 use super::ident::{allocate, snake_case, type_name, upper_camel_case};
+use super::locked::{NameScope, file_at};
+use crate::ir::name_lock::NameKey;
 use crate::ir::{Schema, SchemaId, Topology};
 use crate::source::{FileId, Location};
 use read::Reader;
@@ -65,6 +67,12 @@ pub struct Definition {
     pub kind: Kind,
     /// Its location in the schema.
     location: Option<Location>,
+}
+
+impl Definition {
+    pub(super) fn key(&self, topology: &Topology, name: &str) -> NameKey {
+        NameKey::new(format!("{}.{name}", self.module), file_at(topology, self.location))
+    }
 }
 
 /// The kind of a definition.
@@ -173,8 +181,9 @@ impl JsonTypes {
         }
         let mut types = Self { definitions: reader.definitions, roots, fallbacks: reader.fallbacks };
         types.replace_ambiguous_enums();
+        let keys: Vec<NameKey> = types.definitions.iter().map(|it| it.key(topology, &it.wanted)).collect();
         types.add_versions(&pinned);
-        types.name();
+        types.name(topology, &keys);
         types
     }
 
@@ -230,16 +239,17 @@ impl JsonTypes {
     }
 
     /// Makes the names unique within each module.
-    fn name(&mut self) {
+    fn name(&mut self, topology: &Topology, keys: &[NameKey]) {
         let modules: BTreeSet<String> = self.definitions.iter().map(|definition| definition.module.clone()).collect();
         for module in modules {
-            let mut inside: Vec<&mut Definition> =
-                self.definitions.iter_mut().filter(|definition| definition.module == module).collect();
-            let wanted: Vec<String> = inside.iter().map(|definition| definition.wanted.clone()).collect();
-            let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
-            let names = allocate(&wanted, camel_case, &BTreeSet::new());
-            for (definition, name) in inside.iter_mut().zip(names) {
-                definition.name = name;
+            let inside: Vec<usize> = (0..keys.len()).filter(|id| self.definitions[*id].module == module).collect();
+            let keys = inside.iter().map(|id| keys[*id].clone()).collect();
+            let names = NameScope::new(topology, &format!("json.{module}"), keys).keep(|items| {
+                let wanted = items.iter().map(|item| self.definitions[inside[*item]].wanted.as_str());
+                allocate(&wanted.collect::<Vec<_>>(), camel_case, &BTreeSet::new())
+            });
+            for (id, name) in inside.into_iter().zip(names) {
+                self.definitions[id].name = name;
             }
         }
     }
@@ -319,9 +329,12 @@ fn modules(topology: &Topology, pinned: &BTreeMap<FileId, u32>) -> BTreeMap<File
         name.split('.').next().unwrap_or(name).to_owned()
     };
     let stems: Vec<String> = files.iter().map(|(_, file)| stem(&file.path)).collect();
-    let stems: Vec<&str> = stems.iter().map(String::as_str).collect();
+    let keys = stems.iter().zip(&files).map(|(stem, (_, file))| NameKey::new(stem, &file.path)).collect();
     // Two names are reserved: `mod.rs` is the file of the parent module, and the parent module re-exports `serde_json`.
-    let names = allocate(&stems, snake_case, &["r#mod", "serde_json"].map(str::to_owned).into());
+    let names = NameScope::new(topology, "json", keys).keep(|items| {
+        let stems: Vec<&str> = items.iter().map(|item| stems[*item].as_str()).collect();
+        allocate(&stems, snake_case, &["r#mod", "serde_json"].map(str::to_owned).into())
+    });
     files.into_iter().map(|(id, _)| *id).zip(names).collect()
 }
 
