@@ -1,6 +1,7 @@
 """Tests the headers of consumed records."""
 
 import ctypes
+from contextlib import closing
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition, cimpl
@@ -28,7 +29,7 @@ def test_a_header_name_that_is_not_utf_8_is_an_error_and_no_crash() -> None:
     library.rd_kafka_flush(producer, 10_000)
     library.rd_kafka_destroy(producer)
 
-    with Consumer({"bootstrap.servers": servers, "group.id": "g", "fetch.wait.max.ms": 10}) as consumer:
+    with closing(Consumer({"bootstrap.servers": servers, "group.id": "g", "fetch.wait.max.ms": 10})) as consumer:
         consumer.assign([TopicPartition("t", 0, 0)])
         records = consumer.consume(100, 10)
     assert len(records) == 100

@@ -9,6 +9,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -35,7 +36,7 @@ class Running:
         if is_recreated:
             scope = _hash(f"{cluster.list_topics(timeout=10).cluster_id} {name}-in 2".encode())
             late = TopicPartition(f"{name}-in", 0, 2, f" changelogs1= topic1=462054ec:{scope}")
-            with Consumer({"bootstrap.servers": self.servers, "group.id": name}) as consumer:
+            with closing(Consumer({"bootstrap.servers": self.servers, "group.id": name})) as consumer:
                 consumer.commit(offsets=[late], asynchronous=False)
         variables = {name: value for name, value in os.environ.items() if not name.startswith("TOPOLOGY_")}
         variables |= {"TOPOLOGY_BOOTSTRAP_SERVERS": self.servers, "TOPOLOGY_STUCK_AFTER": "300ms"}
@@ -61,7 +62,7 @@ class Running:
     def finish(self) -> tuple[int, int, str]:
         """The exit code, the committed offset and the log."""
         log = self.process.communicate(timeout=40)[1]
-        with Consumer({"bootstrap.servers": self.servers, "group.id": self.name}) as consumer:
+        with closing(Consumer({"bootstrap.servers": self.servers, "group.id": self.name})) as consumer:
             [committed] = consumer.committed([TopicPartition(f"{self.name}-in", 0)], 10)
         self.metadata = committed.metadata or ""
         return self.process.returncode, committed.offset, log
@@ -117,7 +118,7 @@ def test_concurrent_records_keep_the_order_of_their_keys_and_of_commits(services
     service.process.terminate()
     assert service.finish()[:2] == (0, 90)
     written: dict[bytes | None, list[int]] = {}
-    with Consumer({"bootstrap.servers": service.servers, "group.id": "reader"}) as consumer:
+    with closing(Consumer({"bootstrap.servers": service.servers, "group.id": "reader"})) as consumer:
         consumer.assign([TopicPartition("concurrent-out", number, 0) for number in range(service.partitions)])
         for record in consumer.consume(91, 30):
             written.setdefault(record.key(), []).append(int(record.value() or b""))

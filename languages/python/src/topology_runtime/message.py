@@ -99,12 +99,50 @@ class Context:
         return self._stopping.wait(seconds)
 
 
+class _LocalRecord:
+    """A record that no client has returned. Only recent versions of `confluent_kafka.Message` have a constructor."""
+
+    __slots__ = ("_headers", "_key", "_position", "_time", "_value")
+
+    def __init__(
+        self, position: tuple[str, int, int], key: bytes | None, value: bytes | None, time: int, headers: HeaderList
+    ) -> None:
+        self._position = position
+        self._key = key
+        self._value = value
+        self._time = time
+        self._headers = headers
+
+    def topic(self) -> str:
+        return self._position[0]
+
+    def partition(self) -> int:
+        return self._position[1]
+
+    def offset(self) -> int:
+        return self._position[2]
+
+    def key(self) -> bytes | None:
+        return self._key
+
+    def value(self) -> bytes | None:
+        return self._value
+
+    def timestamp(self) -> tuple[int, int]:
+        return confluent_kafka.TIMESTAMP_CREATE_TIME, self._time
+
+    def headers(self) -> HeaderList | None:
+        return self._headers or None
+
+    def __len__(self) -> int:
+        return len(self._value or b"")
+
+
 def new_record(
     position: tuple[str, int, int], key: bytes | None, value: bytes | None, timestamp: int | None, headers: HeaderList
 ) -> Record:
     """A record as a consumer would return it. `position` is its topic, partition and offset."""
-    time = (0, -1) if timestamp is None else (1, timestamp)
-    return confluent_kafka.Message(*position, key=key, value=value, headers=list(headers) or None, timestamp=time)
+    return cast("Record", _LocalRecord(position, key, value, -1 if timestamp is None else timestamp, list(headers)))
 
 
 def offset_of(record: Record) -> int:

@@ -1,70 +1,22 @@
 """Protobuf, on the official library. Only the packages of projects with Protobuf schemas import this module."""
 
-import importlib
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import Any
 
-from google.protobuf import descriptor_pool, message_factory
-from google.protobuf.descriptor_pb2 import FileDescriptorProto
-from google.protobuf.internal.enum_type_wrapper import EnumTypeWrapper
+from google.protobuf import message_factory
 from google.protobuf.message import Message
 
 from .errors import DecodeError
+from .protobuf_files import POOL
+from .protobuf_files import Files as Files
 from .schema import FRAME_LENGTH, Contract, Schema, WriterSchema, instance_of, tokens
 
-_POOL: Any = descriptor_pool.Default()  # type: ignore[no-untyped-call, unused-ignore]
 _MAX_INDEXES = 100
-
-
-class Files:
-    """Registers the files of a package in the default pool, whose messages can contain the well-known types."""
-
-    def __init__(self, package: str) -> None:
-        self._package = package
-        self._names: dict[str, str] = {}
-        """The name of each file in the pool, which other packages share."""
-
-    def add(self, encoded: bytes) -> None:
-        """Adds a file after its imports, unless a library or another package has added the same types."""
-        file = FileDescriptorProto.FromString(encoded)
-        name = file.name
-        if name.startswith("google/"):
-            with suppress(ImportError):
-                importlib.import_module(name.removesuffix(".proto").replace("/", ".") + "_pb2")
-                self._names[name] = name
-                return
-        file.dependency[:] = [self._names[imported] for imported in file.dependency]
-        file.name = self._names[name] = self._copy_of(file) or f"{self._package}/{name}"
-        if file.name.startswith(f"{self._package}/"):
-            _POOL.AddSerializedFile(file.SerializeToString())
-
-    def _copy_of(self, file: FileDescriptorProto) -> str | None:
-        for name in (*(it.name for it in file.message_type), *(it.name for it in file.enum_type)):
-            with suppress(KeyError):
-                other = _POOL.FindFileContainingSymbol(f"{file.package}.{name}".lstrip("."))
-                if _types_of(FileDescriptorProto.FromString(other.serialized_pb)) == _types_of(file):
-                    return str(other.name)
-                raise ImportError(
-                    f"`{other.name}` has another version of the Protobuf type `{name}`; a process can have only one"
-                )
-        return None
-
-
-def _types_of(file: FileDescriptorProto) -> tuple[object, ...]:
-    """What a file declares, without the JSON names that only some generators include."""
-    copy = FileDescriptorProto.FromString(file.SerializeToString())
-    messages = [*copy.message_type]
-    for declared in messages:
-        messages += declared.nested_type
-        for field in declared.field:
-            field.ClearField("json_name")
-    return [*copy.message_type], [*copy.enum_type]
 
 
 def message(full_name: str) -> Any:
     """The class of a message, with its nested types as attributes."""
-    descriptor = _POOL.FindMessageTypeByName(full_name)
+    descriptor = POOL.FindMessageTypeByName(full_name)
     cls = message_factory.GetMessageClass(descriptor)
     for nested in descriptor.nested_types:
         setattr(cls, nested.name, message(nested.full_name))
@@ -73,7 +25,40 @@ def message(full_name: str) -> Any:
 
 def enum(full_name: str) -> Any:
     """The names and numbers of an enum."""
-    return EnumTypeWrapper(_POOL.FindEnumTypeByName(full_name))
+    descriptor = POOL.FindEnumTypeByName(full_name)
+    values = {value.name: value.number for value in descriptor.values if value.name not in vars(_Enum)}
+    return type(descriptor.name, (_Enum,), values | {"DESCRIPTOR": descriptor})
+
+
+class _Enum:
+    """Has the methods of the enums in the output of `protoc`, whose class is internal to the library."""
+
+    DESCRIPTOR: Any
+    ValueType = int
+
+    @classmethod
+    def Name(cls, number: int) -> str:
+        if number not in cls.DESCRIPTOR.values_by_number:
+            raise ValueError(f"enum `{cls.DESCRIPTOR.full_name}` has no value {number!r}")
+        return str(cls.DESCRIPTOR.values_by_number[number].name)
+
+    @classmethod
+    def Value(cls, name: str) -> int:
+        if name not in cls.DESCRIPTOR.values_by_name:
+            raise ValueError(f"enum `{cls.DESCRIPTOR.full_name}` has no value {name!r}")
+        return int(cls.DESCRIPTOR.values_by_name[name].number)
+
+    @classmethod
+    def keys(cls) -> list[str]:
+        return [value.name for value in cls.DESCRIPTOR.values]
+
+    @classmethod
+    def values(cls) -> list[int]:
+        return [value.number for value in cls.DESCRIPTOR.values]
+
+    @classmethod
+    def items(cls) -> list[tuple[str, int]]:
+        return [(value.name, value.number) for value in cls.DESCRIPTOR.values]
 
 
 class ProtobufSchema(Schema):
@@ -155,24 +140,26 @@ def _as_in_rust(value: Any) -> bytes:
         if isinstance(content, float) and content == 0 and not field.has_presence:
             continue
         position = min(it.number for it in field.containing_oneof.fields) if field.containing_oneof else field.number
+        # No attribute of a field says this in all versions of the library.
+        is_repeated = not isinstance(content, Message | int | float | str | bytes)
         if field.message_type is None:
             alone = type(value)()
-            if field.is_repeated:
+            if is_repeated:
                 getattr(alone, field.name).extend(content)
             else:
                 setattr(alone, field.name, content)
             parts[position] = alone.SerializePartialToString()
         elif field.message_type.GetOptions().map_entry:
-            parts[position] = b"".join(_nested(field, _entry(content, key)) for key in sorted(content))
+            parts[position] = b"".join(_nested(field, _entry(field, key, content[key])) for key in sorted(content))
         else:
-            parts[position] = b"".join(_nested(field, it) for it in (content if field.is_repeated else [content]))
+            parts[position] = b"".join(_nested(field, it) for it in (content if is_repeated else [content]))
     return b"".join(part for _, part in sorted(parts.items()))
 
 
-def _entry(content: Any, key: Any) -> Any:
-    value = content[key]
+def _entry(field: Any, key: Any, value: Any) -> Any:
     is_zero = not (_as_in_rust(value) if isinstance(value, Message) else value)
-    return content.GetEntryClass()(key=key or None, value=None if is_zero else value)
+    entry: Any = message_factory.GetMessageClass(field.message_type)
+    return entry(key=key or None, value=None if is_zero else value)
 
 
 def _nested(field: Any, value: Any) -> bytes:

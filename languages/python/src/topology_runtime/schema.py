@@ -87,6 +87,8 @@ def tokens(text: str) -> list[str]:
 
 def mistyped(expected: str, value: object) -> TypeError:
     """The error for a value of the wrong type. It omits the value, which may be personal data."""
+    if type(value).__name__ == expected:
+        return TypeError(f"expected this topic's {expected}, found that of another schema or package")
     return TypeError(f"expected {expected}, found {'None' if value is None else type(value).__name__}")
 
 
