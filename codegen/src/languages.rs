@@ -27,6 +27,7 @@ use topology::ir::Language;
 use crate::file::File;
 use description::Description;
 pub(crate) use java::runtime_project as java_runtime_project;
+pub(crate) use python::runtime_project as python_runtime_project;
 
 /// The packages and the stubs of the languages that the manifest names.
 pub fn files(topology: &Topology) -> Vec<File> {
@@ -40,7 +41,7 @@ pub fn files_in(topology: &Topology, language: Language) -> Vec<File> {
     let key_versions: Vec<_> = topology.topics.iter().map(|topic| topology.key_version(topic)).collect();
     let type_names = description.type_names(topology);
     match language {
-        Language::Python => python::files(&description, &type_names, &key_versions),
+        Language::Python => python::files(topology, &description, &type_names, &key_versions),
         Language::Java => java::files(topology, &description, &type_names, &key_versions),
     }
 }

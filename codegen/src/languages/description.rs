@@ -15,6 +15,8 @@ mod contract;
 mod topics;
 mod services;
 
+use std::collections::BTreeMap;
+
 use topology::Topology;
 use topology::ir::Language;
 
@@ -70,4 +72,9 @@ impl<'t> Description<'t> {
         names.extend(others.iter().map(|definition| definition.name.as_str()));
         names
     }
+}
+
+/// The path in the project of each [`ProtoFile`], by its name.
+pub(super) fn proto_paths(topology: &Topology) -> BTreeMap<String, String> {
+    protobuf::Files::new(topology).paths
 }

@@ -25,6 +25,16 @@ pub fn package_folder(language: Language) -> String {
     format!("generated/{}", language.as_str())
 }
 
+/// The name under which the Python package is imported, such as `shop`.
+pub fn python_module(topology: &Topology) -> String {
+    super::python::package(topology)
+}
+
+/// The name under which the Python package is installed, such as `shop-topology`.
+pub fn python_distribution(topology: &Topology) -> String {
+    super::python::distribution(topology)
+}
+
 /// The directory of a service's own code, such as `services/fraud`.
 pub fn service_folder(service: &ServiceName) -> String {
     format!("services/{service}")

@@ -44,6 +44,8 @@ pub(super) struct Files {
     pub(super) all: Vec<ProtoFile>,
     /// The index of the file that declares each schema's message.
     pub(super) roots: BTreeMap<SchemaId, usize>,
+    /// The path of each file in the project, by its name.
+    pub(super) paths: BTreeMap<String, String>,
     /// The index of each file, by its index in the [`ProtoSet`].
     known: BTreeMap<usize, usize>,
 }
@@ -84,6 +86,7 @@ impl Files {
         let encoded = schema::protobuf::encode(&FileDescriptorProto { source_code_info: None, ..descriptor.clone() });
         let index = self.all.len();
         self.known.insert(member, index);
+        self.paths.insert(name.clone(), path.to_owned());
         self.all.push(ProtoFile { name, text, descriptor, encoded });
         index
     }

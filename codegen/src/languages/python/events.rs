@@ -3,8 +3,9 @@
 use super::annotation::{Scope, union};
 use super::default;
 use super::names::{Names, attribute, built_in, constant, unique};
-use super::source::{self, Import, doc_or, docstring, string};
+use super::source::{self, Import, docstring, documented, string};
 use crate::languages::description::{Definition, Field, Kind, Type};
+use crate::languages::template::fill;
 
 const STANDARD: [Import<'_>; 7] = [
     ("_builtins", "import builtins as _builtins"),
@@ -26,34 +27,42 @@ pub(super) fn module(names: &Names<'_>) -> String {
     });
     let items: Vec<String> = definitions.into_iter().map(|(id, definition)| item(names, id, definition)).collect();
     let mut own = vec![
-        ("_runtime", "from . import runtime as _runtime"),
-        ("_logical", "from .runtime.avro import logical as _logical"),
+        ("_runtime", "from .. import runtime as _runtime"),
+        ("_logical", "from ..runtime.avro import logical as _logical"),
     ];
     if !names.description.proto_files.is_empty() {
-        own.insert(1, ("", "from ._protobuf import *  # noqa: F403"));
+        own.insert(1, ("", "from .._protobuf import *  # noqa: F403"));
     }
     let doc = format!("The types of all schemas of `{}`.", names.description.name);
     source::module(&doc, &[&[("", "from __future__ import annotations")], &STANDARD, &own], &items.join("\n\n"))
 }
 
 fn item(names: &Names<'_>, id: usize, definition: &Definition<'_>) -> String {
-    let (class, scope) = (&names.definitions[id], Scope { names, members: &[] });
-    let doc = doc_or(definition.doc.as_deref(), format!("The type `{}`.", definition.full_name()));
-    let (head, body) = match &definition.kind {
+    let class = &names.definitions[id];
+    let scope = Scope { names, members: &[] };
+    let (decorator, bases, body) = match &definition.kind {
         Kind::Record { fields, rest, .. } => {
-            let head = format!("@_dataclasses.dataclass(kw_only=True, slots=True)\nclass {class}");
-            (head, record(names, fields, rest.as_ref()))
+            ("@_dataclasses.dataclass(kw_only=True, slots=True)", String::new(), record(names, fields, rest.as_ref()))
         }
         Kind::Enum { symbols, .. } => {
-            let member = |(member, symbol): (String, &String)| ["    ", &member, " = ", &string(symbol), "\n"].concat();
-            (format!("class {class}(_enum.StrEnum)"), members(symbols).into_iter().zip(symbols).map(member).collect())
+            let member = |(member, symbol): (String, &String)| format!("{member} = {}\n", string(symbol));
+            ("", "(_enum.StrEnum)".to_owned(), members(symbols).into_iter().zip(symbols).map(member).collect())
         }
-        Kind::Fixed { logical, .. } => (format!("class {class}({})", scope.fixed(*logical)), String::new()),
+        Kind::Fixed { logical, .. } => ("", format!("({})", scope.fixed(*logical)), String::new()),
         Kind::OneOf(_) | Kind::Alias(_) => {
-            return format!("{class}: _typing.TypeAlias = {}\n{}", scope.alias(id), docstring(&doc, 0));
+            return documented(&format!("{class}: _typing.TypeAlias = {}", scope.alias(id)), definition.doc.as_deref());
         }
     };
-    format!("{head}:\n{}{}{body}", docstring(&doc, 1), if body.is_empty() { "" } else { "\n" })
+    let doc = docstring(definition.doc.as_deref().unwrap_or_default());
+    let body = if doc.is_empty() && body.is_empty() { "pass" } else { body.as_str() };
+    let template = "
+        {{decorator}}
+        class {{class}}{{bases}}:
+            {{doc}}
+
+            {{body}}
+    ";
+    fill!(template, decorator, class, bases, doc, body)
 }
 
 fn record(names: &Names<'_>, fields: &[Field<'_>], rest: Option<&Type>) -> String {
@@ -72,13 +81,13 @@ fn record(names: &Names<'_>, fields: &[Field<'_>], rest: Option<&Type>) -> Strin
             Some("None".to_owned())
         };
         let default = default.map(|default| format!(" = {default}")).unwrap_or_default();
-        body += &format!("    {attribute}: {}{default}\n", union(alternatives));
-        body += &docstring(field.doc.as_deref().unwrap_or_default(), 1);
+        body += &documented(&format!("{attribute}: {}{default}", union(alternatives)), field.doc.as_deref());
     }
     if let Some((rest, attribute)) = rest.zip(members.last()) {
-        let (annotation, dict) = (scope.annotation(&Type::Map(Box::new(rest.clone()))), built_in("dict", &members));
-        body += &format!("    {attribute}: {annotation} = _dataclasses.field(default_factory={dict})\n");
-        body += &docstring("The properties that the schema does not declare.", 1);
+        let annotation = scope.annotation(&Type::Map(Box::new(rest.clone())));
+        let dict = built_in("dict", &members);
+        let field = format!("{attribute}: {annotation} = _dataclasses.field(default_factory={dict})");
+        body += &documented(&field, Some("The properties that the schema does not declare."));
     }
     body
 }

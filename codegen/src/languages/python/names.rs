@@ -1,16 +1,18 @@
 //! The Python identifiers of a topology.
 //!
-//! All types are in one module, so that namespaces that refer to each other need no circular imports. Classes begin
-//! with a capital letter and attributes with a small one. Generated modules import other modules under names that begin
-//! with an underscore, which no name from a schema does.
+//! All types are defined in one module, so that namespaces that refer to each other need no circular imports.
+//! Classes begin with a capital letter and attributes with a small one. Generated modules import other modules under
+//! names that begin with an underscore, which no name from a schema does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use topology::Topology;
 use topology::rust::ident::{allocate, snake_case, type_name};
+use topology::rust::internal::NameScope;
 
+use super::namespaces::NamedType;
 use super::protobuf;
 use crate::languages::description::{Binding, Description};
-use crate::proto_set::declared_package;
 
 const KEYWORDS: &str = "False None True and as assert async await break class continue def del elif else except \
                         finally for from global if import in is lambda nonlocal not or pass raise return try while with \
@@ -37,24 +39,18 @@ pub(super) struct Names<'d> {
 }
 
 impl<'d> Names<'d> {
-    pub(super) fn new(description: &'d Description<'d>, type_names: &[&str]) -> Self {
+    pub(super) fn new(topology: &Topology, description: &'d Description<'d>, types: &[NamedType]) -> Self {
         let declared = protobuf::declarations(description);
-        let of_definitions =
-            description.definitions.iter().zip(type_names).map(|(it, name)| (it.module.join("."), (*name).to_owned()));
-        let of_protobuf = declared.iter().map(|it| (declared_package(it.package).to_owned(), it.path.clone()));
-        let mut definitions = classes(&of_definitions.chain(of_protobuf).collect::<Vec<_>>());
+        let scope = NameScope::new(topology, "python", types.iter().map(|it| it.key.clone()).collect());
+        let mut definitions = scope.keep(|items| classes(&items.iter().map(|item| &types[*item]).collect::<Vec<_>>()));
         let messages = definitions.split_off(description.definitions.len());
-        let mut package = lower(description.name, "topology");
-        if is_keyword(&package) || has_word(MODULES, &package) {
-            package += "_topology";
-        }
         let module = |name: &str| {
             let name = attribute(name);
             if has_word(IN_STUBS, &name) { format!("{name}_") } else { name }
         };
         Self {
             description,
-            package,
+            package: package(topology),
             definitions,
             protobuf: declared.iter().map(protobuf::Declaration::full_name).zip(messages).collect(),
             schemas: unique(description.schemas.iter().map(|it| it.name), constant, &[]),
@@ -69,17 +65,33 @@ impl<'d> Names<'d> {
     }
 }
 
-/// The class of each pair of a namespace and a name. Types with the same name get their namespace as a prefix.
-fn classes(types: &[(String, String)]) -> Vec<String> {
+/// The name under which the package is imported.
+pub(in crate::languages) fn package(topology: &Topology) -> String {
+    let declared = topology.package().python.as_ref().and_then(|python| python.module.clone());
+    let name = declared.map_or_else(|| default_package(topology.name.value.as_str()), importable);
+    if name == "topology_runtime" && topology.runtime_dependency().is_some() { name + "_topology" } else { name }
+}
+
+/// The package of a topology whose manifest names none.
+pub(super) fn default_package(topology: &str) -> String {
+    importable(lower(topology, "topology"))
+}
+
+fn importable(name: String) -> String {
+    if is_keyword(&name) || has_word(MODULES, &name) { name + "_topology" } else { name }
+}
+
+/// The short name of each type. Types with the same name get their namespace as a prefix.
+fn classes(types: &[&NamedType]) -> Vec<String> {
     let mut counts: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-    for (namespace, name) in types {
+    for NamedType { namespace, name, .. } in types {
         counts.entry(class(name)).or_default().insert(namespace);
     }
-    let qualified = |(namespace, name): &(String, String)| {
+    let qualified = |NamedType { namespace, name, .. }: &NamedType| {
         let is_shared = counts[&class(name)].len() > 1 && !namespace.is_empty();
         if is_shared { format!("{namespace}.{name}") } else { name.clone() }
     };
-    let qualified: Vec<String> = types.iter().map(qualified).collect();
+    let qualified: Vec<String> = types.iter().copied().map(qualified).collect();
     unique(qualified.iter().map(String::as_str), class, &[])
 }
 
@@ -110,7 +122,7 @@ pub(super) fn constant(name: &str) -> String {
 }
 
 /// The name in snake case, after `noun` if it would not begin with a letter.
-fn lower(name: &str, noun: &str) -> String {
+pub(super) fn lower(name: &str, noun: &str) -> String {
     if !name.contains(|c: char| c.is_ascii_alphanumeric()) {
         return noun.to_owned();
     }

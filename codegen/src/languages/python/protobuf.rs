@@ -8,8 +8,9 @@ use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
 use super::names::{Names, built_in, has_word, is_keyword};
-use super::source::{self, Import, bytes, docstring, list, string};
+use super::source::{self, Import, block, bytes, list, string};
 use crate::languages::description::{Description, ProtoFile, Root};
+use crate::languages::template::fill;
 
 /// The members that the library gives every message or enum.
 const INHERITED: &str = "ByteSize Clear ClearExtension ClearField CopyFrom DESCRIPTOR DiscardUnknownFields Extensions \
@@ -18,18 +19,7 @@ const INHERITED: &str = "ByteSize Clear ClearExtension ClearField CopyFrom DESCR
                          UnknownFields WhichOneof";
 const OF_ENUMS: &str = "DESCRIPTOR Name Value ValueType as_integer_ratio bit_count bit_length conjugate denominator \
                         from_bytes imag is_integer items keys numerator real to_bytes values";
-const ENUM_BASE: &str = "class _Enum(int):
-    @classmethod
-    def Name(cls, number: int) -> str: ...
-    @classmethod
-    def Value(cls, name: str) -> _typing.Self: ...
-    @classmethod
-    def keys(cls) -> list[str]: ...
-    @classmethod
-    def values(cls) -> list[_typing.Self]: ...
-    @classmethod
-    def items(cls) -> list[tuple[str, _typing.Self]]: ...
-";
+const ENUM_BASE: &str = include_str!("templates/enum.pyi.txt");
 
 /// A message or an enum.
 #[derive(Clone, Debug)]
@@ -37,7 +27,7 @@ pub(super) struct Declaration<'d> {
     pub(super) package: &'d str,
     /// Its enclosing messages and its name, separated by dots.
     pub(super) path: String,
-    file: &'d ProtoFile,
+    pub(super) file: &'d ProtoFile,
     content: Content<'d>,
     /// Whether it is the entry of a map whose values are of an enum that does not begin with 0. The library refuses
     /// such a map, so it becomes a list of entries, which has the same encoding.
@@ -131,17 +121,23 @@ fn contents<'d>(enums: &'d [EnumDescriptorProto], messages: &'d [DescriptorProto
 
 pub(super) fn module(names: &Names<'_>) -> String {
     let declarations = declarations(names.description);
-    let mut body = format!("_files = _protobuf.Files({})\n", string(&names.package));
-    for file in &names.description.proto_files {
+    let files = names.description.proto_files.iter().map(|file| {
         let lines: Vec<String> = encoded(file, &declarations).chunks(48).map(bytes).collect();
-        body += &format!("_files.add(\n    {}\n)\n", lines.join("\n    "));
-    }
-    body += "\n";
-    for declared in declarations {
-        let (name, kind) =
-            (declared.full_name(), if let Content::Enum(_) = declared.content { "enum" } else { "message" });
-        body += &format!("{} = _protobuf.{kind}({})\n", names.protobuf[&name], string(&name));
-    }
+        block("_files.add(", &lines.join("\n"), ")") + "\n"
+    });
+    let types = declarations.iter().map(|declared| {
+        let name = declared.full_name();
+        let kind = if let Content::Enum(_) = declared.content { "enum" } else { "message" };
+        format!("{} = _protobuf.{kind}({})\n", names.protobuf[&name], string(&name))
+    });
+    let template = r#"
+        _files = _protobuf.Files("{{package}}")
+        {{files}}
+
+        {{types}}
+    "#;
+    let body =
+        fill!(template, package = names.package, files = files.collect::<String>(), types = types.collect::<String>());
     let imports = [("_protobuf", "from .runtime import protobuf as _protobuf")];
     source::module("The Protobuf types. Import them from `events`.", &[&imports], &body)
 }
@@ -183,11 +179,16 @@ impl Stubs<'_> {
                 let values = content.value.iter().map(|value| value.name().to_owned());
                 let values: Vec<String> = values.filter(|name| is_member(name, OF_ENUMS)).collect();
                 let class = own_class(class, &values);
-                let line = |name: &String| ["    ", name, ": _typing.ClassVar[", &class, "]\n"].concat();
+                let line = |name: &String| format!("{name}: _typing.ClassVar[{class}]\n");
                 ("_Enum", values.iter().map(line).collect())
             }
         };
-        format!("class {class}({base}):\n{}{body}", docstring(&format!("`{}`.", declared.full_name()), 1))
+        let template = "
+            class {{class}}({{base}}):
+                {{body}}
+        ";
+        let body = if body.is_empty() { "..." } else { body.as_str() };
+        fill!(template, class, base, body)
     }
 
     /// A field whose name is a keyword has no attribute, so it is reached with `getattr`, as in the stubs of `protoc`.
@@ -202,7 +203,7 @@ impl Stubs<'_> {
         let members: Vec<String> = members.map(str::to_owned).collect();
         let mut body = String::new();
         for (name, class) in nested {
-            body += &format!("    {name}: _typing.TypeAlias = {}\n", own_class(class, &members));
+            body += &format!("{name}: _typing.TypeAlias = {}\n", own_class(class, &members));
         }
         let mut parameters = Vec::new();
         for field in &fields {
@@ -210,9 +211,14 @@ impl Stubs<'_> {
             let is_composite =
                 field.label() == Label::Repeated || matches!(field.r#type(), Type::Message | Type::Group);
             body += &if is_composite {
-                format!("    @{}\n    def {name}(self) -> {held}: ...\n", built_in("property", &members))
+                let template = "
+                    @{{property}}
+                    def {{name}}(self) -> {{held}}: ...
+                ";
+                let property = built_in("property", &members);
+                fill!(template, property, name, held)
             } else {
-                format!("    {name}: {held}\n")
+                format!("{name}: {held}\n")
             };
             parameters.push(format!("{name}: {accepted} | None = ..."));
         }
@@ -222,7 +228,7 @@ impl Stubs<'_> {
         if fields.len() < message.field.len() {
             parameters.push(format!("**_others: {}", built_in("object", &members)));
         }
-        format!("{body}    {}\n", list("def __init__(", &parameters, ") -> None: ...", 1))
+        body + &list("def __init__(", &parameters, ") -> None: ...", 1)
     }
 
     /// The type of a field's attribute, and that of its parameter.

@@ -5,28 +5,32 @@ use std::time::Duration;
 use topology::ir::{Start, Then};
 
 use super::names::Names;
-use super::source::{self, doc_or, docstring, list, string};
+use super::source::{self, list, string};
 use super::{settings, topics};
 use crate::languages::description::{Codec, Consuming, Service};
-
-/// The functions of a producer's module. They are the same for every producer.
-const PRODUCER_FUNCTIONS: &str = include_str!("producer.py.txt");
-const CONSUMER_FUNCTIONS: &str = include_str!("consumer.py.txt");
+use crate::languages::template::fill;
 
 pub(super) fn module(names: &Names<'_>, service: &Service<'_>) -> String {
-    let mut items = vec![constant(names, service)];
-    items.extend(settings::class(service));
-    if let Some(consumer) = &service.consumer {
-        items.extend((!service.writes.is_empty()).then(|| output(names, service, consumer)));
-        items.push(handler(names, service, consumer));
-        let methods = consumer.reads.iter().map(|topic| format!("handler.on_{}", names.topic(*topic).1));
-        let mut arguments = vec!["handler".to_owned(), list("[", &methods.collect::<Vec<_>>(), "]", 2)];
-        arguments.extend((!service.writes.is_empty()).then(|| "Output".to_owned()));
-        items.push(CONSUMER_FUNCTIONS.replace("HANDLERS", &list("_processor.Handlers(", &arguments, ")", 1)));
+    let constant = constant(names, service);
+    let settings = settings::class(service).unwrap_or_default();
+    let body = if let Some(consumer) = &service.consumer {
+        let has_output = !service.writes.is_empty();
+        let output = if has_output { output(names, service, consumer) } else { String::new() };
+        let callbacks = consumer.reads.iter().map(|topic| format!("handler.on_{}", names.topic(*topic).1));
+        let mut arguments = vec!["handler".to_owned(), list("[", &callbacks.collect::<Vec<_>>(), "]", 2)];
+        arguments.extend(has_output.then(|| "Output".to_owned()));
+        fill!(
+            include_str!("templates/consumer.py.txt"),
+            constant,
+            settings,
+            output,
+            name = service.name,
+            methods = handler_methods(names, service, consumer),
+            handlers = list("_processor.Handlers(", &arguments, ")", 1),
+        )
     } else {
-        items.extend([producer(names, service), PRODUCER_FUNCTIONS.to_owned()]);
-    }
-    let body = items.join("\n\n");
+        fill!(include_str!("templates/producer.py.txt"), constant, settings, methods = producer_methods(names, service))
+    };
     let standard = [
         ("_abc", "import abc as _abc"),
         ("_builtins", "import builtins as _builtins"),
@@ -53,7 +57,8 @@ pub(super) fn module(names: &Names<'_>, service: &Service<'_>) -> String {
 
 pub(super) fn doc(service: &Service<'_>) -> String {
     let kind = if service.consumer.is_some() { "consumer" } else { "producer" };
-    doc_or(service.doc, format!("The {kind} `{}`.", service.name))
+    let doc = service.doc.filter(|doc| !doc.trim().is_empty());
+    doc.map_or_else(|| format!("The {kind} `{}`.", service.name), str::to_owned)
 }
 
 fn all_topics(service: &Service<'_>) -> impl Iterator<Item = usize> {
@@ -72,7 +77,7 @@ fn constant(names: &Names<'_>, service: &Service<'_>) -> String {
     arguments.extend(settings::declarations(service));
     arguments.extend(service.consumer.iter().flat_map(policy));
     let class = if service.consumer.is_some() { "ConsumerService" } else { "Service" };
-    list(&format!("_SERVICE = _service.{class}("), &arguments, ")", 0) + "\n"
+    list(&format!("_SERVICE = _service.{class}("), &arguments, ")", 0)
 }
 
 fn policy(consumer: &Consuming<'_>) -> Vec<String> {
@@ -107,18 +112,18 @@ fn topic_constant(names: &Names<'_>, topic: usize) -> String {
     format!("topics.{}", names.topic(topic).1.to_uppercase())
 }
 
-fn handler(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) -> String {
-    let doc = format!(
-        "The logic of `{}`.\n\nAn exception makes the service retry the record, unless it is `runtime.Reject`.",
-        service.name
-    );
-    let mut class = format!("class Handler(_abc.ABC):\n{}", docstring(&doc, 1));
-    for topic in &consumer.reads {
-        let what = if consumer.batch.is_some() { "consecutive records of one partition" } else { "a record" };
-        let doc = docstring(&format!("Handles {what} of `{}`.", names.topic(*topic).0.name), 2);
-        class += &format!("\n    @_abc.abstractmethod\n{}{doc}", signature(names, service, *topic, ("runtime.", "")));
-    }
-    class
+fn handler_methods(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) -> String {
+    let template = r#"
+        @_abc.abstractmethod
+        {{signature}}
+            """Handles {{input}} of `{{topic}}`."""
+    "#;
+    let input = if consumer.batch.is_some() { "consecutive records of one partition" } else { "a record" };
+    let methods = consumer.reads.iter().map(|topic| {
+        let signature = signature(names, service, *topic, ("runtime.", ""));
+        fill!(template, signature, input, topic = names.topic(*topic).0.name)
+    });
+    methods.collect::<Vec<_>>().join("\n")
 }
 
 /// The first line of a handler's method. The prefixes are those of the run-time types and of the service's module.
@@ -133,41 +138,42 @@ pub(super) fn signature(names: &Names<'_>, service: &Service<'_>, topic: usize, 
     // The generated class has positional parameters, so that an implementation may name them differently.
     parameters.extend(module.is_empty().then(|| "/".to_owned()));
     let keyword = if consumer.is_some_and(|consumer| consumer.concurrency.is_some()) { "async def" } else { "def" };
-    format!("    {}\n", list(&format!("{keyword} on_{name}("), &parameters, ") -> None:", 1))
+    list(&format!("{keyword} on_{name}("), &parameters, ") -> None:", 1)
 }
 
 /// One kind of method that writes a record.
 struct Writing<'a> {
     verb: &'a str,
     result: &'a str,
-    /// The documentation, with `TOPIC` for the topic.
+    /// The template of the documentation.
     doc: &'a str,
     has_follows: bool,
 }
 
 fn output(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) -> String {
     let has_follows = consumer.batch.is_some();
-    let source = if has_follows { "`follows`" } else { "the input record" };
-    let doc = format!("Writes a record to TOPIC, with the timestamp and the headers of {source}.");
-    let writing = Writing { verb: "send", result: "None", doc: &doc, has_follows };
-    let methods: String = service.writes.iter().map(|topic| method(names, *topic, &writing)).collect();
-    let doc = docstring("The records that a handler writes. They are sent only if it returns.", 1);
-    format!("class Output(_output.BaseOutput):\n{doc}\n    __slots__ = ()\n{methods}")
+    let doc = if has_follows {
+        "Writes a record to `{{topic}}`, with the timestamp and the headers of `follows`."
+    } else {
+        "Writes a record to `{{topic}}`, with the timestamp and the headers of the input record."
+    };
+    let writing = Writing { verb: "send", result: "None", doc, has_follows };
+    let methods: Vec<String> = service.writes.iter().map(|topic| method(names, *topic, &writing)).collect();
+    fill!(include_str!("templates/output.py.txt"), methods = methods.join("\n"))
 }
 
-fn producer(names: &Names<'_>, service: &Service<'_>) -> String {
+fn producer_methods(names: &Names<'_>, service: &Service<'_>) -> String {
     let kinds = [
-        ("queue", "None", "Queues a record for TOPIC. If it is not written, a later call raises `SendError`."),
-        ("send", "runtime.Delivery", "Writes a record to TOPIC, and waits for its acknowledgement."),
+        ("queue", "None", "Queues a record for `{{topic}}`. If it is not written, a later call raises `SendError`."),
+        ("send", "runtime.Delivery", "Writes a record to `{{topic}}`, and waits for its acknowledgement."),
     ];
-    let mut class =
-        format!("class Producer(_producer.BaseProducer):\n{}", docstring("Writes the service's topics.", 1));
+    let mut methods = Vec::new();
     for topic in &service.writes {
         for (verb, result, doc) in kinds {
-            class += &method(names, *topic, &Writing { verb, result, doc, has_follows: false });
+            methods.push(method(names, *topic, &Writing { verb, result, doc, has_follows: false }));
         }
     }
-    class
+    methods.join("\n")
 }
 
 fn method(names: &Names<'_>, index: usize, writing: &Writing<'_>) -> String {
@@ -185,12 +191,14 @@ fn method(names: &Names<'_>, index: usize, writing: &Writing<'_>) -> String {
         parameters.push(format!("{option}: {annotation} | None = None"));
         arguments.push(option.to_owned());
     }
-    let Writing { verb, result, doc, .. } = writing;
-    format!(
-        "\n    {}\n{}        {}self._{verb}({})\n",
-        list(&format!("def {verb}_{name}("), &parameters, &format!(") -> {result}:"), 1),
-        docstring(&doc.replace("TOPIC", &format!("`{}`", topic.name)), 2),
-        if *result == "None" { "" } else { "return " },
-        arguments.join(", "),
-    )
+    let Writing { verb, result, doc, .. } = *writing;
+    let template = r#"
+        {{signature}}
+            """{{doc}}"""
+            {{keyword}}self._{{verb}}({{arguments}})
+    "#;
+    let signature = list(&format!("def {verb}_{name}("), &parameters, &format!(") -> {result}:"), 1);
+    let doc = fill!(doc, topic = topic.name);
+    let keyword = if result == "None" { "" } else { "return " };
+    fill!(template, signature, doc, keyword, verb, arguments = arguments.join(", "))
 }

@@ -3,8 +3,9 @@
 use topology::ir::{Setting, SettingKind};
 
 use super::names::{attribute, built_in, unique};
-use super::source::{docstring, float, list, string};
+use super::source::{documented, float, list, string};
 use crate::languages::description::Service;
+use crate::languages::template::fill;
 
 /// The argument that tells the run-time code which variables to read.
 pub(super) fn declarations(service: &Service<'_>) -> Option<String> {
@@ -29,22 +30,16 @@ pub(super) fn class(service: &Service<'_>) -> Option<String> {
         return None;
     }
     let members = unique(service.settings.iter().map(|setting| setting.name.as_str()), attribute, &["from_env"]);
-    let doc = docstring(&format!("The settings of `{}`.", service.name), 1);
-    let mut class = format!("@_dataclasses.dataclass(frozen=True, kw_only=True)\nclass Settings:\n{doc}\n");
-    for (setting, member) in service.settings.iter().zip(&members) {
+    let fields = service.settings.iter().zip(&members).map(|(setting, member)| {
         let default = default(setting, &members).map(|default| format!(" = {default}")).unwrap_or_default();
-        class += &format!("    {member}: {}{default}\n", annotation(setting.kind, &members));
-        class += &docstring(setting.doc.as_deref().unwrap_or_default(), 1);
-    }
+        documented(&format!("{member}: {}{default}", annotation(setting.kind, &members)), setting.doc.as_deref())
+    });
     let arguments: Vec<String> = members.iter().enumerate().map(|(at, name)| format!("{name}=values[{at}]")).collect();
-    Some(format!(
-        "{class}\n    @{}\n    def from_env(cls) -> _typing.Self:\n{}        values = _SERVICE.read_settings()\n        {}\n",
-        built_in("classmethod", &members),
-        docstring(
-            "Reads `TOPOLOGY_SETTING_*`. Exits with all problems if a setting is missing or cannot be parsed.",
-            2
-        ),
-        list("return cls(", &arguments, ")", 2),
+    Some(fill!(
+        include_str!("templates/settings.py.txt"),
+        fields = fields.collect::<String>(),
+        classmethod = built_in("classmethod", &members),
+        construct = list("return cls(", &arguments, ")", 2),
     ))
 }
 

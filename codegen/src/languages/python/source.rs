@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use crate::languages::template::fill;
 use crate::render::HEADER;
 
 const LINE_LENGTH: usize = 120;
@@ -19,7 +20,7 @@ pub(super) fn script(doc: &str, sections: &[&[Import<'_>]], body: &str) -> Strin
     let code = without_strings(body);
     let words: Vec<&str> = code.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != '.').collect();
     let is_used = |name: &str| name.is_empty() || words.iter().any(|word| word.split('.').next() == Some(name));
-    let mut text = docstring(doc, 0);
+    let mut text = docstring(doc);
     for section in sections {
         let lines: Vec<&str> = section.iter().filter(|(name, _)| is_used(name)).map(|(_, line)| *line).collect();
         if !lines.is_empty() {
@@ -55,14 +56,10 @@ pub(super) fn string(text: &str) -> String {
     format!("{quote}{}{quote}", escaped(text, quote))
 }
 
-/// A string literal with one part for each line of its value, for an expression at this indentation.
-pub(super) fn long_string(text: &str, depth: usize) -> String {
+/// A string literal with one part for each line of its value.
+pub(super) fn long_string(text: &str) -> String {
     let lines: Vec<String> = text.split_inclusive('\n').map(string).collect();
-    if lines.len() < 2 {
-        return string(text);
-    }
-    let margin = "    ".repeat(depth);
-    format!("(\n{margin}    {}\n{margin})", lines.join(&format!("\n{margin}    ")))
+    if lines.len() < 2 { string(text) } else { block("(", &lines.join("\n"), ")") }
 }
 
 /// A bytes literal.
@@ -91,30 +88,39 @@ fn escaped(text: &str, quote: char) -> String {
     written
 }
 
-/// A docstring with its newline, at this depth of indentation; nothing for blank text.
-pub(super) fn docstring(text: &str, depth: usize) -> String {
-    let margin = "    ".repeat(depth);
+/// A docstring with its newline; nothing for blank text.
+pub(super) fn docstring(text: &str) -> String {
     let lines: Vec<String> = text.trim().lines().map(|line| escaped(line.trim_end(), '"')).collect();
     match lines.as_slice() {
         [] => String::new(),
-        [line] => format!("{margin}\"\"\"{line}\"\"\"\n"),
-        [first, rest @ ..] => {
-            let indent = |line: &String| if line.is_empty() { "\n".to_owned() } else { format!("{margin}{line}\n") };
-            format!("{margin}\"\"\"{first}\n{}{margin}\"\"\"\n", rest.iter().map(indent).collect::<String>())
-        }
+        [line] => format!("\"\"\"{line}\"\"\"\n"),
+        _ => format!("\"\"\"{}\n\"\"\"\n", lines.join("\n")),
     }
 }
 
-/// The documentation of an item, or `fallback` if it has none.
-pub(super) fn doc_or(doc: Option<&str>, fallback: String) -> String {
-    doc.filter(|doc| !doc.trim().is_empty()).map_or(fallback, str::to_owned)
+/// An assignment or a declaration, followed by its documentation.
+pub(super) fn documented(statement: &str, doc: Option<&str>) -> String {
+    let template = "
+        {{statement}}
+        {{doc}}
+    ";
+    fill!(template, statement, doc = docstring(doc.unwrap_or_default()))
 }
 
-/// Items between `open` and `close`, on one line if they fit, and otherwise on one line each.
+/// Items between `open` and `close`: on one line if they fit at this depth of indentation, or else on one line each.
 pub(super) fn list(open: &str, items: &[String], close: &str, depth: usize) -> String {
-    let (line, margin) = (format!("{open}{}{close}", items.join(", ")), "    ".repeat(depth));
-    if items.is_empty() || (margin.len() + line.len() <= LINE_LENGTH && !line.contains('\n')) {
+    let line = format!("{open}{}{close}", items.join(", "));
+    if items.is_empty() || (4 * depth + line.len() <= LINE_LENGTH && !line.contains('\n')) {
         return line;
     }
-    format!("{open}\n{margin}    {},\n{margin}{close}", items.join(&format!(",\n{margin}    ")))
+    block(open, &(items.join(",\n") + ","), close)
+}
+
+/// Indented lines between two others.
+pub(super) fn block(open: &str, lines: &str, close: &str) -> String {
+    let template = "
+        {{open}}
+            {{lines}}
+        {{close}}";
+    fill!(template, open, lines, close)
 }

@@ -6,7 +6,7 @@ use schema::Format;
 
 use super::annotation::union;
 use super::names::Names;
-use super::source::{self, doc_or, docstring, list, long_string, string};
+use super::source::{self, documented, list, long_string, string};
 use crate::languages::description::{Binding, Codec, Contract, DefinitionId, Kind, Root, Schema, Type};
 
 pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String {
@@ -21,8 +21,8 @@ pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String 
         arguments.extend(key_version.map(|version| format!("key_version={version}")));
         let (key, value) = types(names, topic);
         let open = format!("{}: _runtime.Topic[{key}, {value}] = _runtime.Topic(", name.to_uppercase());
-        let doc = docstring(&doc_or(topic.doc, format!("The topic `{}`.", topic.name)), 0);
-        body += &format!("{}\n{doc}\n", list(&open, &arguments, ")", 0));
+        body += &documented(&list(&open, &arguments, ")", 0), topic.doc);
+        body.push('\n');
     }
     let imports = [("_schemas", "from . import _schemas, events"), ("_runtime", "from . import runtime as _runtime")];
     let doc = format!("The topics of `{}`. `bind` makes one usable with any Kafka client.", names.description.name);
@@ -120,11 +120,11 @@ fn contract(contract: &Contract<'_>) -> String {
         (!names.is_empty()).then(|| format!("refers_to=[{}]", names.join(", ")))
     };
     let mut arguments = vec![format!("name={}", string(&contract.name))];
-    arguments.push(format!("text={}", long_string(&contract.text, 2)));
+    arguments.push(format!("text={}", long_string(&contract.text)));
     arguments.extend(refers_to(&contract.refers_to));
     let references = contract.references.iter().map(|reference| {
         let mut arguments = vec![format!("name={}", string(reference.name))];
-        arguments.push(format!("text={}", long_string(&reference.text, 4)));
+        arguments.push(format!("text={}", long_string(&reference.text)));
         arguments.extend(refers_to(&reference.refers_to));
         list("_schema.Reference(", &arguments, ")", 3)
     });
