@@ -11,6 +11,7 @@ mod env;
 mod export;
 mod groups;
 mod offsets;
+mod package;
 mod processors;
 mod provisioning;
 mod query;
@@ -45,6 +46,7 @@ pub(crate) use self::dlq::{DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqRe
 pub(crate) use self::env::{ClientKind, EnvArgs, EnvFormat};
 pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput, ExportPrevious};
 pub(crate) use self::offsets::{OffsetChangeArgs, OffsetsArgs, OffsetsCommand};
+pub(crate) use self::package::{PackageArgs, PackageLanguage};
 pub(crate) use self::processors::{
     FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,
     ProcessorsResetArgs,
@@ -131,6 +133,8 @@ pub(crate) enum Command {
     Build(BuildArgs),
     /// Run the processor tests in the manifest, without a cluster
     Test(TestArgs),
+    /// Build crates, wheels and JARs of the generated code, ready to publish
+    Package(PackageArgs),
     /// Check the login, brokers, ACLs, registry and toolchain of an environment
     Doctor(DoctorArgs),
     /// Preview the changes that apply would make

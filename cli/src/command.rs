@@ -2,6 +2,7 @@
 
 pub(crate) mod build;
 pub(crate) mod test;
+pub(crate) mod package;
 pub(crate) mod explain;
 pub(crate) mod generate;
 pub(crate) mod graph;
@@ -67,6 +68,7 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Generate(args) => generate::run(&args, &scope),
         Command::Build(args) => build::run(&args, &scope),
         Command::Test(args) => test::run(&args, &scope),
+        Command::Package(args) => package::run(&args, &scope),
         Command::Doctor(args) => doctor::run(&args, &scope),
         Command::Plan(args) => plan::run(&args, &scope),
         Command::Apply(args) => apply::run(&args, &scope),

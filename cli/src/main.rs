@@ -8,6 +8,7 @@
 //!   of the runtime; [`renamed`]: the code of renamed and removed services; [`stubs`]: the same in other languages;
 //!   [`dependents`]: the user's Cargo files.
 //! * [`toolchain`]: building all services; [`cargo`]: building those in Rust.
+//! * [`packaging`]: the crates, wheels and JARs that a project publishes.
 //! * [`user_state`]: the directory for state outside a project.
 //! * [`render`]: diagnostics and records; [`table`], [`plural`] and [`humanize`]: text formatting.
 //! * [`interrupt`]: signal handling; [`unresponsive`]: reporting unresponsive brokers.
@@ -46,6 +47,7 @@ mod progress;
 mod baseline;
 mod scaffold;
 mod generation;
+mod packaging;
 mod planning;
 mod execution;
 mod command;

@@ -18,16 +18,14 @@ macro_rules! runtime_sources {
 pub mod description;
 pub mod layout;
 pub(crate) mod template;
-mod python;
-mod java;
+pub(crate) mod python;
+pub(crate) mod java;
 
 use topology::Topology;
 use topology::ir::Language;
 
 use crate::file::File;
 use description::Description;
-pub(crate) use java::runtime_project as java_runtime_project;
-pub(crate) use python::runtime_project as python_runtime_project;
 
 /// The packages and the stubs of the languages that the manifest names.
 pub fn files(topology: &Topology) -> Vec<File> {

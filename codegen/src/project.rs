@@ -24,6 +24,8 @@ pub use scaffold::files;
 pub mod internal {
     pub use super::dependents::{PackageId, dependency_paths, with_package_names};
     pub use super::workflow::provisioning_workflow;
+    pub use crate::languages::java::runtime_project as java_runtime_project;
+    pub use crate::languages::python::runtime_project as python_runtime_project;
     pub use crate::package::is_vendored;
     pub use crate::vendor::modules::without_tests;
     pub use crate::vendor::selection::vendored_crates;

@@ -26,6 +26,7 @@ mod lint;
 mod manifest_schema;
 mod mermaid;
 mod open_files;
+mod package;
 mod provision;
 mod registered_schemas;
 mod renamed_services;

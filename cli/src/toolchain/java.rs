@@ -20,10 +20,12 @@ use worktree::Files;
 use super::{Build, numbers};
 use crate::failure::Failure;
 use crate::project::Project;
+use crate::terminal::Terminal;
 
 const MINIMUM_JAVA: u32 = 17;
 const MINIMUM_MAVEN: &str = "3.8";
 const JAR: &str = "service.jar";
+const SERVICES: &str = "the Java services";
 
 /// A JDK and Maven.
 pub(super) struct Tools {
@@ -40,10 +42,14 @@ impl fmt::Display for Tools {
 
 impl Tools {
     pub(super) async fn find(run: &RunId) -> Result<Self, Failure> {
+        Self::find_for(SERVICES, run).await
+    }
+
+    async fn find_for(subject: &str, run: &RunId) -> Result<Self, Failure> {
         let places = Places::from_environment();
-        let java = jdk(&places, run).await?;
+        let java = jdk(subject, &places, run).await?;
         let unusable = |problem: &str| {
-            Failure::environment(format!("the Java services need Maven {MINIMUM_MAVEN} or later, but {problem}"))
+            Failure::environment(format!("{subject} need Maven {MINIMUM_MAVEN} or later, but {problem}"))
                 .help("install it (Debian: maven), and put `mvn` on the PATH")
         };
         let maven = absolute(places.program("mvn")).ok_or_else(|| unusable("`mvn` is not on the PATH"))?;
@@ -61,9 +67,9 @@ impl Tools {
 }
 
 /// The JDK that Maven uses: that of `JAVA_HOME` if it is set, and otherwise that of the `PATH`.
-async fn jdk(places: &Places, run: &RunId) -> Result<Java, Failure> {
+async fn jdk(subject: &str, places: &Places, run: &RunId) -> Result<Java, Failure> {
     let unusable = |problem: &str| {
-        Failure::environment(format!("the Java services need a JDK {MINIMUM_JAVA} or later, but {problem}"))
+        Failure::environment(format!("{subject} need a JDK {MINIMUM_JAVA} or later, but {problem}"))
             .help("install one (Debian: default-jdk-headless), and set JAVA_HOME to its directory")
     };
     let program = places.java_home.as_ref().map(|home| home.join("bin/java")).or_else(|| places.program("java"));
@@ -87,20 +93,32 @@ fn absolute(program: Option<PathBuf>) -> Option<PathBuf> {
 
 /// Packages all services, and returns the `java` that runs them.
 pub(super) async fn build(build: Build<'_>) -> Result<PathBuf, Failure> {
-    let Tools { java, maven, .. } = Tools::find(build.run).await?;
-    let arguments = ["--batch-mode", "--quiet", "--file", layout::JAVA_REACTOR, "-Dmaven.test.skip=true", "package"];
+    let java = package(build, layout::JAVA_REACTOR, SERVICES).await?;
+    build
+        .require(layout::JAVA_JAR, "make its pom.xml build an executable JAR with `<finalName>service</finalName>`")?;
+    Ok(java)
+}
+
+/// Packages the Maven project in `root`, which has libraries and no services.
+pub(crate) async fn build_libraries(root: &Path, run: &RunId, terminal: Terminal) -> Result<(), Failure> {
+    let build = Build { root, services: &[], run, terminal };
+    package(build, "pom.xml", "the Java packages").await.map(drop)
+}
+
+/// Runs `mvn package`, and returns the `java` of the JDK. `subject` names the modules in errors.
+async fn package(build: Build<'_>, pom: &str, subject: &str) -> Result<PathBuf, Failure> {
+    let Tools { java, maven, .. } = Tools::find_for(subject, build.run).await?;
+    let arguments = ["--batch-mode", "--quiet", "--file", pom, "-Dmaven.test.skip=true", "package"];
     let failure = |lines: &[String]| {
         if lines.iter().any(|line| line.contains("Could not transfer")) {
-            Failure::environment("Maven could not download the dependencies of the Java services")
+            Failure::environment(format!("Maven could not download the dependencies of {subject}"))
                 .help("check the connection to Maven Central, or configure a mirror in ~/.m2/settings.xml")
         } else {
-            Failure::findings("the Java services could not be built")
+            Failure::findings(format!("{subject} could not be built"))
                 .help("fix the errors above, then run the same command again")
         }
     };
     build.execute(Helper::new(maven, build.run).args(arguments), failure).await?;
-    build
-        .require(layout::JAVA_JAR, "make its pom.xml build an executable JAR with `<finalName>service</finalName>`")?;
     Ok(java.program)
 }
 

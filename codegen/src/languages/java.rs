@@ -51,7 +51,7 @@ mod runtime;
 use topology::Topology;
 
 pub(crate) use names::default_package;
-pub(crate) use runtime::project as runtime_project;
+pub use runtime::project as runtime_project;
 
 use super::description::Description;
 use crate::file::File;

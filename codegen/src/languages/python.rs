@@ -35,7 +35,7 @@ use names::Names;
 
 pub(super) use metadata::distribution;
 pub(super) use names::package;
-pub(crate) use runtime::project as runtime_project;
+pub use runtime::project as runtime_project;
 
 /// The files of `generated/python`, and the scaffolds in `services/`.
 pub(super) fn files(

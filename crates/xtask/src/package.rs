@@ -17,6 +17,7 @@ mod licences;
 mod debian;
 mod wheel;
 mod archive;
+#[path = "../../../cli/src/packaging/zip.rs"]
 mod zip;
 #[cfg(test)]
 mod tests;
@@ -45,7 +46,10 @@ fn pack(binary: &Path, directory: &Path) -> Result<(), String> {
     fs::create_dir_all(directory).map_err(|error| format!("cannot create `{}`: {error}", directory.display()))?;
     let tree = contents::tree(binary, directory)?;
 
-    write(directory, &wheel.file_name(), zip::pack(&wheel.files(&tree)))?;
+    let files = wheel.files(&tree);
+    let entries =
+        files.iter().map(|file| zip::Entry { path: &file.path, bytes: &file.bytes, is_program: file.is_program });
+    write(directory, &wheel.file_name(), zip::pack(&entries.collect::<Vec<_>>()))?;
     let name = archive_name(VERSION, platform.system(), ARCH);
     write(directory, &format!("{name}.tar.gz"), archive::tar_gz(&tree, &name))?;
     let Platform::Linux { glibc } = platform else { return Ok(()) };

@@ -10,7 +10,7 @@ use crate::languages::description::Description;
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The Maven project of `topology:topology-runtime`, with paths relative to its directory.
-pub(crate) fn project() -> Vec<File> {
+pub fn project() -> Vec<File> {
     let sources = sources().map(|(path, text)| File::generated(format!("src/main/java/topology/runtime/{path}"), text));
     sources.chain([File::generated("pom.xml", maven::runtime_pom())]).collect()
 }

@@ -58,7 +58,7 @@ const DISTRIBUTION: [(&str, &str); 3] =
     runtime_sources!("python", ["pyproject.toml", "src/topology_runtime/py.typed", "src/topology_runtime/version.py"]);
 
 /// The files of the distribution `topology-runtime`, relative to its own directory.
-pub(crate) fn project() -> Vec<File> {
+pub fn project() -> Vec<File> {
     let sources = SOURCES.into_iter().chain(PROTOBUF);
     let sources = sources.map(|(path, text)| File::generated(format!("src/topology_runtime/{path}"), text));
     DISTRIBUTION.into_iter().map(|(path, text)| File::generated(path, text)).chain(sources).collect()

@@ -1,11 +1,11 @@
 //! Writes files as a reproducible ZIP archive with Unix permissions. It does not support ZIP64, so 4 GiB is the limit.
+//!
+//! `xtask` compiles this file too, so it imports nothing from its crate.
 
 use std::io::{self, Write as _};
 
 use flate2::write::DeflateEncoder;
 use flate2::{Compression, Crc};
-
-use super::contents::File;
 
 /// Version 2.0 of the format, the first with Deflate.
 const FORMAT: u16 = 20;
@@ -14,12 +14,19 @@ const DEFLATE: u16 = 8;
 /// 1 January 1980, the earliest date of the format.
 const DATE: u16 = 0x21;
 
-pub(super) fn pack(files: &[File]) -> io::Result<Vec<u8>> {
+/// A file in an archive.
+pub(super) struct Entry<'a> {
+    pub(super) path: &'a str,
+    pub(super) bytes: &'a [u8],
+    pub(super) is_program: bool,
+}
+
+pub(super) fn pack(files: &[Entry<'_>]) -> io::Result<Vec<u8>> {
     let mut archive: Vec<u8> = Vec::new();
     let mut directory: Vec<u8> = Vec::new();
     for file in files {
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
-        encoder.write_all(&file.bytes)?;
+        encoder.write_all(file.bytes)?;
         let compressed = encoder.finish()?;
         let header = header(file, compressed.len())?;
         let mode: u32 = if file.is_program { 0o100_755 } else { 0o100_644 };
@@ -49,12 +56,12 @@ pub(super) fn pack(files: &[File]) -> io::Result<Vec<u8>> {
 }
 
 /// The fields that a file's local header shares with its entry in the central directory.
-fn header(file: &File, compressed_size: usize) -> io::Result<Vec<u8>> {
-    const FLAGS: u16 = 0;
+fn header(file: &Entry<'_>, compressed_size: usize) -> io::Result<Vec<u8>> {
+    const UTF8_NAME: u16 = 0x0800;
     const TIME: u16 = 0;
     let mut checksum = Crc::new();
-    checksum.update(&file.bytes);
-    let mut header = [FORMAT, FLAGS, DEFLATE, TIME, DATE].map(u16::to_le_bytes).concat();
+    checksum.update(file.bytes);
+    let mut header = [FORMAT, UTF8_NAME, DEFLATE, TIME, DATE].map(u16::to_le_bytes).concat();
     header.extend(checksum.sum().to_le_bytes());
     header.extend(four_bytes(compressed_size)?);
     header.extend(four_bytes(file.bytes.len())?);
