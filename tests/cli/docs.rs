@@ -2,5 +2,6 @@
 
 mod languages;
 pub(crate) mod manual;
+mod publishing;
 mod tutorial;
 mod upgrading;
