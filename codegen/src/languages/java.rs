@@ -4,7 +4,8 @@
 //! types. Protobuf classes come from protoc, which Maven runs.
 //!
 //! In reading order:
-//! * `names`: identifiers and packages.
+//! * `names`: identifiers.
+//! * `packages`: the names of the classes in each package.
 //! * `syntax`: lists, blocks, literals and Javadoc.
 //! * `source`: one source file with its imports; `wrapping` breaks its long lines.
 //! * `model`: the classes for the description's types.
@@ -32,6 +33,7 @@ macro_rules! code {
 }
 
 mod names;
+mod packages;
 mod syntax;
 mod source;
 mod wrapping;
@@ -49,12 +51,14 @@ mod maven;
 mod runtime;
 
 use topology::Topology;
+use topology::rust::internal::definition_keys;
 
 pub(crate) use names::default_package;
 pub use runtime::project as runtime_project;
 
-use super::description::Description;
+use super::description::{Description, proto_paths};
 use crate::file::File;
+use packages::Packages;
 
 /// The directory of the library's Java sources.
 const SOURCES: &str = "generated/java/src/main/java";
@@ -66,11 +70,20 @@ pub(super) fn files(
     type_names: &[&str],
     key_versions: &[Option<u32>],
 ) -> Vec<File> {
-    let mut model = model::Model::new(description, type_names, names::Packages::new(topology));
-    let protobuf = protobuf::Protobuf::new(&description.proto_files, &mut model.packages);
-    let types = schemas::SchemaType::all(topology, description, &model, &protobuf);
-    let topics = topics::Topics::new(description, key_versions, &mut model, types);
-    let services = services::Services::new(description, &mut model.packages, &topics);
+    let keys = definition_keys(topology);
+    let paths = proto_paths(topology);
+    let declare = |packages: Packages| {
+        let mut model = model::Model::new(description, type_names, keys.clone(), packages);
+        let protobuf = protobuf::Protobuf::new(&description.proto_files, &paths, &mut model.packages);
+        let types = schemas::SchemaType::all(topology, description, &model, &protobuf);
+        let topics = topics::Topics::new(description, key_versions, &mut model, types);
+        let services = services::Services::claim(description, &mut model.packages);
+        (model, protobuf, topics, services)
+    };
+    let (draft, ..) = declare(Packages::new(topology));
+    let (model, protobuf, topics, services) = declare(draft.packages.locked(topology));
+    model.packages.record(topology);
+    let services = services::Services::new(description, services, &topics);
     let proto_files = protobuf.files();
     let stubs = description.stubs(topology);
     let mut files = maven::files(topology, &stubs, &proto_files);
@@ -78,7 +91,7 @@ pub(super) fn files(
         files.extend(runtime::files(description));
     }
     files.extend(proto_files);
-    files.extend(classes::files(&model));
+    files.extend(classes::files(topology, &model));
     files.extend(topics.files(&model));
     files.extend(services.files(&model.packages, &stubs));
     files.extend(model.packages.infos());

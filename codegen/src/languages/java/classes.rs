@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use schema::Format;
+use topology::Topology;
 
 use super::model::{Body, Class, Model, Shape, Union};
 use super::source::{Source, is_nullable, is_primitive, nullable};
@@ -28,14 +29,29 @@ const JSON_CODEC: &str = "
         {{write}}
     }";
 
-pub(super) fn files(model: &Model<'_>) -> Vec<File> {
-    let file = |class: &Class<'_>| {
+pub(super) fn files(topology: &Topology, model: &Model<'_>) -> Vec<File> {
+    let file = |(id, class): (usize, &Class<'_>)| {
         let source = source(model, class, &BTreeSet::new())?;
-        let hidden = &source.qualified_roots() | &source.shadowing_roots(&model.packages);
-        let source = if hidden.is_empty() { source } else { self::source(model, class, &hidden)? };
+        let reserved = reserved_fields(topology, model, id, &source);
+        let source = if reserved.is_empty() { source } else { self::source(model, class, &reserved)? };
         Some(source.generated(&model.packages))
     };
-    model.classes.iter().filter_map(file).collect()
+    model.classes.iter().enumerate().filter_map(file).collect()
+}
+
+/// The fields, such as `org`, that get a number because they could hide a package.
+///
+/// The released rule considers all classes of the record's package, so the lock file keeps its result.
+fn reserved_fields(topology: &Topology, model: &Model<'_>, id: usize, source: &Source<'_>) -> BTreeSet<String> {
+    let Body::Record(record) = &model.classes[id].body else { return BTreeSet::new() };
+    let fields: BTreeSet<String> = record.fields.iter().map(|(field, _)| names::member(&field.name)).collect();
+    let candidates: Vec<String> = source.roots().intersection(&fields).cloned().collect();
+    let keys = candidates.iter().map(|field| model.keys[id].part(field)).collect();
+    let scope = model.packages.scope(topology, &format!("{}.{}", source.package, source.name), keys);
+    let shadowing = source.shadowing_roots(&model.packages);
+    let name = |field: &String| if shadowing.contains(field) { format!("{field}_2") } else { field.clone() };
+    let locked = scope.keep(|items| items.iter().map(|item| name(&candidates[*item])).collect());
+    candidates.into_iter().filter(|field| !locked.contains(field)).chain(source.qualified_roots()).collect()
 }
 
 /// `reserved` are the names that no field may have.

@@ -2,8 +2,10 @@
 
 use schema::Format;
 use schema::avro::{FixedLogical, Logical};
+use topology::rust::internal::NameKey;
 
-use super::names::{self, Packages};
+use super::names;
+use super::packages::{Claim, Packages, Role};
 use super::source::{nullable, reference};
 use super::syntax::javadoc;
 use crate::languages::description::{self, Definition, Description, Kind, Type};
@@ -73,10 +75,17 @@ pub(super) struct Model<'d> {
     /// The classes of the definitions, in their order, and then those of unions.
     pub(super) classes: Vec<Class<'d>>,
     definitions: &'d [Definition<'d>],
+    /// What identifies each definition in the lock file.
+    pub(super) keys: Vec<NameKey>,
 }
 
 impl<'d> Model<'d> {
-    pub(super) fn new(description: &'d Description<'d>, type_names: &[&str], mut packages: Packages) -> Self {
+    pub(super) fn new(
+        description: &'d Description<'d>,
+        type_names: &[&str],
+        keys: Vec<NameKey>,
+        mut packages: Packages,
+    ) -> Self {
         let definitions = description.definitions.as_slice();
         let mut classes: Vec<Class<'d>> =
             definitions.iter().zip(type_names).map(|(it, name)| Class::new(it, name, &packages)).collect();
@@ -84,9 +93,10 @@ impl<'d> Model<'d> {
         let mut order: Vec<usize> = (0..definitions.len()).collect();
         order.sort_by_key(|id| (classes[*id].name != definitions[*id].name, definitions[*id].full_name()));
         for id in order {
-            classes[id].name = packages.claim(&classes[id].package, &classes[id].name);
+            let claim = Claim { key: keys[id].clone(), wanted: classes[id].name.clone(), role: Role::Plain };
+            classes[id].name = packages.claim(&classes[id].package, claim);
         }
-        let mut model = Self { packages, classes, definitions };
+        let mut model = Self { packages, classes, definitions, keys };
         for id in 0..definitions.len() {
             model.classes[id].body = model.body(id);
         }
@@ -144,8 +154,8 @@ impl<'d> Model<'d> {
 
     fn union(&mut self, types: &[Type], owner: usize, wanted: &str) -> Shape {
         let package = self.classes[owner].package.clone();
-        let suffix = if self.packages.has(&package, wanted) { "Union" } else { "" };
-        let name = self.packages.claim(&package, &format!("{wanted}{suffix}"));
+        let key = self.keys[owner].part(wanted.strip_prefix(self.classes[owner].name.as_str()).unwrap_or(wanted));
+        let name = self.packages.claim(&package, Claim { key, wanted: wanted.to_owned(), role: Role::Union });
         let body = self.union_body(types, owner, &name);
         self.classes.push(Class { package, name, doc: String::new(), format: Some(Format::Avro), body });
         Shape::Class(self.classes.len() - 1)

@@ -8,8 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto};
+use topology::rust::internal::NameKey;
 
-use super::names::{self, Packages};
+use super::names;
+use super::packages::{Claim, Packages, Role};
 use super::source::reference;
 use super::syntax::{block, lines, paragraphs};
 use crate::file::File;
@@ -42,24 +44,27 @@ pub(super) struct Protobuf<'d> {
 }
 
 impl<'d> Protobuf<'d> {
-    pub(super) fn new(files: &'d [ProtoFile], packages: &mut Packages) -> Self {
+    /// `paths` has the path in the project of each file.
+    pub(super) fn new(files: &'d [ProtoFile], paths: &BTreeMap<String, String>, packages: &mut Packages) -> Self {
         let mut this = Self { files, java: Vec::new(), types: BTreeMap::new(), root: packages.root.clone() };
         for (index, file) in files.iter().enumerate() {
             let descriptor = &file.descriptor;
             let package = packages
                 .below(["events", "protobuf"].into_iter().chain(declared_package(descriptor.package()).split('.')));
             let mut claim = |name: &str| {
-                let name = packages.claim(&package, name);
-                packages.claim(&package, &format!("{name}OrBuilder"));
-                name
+                let key = NameKey::new(name, paths[&file.name].as_str());
+                packages.claim(&package, Claim { key, wanted: name.to_owned(), role: Role::Protobuf })
             };
             this.declare((index, &scope(file), &[]), (&descriptor.message_type, &descriptor.enum_type), &mut claim);
             this.java.push((package, String::new()));
         }
-        for (file, (package, outer)) in files.iter().zip(&mut this.java) {
+        for (index, (file, (package, outer))) in files.iter().zip(&mut this.java).enumerate() {
             let stem = names::capitalized(file.name.rsplit('/').next().unwrap_or_default());
-            let is_nested = |name: &str| this.types.values().any(|it| it.path.iter().any(|part| part == name));
-            *outer = packages.claim(package, &names::free(&stem, is_nested));
+            let wanted = names::free(&stem, |name| this.types.values().any(|it| it.has_part(name)));
+            // protoc refuses the name of a type in the same file, so a new type of that name changes the key.
+            let own = names::free(&stem, |name| this.types.values().any(|it| it.file == index && it.has_part(name)));
+            let key = NameKey::new(format!("file:{own}"), paths[&file.name].as_str());
+            *outer = packages.claim(package, Claim { key, wanted, role: Role::Plain });
         }
         this
     }
@@ -115,6 +120,12 @@ impl<'d> Protobuf<'d> {
             File::generated(format!("generated/java/src/main/protobuf/{}", file.name), text)
         };
         printed.map(print).collect()
+    }
+}
+
+impl Declared {
+    fn has_part(&self, name: &str) -> bool {
+        self.path.iter().any(|part| part == name)
     }
 }
 

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use topology::ir::{Setting, SettingKind, Start, Then};
 
-use super::names::{self, Packages};
+use super::names;
+use super::packages::{Claim, Packages};
 use super::source::{Source, reference};
 use super::syntax::{comment, javadoc, lines, list, literal, paragraphs, parameter_tag};
 use super::topics::{Topic, Topics};
@@ -37,14 +38,21 @@ struct Generator<'d> {
 }
 
 impl<'d> Services<'d> {
-    pub(super) fn new(description: &'d Description<'d>, packages: &mut Packages, topics: &'d Topics<'d>) -> Self {
+    /// Names the class of each service.
+    pub(super) fn claim(description: &Description<'_>, packages: &mut Packages) -> Vec<String> {
         let root = packages.root.clone();
-        let all = description.services.iter().map(|service| {
+        let classes = description.services.iter().map(|service| {
             let name = names::capitalized(service.name);
-            let class = packages.claim(&root, &format!("{}Service", name.strip_suffix("Service").unwrap_or(&name)));
-            Generator { topology: description.name, service, class, topics: &topics.all }
+            let wanted = format!("{}Service", name.strip_suffix("Service").unwrap_or(&name));
+            packages.claim(&root, Claim::of_manifest("service", service.name, wanted))
         });
-        Self { all: all.collect() }
+        classes.collect()
+    }
+
+    pub(super) fn new(description: &'d Description<'d>, classes: Vec<String>, topics: &'d Topics<'d>) -> Self {
+        let generator =
+            |(service, class)| Generator { topology: description.name, service, class, topics: &topics.all };
+        Self { all: description.services.iter().zip(classes).map(generator).collect() }
     }
 
     /// The classes of all services, and the stubs of some.

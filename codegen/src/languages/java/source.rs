@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::names::Packages;
+use super::packages::Packages;
 use super::{SOURCES, wrapping};
 use crate::file::File;
 use crate::languages::template::fill;
@@ -53,6 +53,11 @@ impl Source<'_> {
 
     pub(super) fn path(&self, folder: &str) -> String {
         format!("{folder}/{}/{}.java", self.package.replace('.', "/"), self.name)
+    }
+
+    /// The first parts of the full names of its classes.
+    pub(super) fn roots(&self) -> BTreeSet<String> {
+        self.classes().filter_map(root).collect()
     }
 
     /// The first parts of the names that cannot be imported. A field of that name would hide the package.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::model::{Body, Branch, Class, Model, Union};
+use super::packages::Claim;
 use super::schemas::SchemaType;
 use super::source::{Source, is_nullable, nullable, reference, simple_name};
 use super::syntax::{comment, javadoc, list, literal, paragraphs};
@@ -110,7 +111,7 @@ impl<'d> Topics<'d> {
 
     fn one_of(&mut self, model: &mut Model<'d>, all: &[Alternative], topic: &Binding<'_>, wanted: &str) -> Side {
         let package = model.packages.below(["events"]);
-        let name = model.packages.claim(&package, &names::class(wanted));
+        let name = model.packages.claim(&package, Claim::of_manifest("topic", wanted, names::class(wanted)));
         let java = reference(&package, &name);
         let mut branches = Vec::new();
         let mut alternatives = Vec::new();

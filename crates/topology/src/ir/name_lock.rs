@@ -31,6 +31,11 @@ impl NameKey {
     pub fn new(name: impl Into<String>, file: impl Into<String>) -> Self {
         Self { name: name.into().replace(' ', "_"), file: file.into() }
     }
+
+    /// The key of something inside this type that has a generated name of its own, such as the union of a field.
+    pub fn part(&self, name: &str) -> Self {
+        Self::new(format!("{}/{name}", self.name), self.file.as_str())
+    }
 }
 
 impl fmt::Display for NameKey {
