@@ -20,6 +20,7 @@ mod formats;
 mod generate;
 mod hostile;
 mod import;
+mod java_library;
 mod languages;
 mod librdkafka;
 mod lint;
