@@ -2,9 +2,11 @@
 
 use std::fmt::Write;
 
+use topology_codegen::project::internal::vendored_folder;
 use topology_codegen::project::new_project;
 use topology_codegen::{File, lock};
 
+use crate::corpora::walk;
 use crate::workspace::{Workspace, files, load, repository};
 
 const WORKSPACE: &str = r#"[workspace]
@@ -63,6 +65,29 @@ fn the_examples_match_the_generator_output() {
             "run `cargo run -- generate --manifest examples/{example}/topology.yaml`:\n{}",
             differences.join("\n")
         );
+    }
+}
+
+#[test]
+fn the_python_and_java_of_an_example_match_the_generator_output() {
+    const HELP: &str = "run `cargo run -- generate --manifest examples/fraud/topology.yaml`";
+    let folder = repository().join("examples/fraud");
+    let text = std::fs::read_to_string(folder.join("topology.yaml")).expect("the example exists");
+    // `load` cannot list directories.
+    let text = text.replace("teams/*/team.yaml", "teams/payments/team.yaml, teams/risk/team.yaml");
+    let mut expected = files(&topology::load("topology.yaml", text, &|path| std::fs::read(folder.join(path))));
+    let packages = ["generated/java/", "generated/python/"];
+    expected.retain(|file| packages.iter().any(|package| file.path.starts_with(package)));
+    for file in expected.iter().filter(|file| vendored_folder(&file.path).is_none()) {
+        let committed = std::fs::read_to_string(folder.join(&file.path)).ok();
+        assert!(committed.as_ref() == Some(&file.text), "{} differs; {HELP}", file.path);
+    }
+    let mut sources = Vec::new();
+    for package in packages {
+        walk(&folder.join(package), &mut sources);
+    }
+    for path in sources.iter().filter(|path| path.extension().is_some_and(|it| it == "java" || it == "py")) {
+        assert!(expected.iter().any(|file| path.ends_with(&file.path)), "{} is obsolete; {HELP}", path.display());
     }
 }
 

@@ -49,7 +49,8 @@ fn is_schema(path: &Path) -> bool {
         || (extension == "json" && path.starts_with(repository().join("codegen/tests")))
 }
 
-fn walk(folder: &Path, files: &mut Vec<PathBuf>) {
+/// Adds the files below a directory, except those that tools write.
+pub(crate) fn walk(folder: &Path, files: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).expect("the folder is in the repository") {
         let path = entry.expect("a folder that opens can be listed").path();
         if path.is_file() {

@@ -99,7 +99,7 @@ fn run_id() -> &'static str {
 /// Checks that the examples pass `lint`, and that their generated code is up to date.
 fn example_checks() -> impl Iterator<Item = Job> {
     let generated = guard::EXAMPLES.into_iter();
-    // The generated code of `fraud` and `nexmark` is not committed.
+    // The generated code of `nexmark` is not committed, and that of `fraud` only in part.
     let lint = generated.clone().chain(["fraud", "nexmark"]).map(|example| (example, ["lint", "--quiet"]));
     lint.chain(generated.map(|example| (example, ["generate", "--check"]))).map(|(example, args)| {
         let mut command = supervisor::command(Priority::Low, shell::target().join("debug/topology"));

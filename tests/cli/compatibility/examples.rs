@@ -50,7 +50,7 @@ fn released_examples_compile_without_warnings_before_and_after_regeneration() {
 fn record() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     for example in entries(&released::source().join("examples")) {
-        if example.join("generated").exists() {
+        if example.join("generated/topology.lock").exists() {
             let target = folder.path().join(example.file_name().expect("an entry has a name"));
             copy(&example, &target);
             remove(&target.join("Cargo.lock"));
