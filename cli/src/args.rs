@@ -234,6 +234,17 @@ pub(crate) struct NewArgs {
     /// Directory to create. Its last component is the name of the topology (a-z, 0-9 and -).
     #[arg(value_name = "DIR")]
     pub(crate) folder: PathBuf,
+    /// Language of the services. With `none`, the project has topics and schemas for services in other repositories.
+    #[arg(long, value_enum, default_value_t = NewLanguage::Rust)]
+    pub(crate) language: NewLanguage,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum NewLanguage {
+    Rust,
+    Python,
+    Java,
+    None,
 }
 
 #[derive(Debug, Args)]

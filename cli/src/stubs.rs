@@ -7,6 +7,7 @@
 use std::path::Path;
 
 use codegen::languages::layout;
+use codegen::project::internal::{PYPROJECT, PYTHON_INSTALLER};
 use codegen::project::workspace::with_exclusions;
 use codegen::{File, Ownership, lock};
 use topology::Topology;
@@ -124,8 +125,14 @@ fn unclaimed(topology: &Topology, name: &str, language: Language) -> Failure {
     Failure::findings(format!("{problem}; nothing was written")).help(help)
 }
 
-/// Omits the source files of the stubs of services that already have code, which may be laid out differently.
+/// Omits the source files of the stubs of services that already have code, which may be laid out differently. Only the
+/// first Python service brings a `pyproject.toml`, which could override the test configuration of an existing project.
 pub(crate) fn omit_written(root: &Path, topology: &Topology, files: &mut Vec<File>) -> Result<(), Failure> {
+    let scaffolds = lock::scaffolds(&disk::read(&root.join(lock::PATH))?.unwrap_or_default());
+    let had_stubs = scaffolds.keys().any(|path| matches!(service_of(path), Some((_, Language::Python))));
+    if had_stubs || root.join(PYTHON_INSTALLER).exists() {
+        files.retain(|file| file.path != PYPROJECT);
+    }
     for service in &topology.services {
         let Some(language) = service.language() else { continue };
         let folder = layout::service_folder(&service.name);

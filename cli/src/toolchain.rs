@@ -1,11 +1,11 @@
 //! Builds the services of every language, and specifies how `up` starts them.
 //!
-//! * `python`: the virtual environment.
+//! * [`python`]: the virtual environment.
 //! * [`java`]: the Maven build.
 //!
 //! Rust services are built by [`cargo`].
 
-mod python;
+pub(crate) mod python;
 pub(crate) mod java;
 
 use std::collections::BTreeMap;
@@ -31,6 +31,15 @@ use crate::terminal::Terminal;
 /// How many lines of a failed tool's output are printed.
 const MAX_LINES: usize = 100;
 
+/// What a build is for, with its Cargo profile.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Goal {
+    /// Starting the services as soon as possible.
+    Run(Profile),
+    /// Also testing them, so Python's test tools are installed.
+    Develop(Profile),
+}
+
 /// The result of building a project.
 #[derive(Debug)]
 pub(crate) struct Built {
@@ -41,7 +50,7 @@ pub(crate) struct Built {
 
 #[derive(Debug)]
 enum Runtime {
-    Python(python::Interpreter),
+    Python(python::interpreter::Interpreter),
     /// The `java` executable.
     Java(PathBuf),
 }
@@ -59,35 +68,48 @@ struct Build<'a> {
 pub(crate) async fn build(
     project: &Project,
     topology: &Topology,
-    profile: Profile,
+    goal: Goal,
     run: &RunId,
     terminal: Terminal,
 ) -> Result<Built, Failure> {
     runtime_source::check_path(&project.root, topology)?;
     let mut runtimes = BTreeMap::new();
     // Cargo comes last, so that a missing tool is reported before the longest build.
-    for language in topology.as_declared().languages() {
+    for language in languages(topology.as_declared()) {
         let began = Instant::now();
-        let services: Vec<&Service> = topology.as_declared().services_in(language).collect();
+        let services: Vec<&Service> = services_in(topology.as_declared(), language).collect();
         let build = Build { root: &project.root, services: &services, run, terminal };
         build
             .require(layout::entry_file(language), "restore it, or move your code away and run `topology generate`")?;
         terminal.step("Building", &format!("the {language} services"));
         let runtime = match language {
-            Language::Python => Runtime::Python(Box::pin(python::build(build)).await?),
+            Language::Python => Runtime::Python(Box::pin(python::build(build, goal)).await?),
             Language::Java => Runtime::Java(Box::pin(java::build(build)).await?),
         };
         let count = counted(services.len(), &format!("{language} service"));
         terminal.step("Built", &format!("{count} in {}", seconds(began.elapsed())));
         runtimes.insert(language, runtime);
     }
+    let (Goal::Run(profile) | Goal::Develop(profile)) = goal;
     Ok(Built { rust: Box::pin(cargo::build(project, topology, profile, run, terminal)).await?, runtimes })
+}
+
+/// The languages other than Rust whose tools the project needs.
+pub(crate) fn languages(topology: &Topology) -> Vec<Language> {
+    Language::ALL.into_iter().filter(|language| services_in(topology, *language).next().is_some()).collect()
+}
+
+/// The services that a language's build is for. A Python `command` runs in the virtual environment too.
+fn services_in(topology: &Topology, language: Language) -> impl Iterator<Item = &Service> {
+    let services = topology.package_services(language);
+    services
+        .filter(move |service| service.is_generated() || (language == Language::Python && service.command().is_some()))
 }
 
 /// The versions of the tools that build the services of a language.
 pub(crate) async fn describe(language: Language, root: &Path, run: &RunId) -> Result<String, Failure> {
     Ok(match language {
-        Language::Python => python::find(root, run).await?.to_string(),
+        Language::Python => python::interpreter::find(root, run).await?.to_string(),
         Language::Java => java::Tools::find(run).await?.to_string(),
     })
 }
@@ -113,7 +135,7 @@ impl Built {
     ) -> Result<BTreeMap<ServiceName, PackageProgram>, Failure> {
         let mut programs = BTreeMap::new();
         for (language, runtime) in &self.runtimes {
-            for service in topology.services_in(*language) {
+            for service in services_in(topology, *language) {
                 let program = match runtime {
                     Runtime::Python(interpreter) => interpreter.program(&project.root, &service.name)?,
                     Runtime::Java(java) => java::program(java, project, &service.name)?,
@@ -126,9 +148,9 @@ impl Built {
 }
 
 impl Build<'_> {
-    /// Fails unless every service has this file in its directory.
+    /// Fails unless every service without `command` has this file in its directory.
     fn require(&self, file: &str, help: &str) -> Result<(), Failure> {
-        for service in self.services {
+        for service in self.services.iter().filter(|service| service.is_generated()) {
             let path = format!("{}/{file}", layout::service_folder(&service.name));
             if !self.root.join(&path).is_file() {
                 return Err(
@@ -139,12 +161,12 @@ impl Build<'_> {
         Ok(())
     }
 
-    /// Runs a tool in the project directory. If it fails, prints its output and returns the failure for that output.
-    async fn execute(&self, tool: Helper, failure: impl FnOnce(&[String]) -> Failure) -> Result<(), Failure> {
+    /// Runs a tool in the project directory, and returns its output. If it fails, prints the output instead.
+    async fn execute(&self, tool: Helper, failure: impl FnOnce(&[String]) -> Failure) -> Result<Vec<String>, Failure> {
         let mut lines = Vec::new();
         let outcome = tool.current_dir(self.root).run(|_, line| lines.push(line.to_owned())).await;
         match outcome {
-            Ok(outcome) if outcome.status.success() => Ok(()),
+            Ok(outcome) if outcome.status.success() => Ok(lines),
             Ok(_) => {
                 self.terminal.report(&lines[lines.len().saturating_sub(MAX_LINES)..].join("\n"));
                 Err(failure(&lines))

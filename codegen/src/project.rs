@@ -5,6 +5,7 @@
 //! * [`workspace`]: excludes the directories of other languages from the workspace.
 //! * `example`: the sample values that a scaffolded producer sends.
 //! * `new`: the initial files of a new project.
+//! * `workflow`, `python_version`: its CI workflow, and the Python version that it declares.
 //! * [`rename`]: updates the user's package after its service was renamed.
 //! * `dependents`: updates the user's Cargo files after a generated crate got another name or version.
 
@@ -13,6 +14,7 @@ pub mod workspace;
 mod example;
 mod new;
 mod workflow;
+mod python_version;
 pub mod rename;
 mod dependents;
 
@@ -23,9 +25,14 @@ pub use scaffold::files;
 #[doc(hidden)]
 pub mod internal {
     pub use super::dependents::{PackageId, dependency_paths, with_package_names};
+    pub use super::new::{Starter, new_project_in};
+    pub use super::python_version::{
+        FILE as PYTHON_VERSION_FILE, OLDEST as OLDEST_PYTHON, minor as minor_python_version,
+    };
     pub use super::workflow::provisioning_workflow;
     pub use crate::languages::java::runtime_project as java_runtime_project;
     pub use crate::languages::python::runtime_project as python_runtime_project;
+    pub use crate::languages::python::workspace::{PYPROJECT, PYTHON_INSTALLER};
     pub use crate::package::is_vendored;
     pub use crate::vendor::modules::without_tests;
     pub use crate::vendor::selection::vendored_crates;

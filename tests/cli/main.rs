@@ -39,6 +39,8 @@ mod state;
 mod symlinks;
 mod teams;
 mod toolchains;
+mod new_projects;
+mod python_environment;
 mod type_versions;
 mod up;
 mod workflows;

@@ -267,14 +267,14 @@ fn another_framing_is_a_change_of_format() {
 #[test]
 fn the_workflow_of_a_new_project_runs_the_tests_of_the_manifest() {
     let directory = folder(&[]);
-    binary::run(directory.path(), &["new", "shop"]).expect_code(0);
+    binary::run(directory.path(), &["new", "shop", "--language", "none"]).expect_code(0);
     let project = directory.path().join("shop");
     let workflow = fs::read_to_string(project.join(".github/workflows/ci.yml")).expect("the workflow exists");
     let step = workflow
         .lines()
         .find_map(|line| line.trim().strip_prefix("run: topology test"))
         .expect("the workflow has the step");
-    // The new project has no tests yet, and its workflow must pass.
+    // This manifest has no tests, and its workflow must pass.
     binary::run(&project, &["test"].into_iter().chain(step.split_whitespace()).collect::<Vec<_>>()).expect_code(0);
     binary::run(&project, &["test"]).expect_code(2);
 }

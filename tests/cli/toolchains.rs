@@ -179,6 +179,35 @@ fn exports_build_and_probe_every_language() {
     );
 }
 
+#[test]
+fn the_build_and_the_image_use_the_declared_python() {
+    let folder = manifest(&[PYTHON]);
+    let root = folder.path();
+    for (name, version) in [("python3", "3.12.1"), ("python3.13", "3.13.2")] {
+        fake(root, name, &format!("{version}\n{0}/bin/{name}\n{0}/site\n/usr", root.display()));
+    }
+    let path = root.join("bin").display().to_string();
+    for (declared, built, image) in [("# Ours.\n3.13.0\n", "3.13.2", "3.13"), ("system\n", "3.12.1", "3.11")] {
+        write(root, ".python-version", declared);
+        // These programs create no environment, so the failure names the one that was chosen.
+        assert_contains(&binary::run_with(root, &["build"], &[("PATH", &path)]).expect_code(3).stderr, &[built]);
+        let dockerfile = binary::run(root, &["export", "dockerfile"]).expect_code(0).stdout;
+        assert_eq!(dockerfile.matches(&format!("FROM python:{image}-")).count(), 2);
+    }
+
+    fs::copy(root.join("bin/python3"), root.join("bin/python")).expect("the directory is writable");
+    let build = || binary::run_with(root, &["build"], &[("TOPOLOGY_VENV", ".")]).expect_code(0).stderr;
+    assert_contains(&build(), &["their images have Python 3.11", "write `3.12` to .python-version"]);
+    write(root, ".python-version", "3.12\n");
+    assert!(!build().contains("their images"));
+}
+
+/// The interpreter of the virtual environment that has the tests' Python packages.
+pub(crate) fn python() -> String {
+    let default = || binary::repository().join("target/python/bin/python").display().to_string();
+    std::env::var("TOPOLOGY_TEST_PYTHON").unwrap_or_else(|_| default())
+}
+
 /// Stops the environment of a project when it is dropped.
 struct Running<'a>(&'a Path);
 
@@ -192,8 +221,7 @@ impl Drop for Running<'_> {
 fn up_restarts_only_the_python_service_whose_code_has_changed() {
     let folder = manifest(&[PYTHON, "  audit: { language: python, topics: [orders] }\n"]);
     let root = folder.path();
-    let default = || binary::repository().join("target/python/bin/python").display().to_string();
-    let python = std::env::var("TOPOLOGY_TEST_PYTHON").unwrap_or_else(|_| default());
+    let python = python();
     let venv = python.rsplit_once("/bin/").expect("the interpreter is in a virtual environment").0;
     let variables = [("TOPOLOGY_VENV", venv), ("TOPOLOGY_ANY_PORT", "1"), ("CARGO", "/nonexistent/cargo")];
     let up = |code| binary::run_with(root, &["up", "--detach", "--wait"], &variables).expect_code(code).stderr;

@@ -19,6 +19,7 @@ use crate::provision::cluster_with_authorizer;
 
 const RELEASE: &str = ".github/workflows/release.yml";
 const PROJECT: &str = "shop/.github/workflows/ci.yml";
+const ACTION: &str = "shop/.github/actions/install-topology/action.yml";
 const RESOLVE: &str = "resolve the version of topology";
 const INSTALL: &str = "install topology";
 
@@ -26,6 +27,8 @@ const INSTALL: &str = "install topology";
 #[test]
 fn actionlint_accepts_the_release_workflow_and_that_of_a_new_project() {
     let project = new_project();
+    // actionlint checks a local action only inside a repository.
+    commit_all(&project.path().join("shop"));
     for workflow in [binary::repository().join(RELEASE), project.path().join(PROJECT)] {
         run(Command::new("actionlint").arg("-no-color").arg(workflow)).expect_code(0);
     }
@@ -78,7 +81,7 @@ fn the_cache_key_of_an_archive_depends_on_its_url_and_checksum() {
 }
 
 #[test]
-fn the_install_job_names_a_missing_variable() {
+fn the_installation_names_a_missing_variable() {
     assert_fails(&Runner::new(&[]).step(RESOLVE), "TOPOLOGY_ARCHIVE_SHA256, or TOPOLOGY_REPOSITORY");
     let without_checksum = Runner::new(&[("TOPOLOGY_ARCHIVE_URL", "file:///one.tar.gz")]);
     assert_fails(&without_checksum.step(RESOLVE), "set the repository variable TOPOLOGY_ARCHIVE_SHA256");
@@ -131,34 +134,36 @@ fn the_apply_job_deletes_records_only_with_the_plan_of_an_earlier_run() {
     team.expect(&["plan", "--detailed-exitcode"], 0, &[]);
 }
 
-struct Job(Value);
+pub(crate) struct Job(Value);
 
 impl Job {
-    fn read(workflow: &Path, name: &str) -> Self {
-        let text = fs::read_to_string(workflow).expect("the workflow exists");
-        let workflow: Value = serde_yaml::from_str(&text).expect("the workflow is YAML");
-        Self(workflow["jobs"][name].clone())
+    pub(crate) fn read(workflow: &Path, name: &str) -> Self {
+        Self(yaml(workflow)["jobs"][name].clone())
     }
 
-    fn script(&self, name: &str) -> &str {
+    pub(crate) fn script(&self, name: &str) -> &str {
         let steps = self.0["steps"].as_sequence().expect("the job has steps");
         let step = steps.iter().find(|step| step["name"].as_str() == Some(name)).expect("the job has the step");
         step["run"].as_str().expect("the step is a script")
     }
-
-    /// The job's `env` in a repository with these variables. A variable that is not set expands to an empty string.
-    fn environment(&self, variables: &[(&str, &str)]) -> BTreeMap<String, String> {
-        let mut environment: BTreeMap<String, String> =
-            serde_yaml::from_value(self.0["env"].clone()).expect("the job has an environment");
-        for value in environment.values_mut() {
-            let variable = variables.iter().find(|(name, _)| *value == format!("${{{{ vars.{name} }}}}"));
-            *value = variable.map(|(_, text)| (*text).to_owned()).unwrap_or_default();
-        }
-        environment
-    }
 }
 
-/// A fresh machine that runs the job `install` of a new project.
+fn yaml(file: &Path) -> Value {
+    serde_yaml::from_str(&fs::read_to_string(file).expect("the file exists")).expect("the file is YAML")
+}
+
+/// A workflow's `env` in a repository with these variables. A variable that is not set expands to an empty string.
+fn environment(workflow: &Path, variables: &[(&str, &str)]) -> BTreeMap<String, String> {
+    let mut environment: BTreeMap<String, String> =
+        serde_yaml::from_value(yaml(workflow)["env"].clone()).expect("the workflow has an environment");
+    for value in environment.values_mut() {
+        let variable = variables.iter().find(|(name, _)| *value == format!("${{{{ vars.{name} }}}}"));
+        *value = variable.map(|(_, text)| (*text).to_owned()).unwrap_or_default();
+    }
+    environment
+}
+
+/// A fresh machine that runs the action `install-topology` of a new project.
 struct Runner {
     home: TempDir,
     job: Job,
@@ -168,8 +173,8 @@ struct Runner {
 impl Runner {
     fn new(variables: &[(&str, &str)]) -> Self {
         let home = new_project();
-        let job = Job::read(&home.path().join(PROJECT), "install");
-        Self { environment: job.environment(variables), home, job }
+        let job = Job(yaml(&home.path().join(ACTION))["runs"].clone());
+        Self { environment: environment(&home.path().join(PROJECT), variables), home, job }
     }
 
     /// Runs the first step, passes its variables on to later steps, and returns its cache key.
@@ -227,13 +232,13 @@ fn new_project() -> TempDir {
 }
 
 /// Bash with the options of `shell: bash`.
-fn bash(script: &str) -> Command {
+pub(crate) fn bash(script: &str) -> Command {
     let mut command = Command::new("bash");
     command.args(["--noprofile", "--norc", "-eo", "pipefail", "-c", script]);
     command
 }
 
-fn run(command: &mut Command) -> Outcome {
+pub(crate) fn run(command: &mut Command) -> Outcome {
     let output = command.output().unwrap_or_else(|error| panic!("{command:?} did not start: {error}"));
     Outcome {
         code: output.status.code().expect("no signal kills the process"),

@@ -89,7 +89,10 @@ pub(crate) fn a_new_project_runs_without_java(_: &mut Scenario) {
     let path = programs.path().to_string_lossy();
     let mut up = Up::start_with(&shop, &[], &[("PATH", &*path), ("JAVA_HOME", "")]);
     up.wait_for("in another terminal shows more", 0, COLD_START_SECONDS);
+    up.wait_for("order_id", 0, COLD_START_SECONDS);
     up.stop();
+    let tested = binary::run_with(&shop, &["test"], &[("CARGO_TARGET_DIR", &binary::target())]);
+    binary::assert_contains(&tested.expect_code(0).stderr, &["1 passed"]);
 }
 
 /// The orders that `billing` has written an invoice for, in order.

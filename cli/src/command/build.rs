@@ -14,7 +14,8 @@ pub(crate) fn run(args: &BuildArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let topology = project.checked(scope.terminal)?;
     generation::report(&generation::write(&project, topology)?, scope.terminal);
     let id = RunId::new().map_err(|error| Failure::environment("the build could not be started").because(&error))?;
-    let build = toolchain::build(&project, topology, Profile::from_release(args.release), &id, scope.terminal);
+    let goal = toolchain::Goal::Develop(Profile::from_release(args.release));
+    let build = toolchain::build(&project, topology, goal, &id, scope.terminal);
     let built = interrupt::block_on(build)?;
     for (name, path) in built.artifacts(&project, topology) {
         scope.terminal.result(&format!("{name}\t{}\n", path.display()));

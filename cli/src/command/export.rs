@@ -20,6 +20,7 @@ use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::Project;
+use crate::toolchain::python::interpreter;
 
 pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;
@@ -130,7 +131,10 @@ fn service_dockerfiles(
     let (root, has_rust) = (project.root.as_path(), codegen::is_rust_project(topology));
     let of_rust = has_rust.then(|| (dockerfile::file(topology, root, image), dockerfile::context(topology, root)));
     let languages = topology.as_declared().languages().into_iter();
-    let others = languages.map(|language| dockerfile::of_language(topology, language, image));
+    let has_python = topology.as_declared().services_in(topology::ir::Language::Python).next().is_some();
+    let declared = if has_python { interpreter::declared_version(root)? } else { None };
+    let python = declared.as_deref().unwrap_or(codegen::project::internal::OLDEST_PYTHON);
+    let others = languages.map(|language| dockerfile::internal::of_language_with(topology, language, image, python));
     let files: Vec<_> = of_rust.into_iter().chain(others).collect();
     if files.is_empty() {
         return Err(Failure::findings("the manifest has no generated services for a Dockerfile to build")

@@ -74,7 +74,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
         import_surveyed(&name, &place, (&Found { topics, access, ..Found::default() }, &details), &survey);
     let workflow = provisioning_workflow(&name, &environment, &imported.files["topology.yaml"]);
     let files = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text));
-    scaffold::write(folder, &files.chain([workflow]).collect::<Vec<_>>(), terminal)?;
+    scaffold::write(folder, &files.chain(workflow).collect::<Vec<_>>(), terminal)?;
     survey::report_omitted("topics", &omitted, terminal);
     survey::report_omitted("subjects", &remarks.omitted, terminal);
     if !of_workers.is_empty() {

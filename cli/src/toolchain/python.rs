@@ -1,67 +1,54 @@
 //! Sets up the virtual environment that all Python services of a project share.
 //!
 //! The generated package is not installed but put on the import path, so a change of the manifest needs no reinstall.
-//! pip runs in every build, because only pip knows which other files a requirements file reads.
+//! `languages/python/tools/install.py` installs the dependencies. It runs in every build, because only pip and uv know
+//! which other files a requirement reads.
+
+pub(crate) mod interpreter;
 
 use std::ffi::OsString;
-use std::fmt;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::{Path, PathBuf};
 
 use codegen::languages::layout;
-use launch::command::{Helper, Stream};
-use launch::proc::identity::RunId;
+use codegen::project::internal::{PYPROJECT, PYTHON_INSTALLER};
 use operate::internal::local::services::PackageProgram;
+use topology::ir::Language;
 use topology::name::ServiceName;
 use worktree::Files;
 
-use super::{Build, numbers};
+use self::interpreter::{Interpreter, declared_version, find};
+use super::{Build, Goal};
 use crate::disk;
 use crate::failure::Failure;
 
-const MINIMUM: &str = "3.11";
-/// The interpreters that are tried, in this order.
-const CANDIDATES: [&str; 6] = ["python3", "python", "python3.14", "python3.13", "python3.12", "python3.11"];
 /// The default virtual environment. It cannot be in `.topology`, where no link may lead out of the repository.
 const VENV: &str = "target/venv";
 /// The file in the default virtual environment that names the interpreter that created it. It is written last.
 const CREATED_BY: &str = "topology-interpreter";
-const PROBE: &str = "import sys, sysconfig; print(sys.version.split()[0]); print(sys.executable); \
-                     print(sysconfig.get_paths()['purelib']); print(sys.base_prefix)";
-
-/// A Python interpreter.
-#[derive(Debug)]
-pub(super) struct Interpreter {
-    version: String,
-    /// Its path. Symbolic links are not resolved, because Python finds its virtual environment by the link's path.
-    program: PathBuf,
-    site_packages: PathBuf,
-    /// The directory of the installation, which a virtual environment shares with the interpreter that created it.
-    base: String,
-}
-
-impl fmt::Display for Interpreter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Python {} at `{}`", self.version, self.program.display())
-    }
-}
 
 /// Installs the dependencies, checks the syntax of the services, and returns the interpreter that runs them.
-pub(super) async fn build(build: Build<'_>) -> Result<Interpreter, Failure> {
+pub(super) async fn build(build: Build<'_>, goal: Goal) -> Result<Interpreter, Failure> {
     let python = environment(build).await?;
-    let folders: Vec<String> = build.services.iter().map(|service| layout::service_folder(&service.name)).collect();
-    let own = folders.iter().map(|folder| format!("{folder}/{}", layout::SERVICE_REQUIREMENTS));
-    let files = [layout::PYTHON_REQUIREMENTS.to_owned()].into_iter();
-    let files = files.chain(own.filter(|path| build.root.join(path).is_file()));
-    let pip = python.module("pip", build.run).args(["install", "--quiet", "--disable-pip-version-check", "--no-input"]);
+    if let Some(warning) = python.mismatch(declared_version(build.root)?.as_deref()) {
+        build.terminal.report(&warning);
+    }
+    let folders = build.services.iter().map(|service| layout::service_folder(&service.name));
+    let folders: Vec<String> = folders.filter(|folder| build.root.join(folder).is_dir()).collect();
+    // The user chooses the tools of an environment that the user owns.
+    let has_tools = matches!(goal, Goal::Develop(_)) && chosen_venv(build.root).is_none();
+    let install = python.isolated(build.run).args([PYTHON_INSTALLER]).args(has_tools.then_some("--dev"));
     let not_installed = |_: &[String]| {
-        Failure::environment("pip could not install the dependencies of the Python services").help(
-            "check the connection to the package index, and that the `requirements.txt` files of all services agree with \
-             each other and with generated/python/requirements.txt",
+        Failure::environment("the dependencies of the Python services could not be installed").help(
+            "see the error above. The package index must be reachable, and the requirements of all services must agree \
+             with each other, with generated/python/requirements.txt, and with uv.lock if you have one",
         )
     };
-    build.execute(pip.args(files.map(|path| format!("--requirement={path}"))), not_installed).await?;
-    let compile = python.module("compileall", build.run).args(["-q", "-x", r"/\.", layout::PYTHON_SOURCES]);
+    let output = build.execute(install.args(&folders), not_installed).await?;
+    for warning in output.iter().filter(|line| line.starts_with("warning: ")) {
+        build.terminal.report(warning);
+    }
+    let compile = python.isolated(build.run).args(["-m", "compileall", "-q", "-x", r"/\.", layout::PYTHON_SOURCES]);
     let not_compiled = |_: &[String]| {
         Failure::findings("the Python services do not compile")
             .help("fix the errors above, then run the same command again")
@@ -105,7 +92,11 @@ async fn create(build: Build<'_>, with: &Interpreter, folder: &Path) -> Result<I
             "install Python's module `venv` (Debian: python3-venv), or set TOPOLOGY_PYTHON to another interpreter",
         )
     };
-    build.execute(with.module("venv", build.run).args([folder]), |_| failure()).await?;
+    // Installing pip takes seconds. Projects from before `pyproject.toml` may rely on it to add their test tools.
+    let project = Files::of(build.root).read_text(PYPROJECT).unwrap_or_default();
+    let has_workspace = project.contains(&layout::package_folder(Language::Python));
+    let options = (has_workspace && chosen_venv(build.root).is_none()).then_some("--without-pip");
+    build.execute(with.isolated(build.run).args(["-m", "venv"]).args(options).args([folder]), |_| failure()).await?;
     Interpreter::at(folder.join("bin/python").into(), build.run).await.ok_or_else(failure)
 }
 
@@ -118,46 +109,7 @@ fn chosen_venv(root: &Path) -> Option<PathBuf> {
     variable("TOPOLOGY_VENV").map(|folder| root.join(folder))
 }
 
-/// The interpreter of an existing `TOPOLOGY_VENV`, or else `TOPOLOGY_PYTHON`, or else the first on the `PATH` that is
-/// recent enough.
-pub(super) async fn find(root: &Path, run: &RunId) -> Result<Interpreter, Failure> {
-    let of_venv = chosen_venv(root).map(|folder| folder.join("bin/python")).filter(|program| program.exists());
-    let (candidates, help) = match (of_venv, variable("TOPOLOGY_PYTHON")) {
-        (Some(program), _) => (vec![program.into()], "set TOPOLOGY_VENV to another directory, or unset it"),
-        (None, Some(program)) => (vec![program], "set TOPOLOGY_PYTHON to another interpreter, or unset it"),
-        (None, None) => (
-            CANDIDATES.map(OsString::from).to_vec(),
-            "install it (Debian: python3 python3-venv), or set TOPOLOGY_PYTHON to its path",
-        ),
-    };
-    let mut too_old = None;
-    for program in &candidates {
-        match Interpreter::at(program.clone(), run).await {
-            Some(python) if numbers(&python.version) >= numbers(MINIMUM) => return Ok(python),
-            other => too_old = too_old.or(other),
-        }
-    }
-    let problem = too_old.map_or_else(
-        || format!("`{}` is not installed, or does not run", candidates[0].display()),
-        |python| format!("{python} is too old"),
-    );
-    Err(Failure::environment(format!("the Python services need Python {MINIMUM} or later, but {problem}")).help(help))
-}
-
 impl Interpreter {
-    async fn at(program: OsString, run: &RunId) -> Option<Self> {
-        let mut lines = Vec::new();
-        let probe = Helper::new(program, run).args(["-I", "-c", PROBE]);
-        probe.run(|stream, line| lines.extend(matches!(stream, Stream::Out).then(|| line.to_owned()))).await.ok()?;
-        let [version, program, site_packages, base] = <[String; 4]>::try_from(lines).ok()?;
-        Some(Self { version, program: program.into(), site_packages: site_packages.into(), base })
-    }
-
-    /// Runs a module in isolated mode, in which no file of the project can shadow it.
-    fn module(&self, name: &str, run: &RunId) -> Helper {
-        Helper::new(&self.program, run).args(["-I", "-m", name])
-    }
-
     /// How to start a service. The digest covers its directory, the generated package and the installed distributions.
     pub(super) fn program(&self, root: &Path, service: &ServiceName) -> Result<PackageProgram, Failure> {
         let folder = layout::service_folder(service);

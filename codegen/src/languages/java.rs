@@ -53,7 +53,7 @@ mod runtime;
 use topology::Topology;
 use topology::rust::internal::definition_keys;
 
-pub(crate) use names::default_package;
+pub(crate) use names::default_packages;
 pub use runtime::project as runtime_project;
 
 use super::description::{Description, proto_paths};

@@ -10,6 +10,7 @@
 //! * `topics`: the registered schemas, and the binding of each topic.
 //! * `service`, `settings`, `stub`: the module of a service, and its scaffold.
 //! * `runtime`, `metadata`: the subpackage `runtime`, and the files for pip.
+//! * `workspace`: the project's `pyproject.toml`, and the scripts of the build.
 
 mod source;
 mod names;
@@ -24,11 +25,12 @@ mod settings;
 mod stub;
 mod runtime;
 mod metadata;
+pub(crate) mod workspace;
 
 use topology::Topology;
 
 use super::description::Description;
-use super::layout::{PYTHON_MAIN, PYTHON_SOURCES};
+use super::layout::PYTHON_SOURCES;
 use crate::file::File;
 use crate::render::HEADER;
 use names::Names;
@@ -63,11 +65,12 @@ pub(super) fn files(
     modules.extend(namespaces::modules(topology, names, &types));
     modules.extend(runtime::modules(topology, names));
     let mut files = metadata::files(topology, names, &doc);
+    files.extend(workspace::files(topology));
     let stubs = description.stubs(topology);
     for (service, module) in description.services.iter().zip(&names.services) {
         modules.push((format!("services/{module}.py"), service::module(names, service)));
         if stubs.iter().any(|stub| stub.name == service.name) {
-            files.push(File::scaffold(format!("{}/{PYTHON_MAIN}", service.folder), stub::main(names, service, module)));
+            files.extend(stub::files(names, service, module));
         }
     }
     let package = format!("{PYTHON_SOURCES}/{}", names.package);

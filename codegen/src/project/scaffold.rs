@@ -48,7 +48,7 @@ topology-runtime = { debug = false, incremental = false }
 ";
 
 /// A pattern with a final `/` would not match a symbolic link to another disk.
-pub(super) const GITIGNORE: &str = "/target\n/.topology\n.DS_Store\n";
+pub(super) const GITIGNORE: &str = "/target\n/.topology\n/dist\n/.venv\n__pycache__/\n.DS_Store\n";
 
 /// The scaffold files, which are written only once.
 pub fn files(topology: &Topology) -> Vec<File> {

@@ -40,7 +40,7 @@ fn every_package_passes_mypy_and_ruff_and_reads_what_it_writes() {
             .map(|path| repository().join(path).display().to_string());
     let path = [runtime.as_str(), layout::PYTHON_SOURCES];
     python(&folder, &[], &["ruff", "check", "--no-cache", "generated", "stubs", &tests]);
-    let sources = [runtime.as_str(), &own_tests, &tests, layout::PYTHON_SOURCES, "stubs"];
+    let sources = [runtime.as_str(), &own_tests, &tests, layout::PYTHON_SOURCES, "generated/python/tools", "stubs"];
     python(&folder, &[], &[&["mypy", "--strict", "--cache-dir=/dev/null"][..], &sources].concat());
     python(&folder, &path, &["pytest", "--quiet", "-p", "no:cacheprovider", &tests]);
 }
@@ -52,9 +52,11 @@ fn package(name: &str, mut topology: Topology) -> Vec<File> {
         service.implementation = Implementation::Package(Language::Python);
     }
     let mut files = files_in(&topology, Language::Python);
+    // The packages share one directory, so the settings of a single project do not apply.
+    files.retain(|file| file.path != "pyproject.toml");
     for file in &mut files {
-        if let Some(service) = file.path.strip_prefix("services/").and_then(|path| path.strip_suffix("/main.py")) {
-            file.path = format!("stubs/{name}_{}.py", service.replace(['-', '.'], "_"));
+        if let Some(service) = file.path.strip_prefix("services/").and_then(|path| path.strip_suffix("_service.py")) {
+            file.path = format!("stubs/{name}_{}.py", service.replace(['-', '.', '/'], "_"));
         } else if let Some((_, module)) = file.path.split_once("/runtime/").filter(|_| name != COMPLETE) {
             let module = format!("topology_runtime.{}", module.trim_end_matches(".py").replace('/', "."));
             file.text = format!("from {} import *  # noqa: F403\n", module.trim_end_matches(".__init__"));

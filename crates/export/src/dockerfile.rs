@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use codegen::crates::{ServiceCrates, service_crates};
+use codegen::project::internal::OLDEST_PYTHON;
 use topology::Topology;
 use topology::ir::{Language, RuntimeSource, Service};
 
@@ -17,7 +18,7 @@ use crate::{Error, File, console, text};
 
 const TEXT: &str = include_str!("Dockerfile");
 /// Build output, local state and secrets, which are excluded from the build context.
-const IGNORED: &str = "**/target\n**/.topology\n**/.git\n**/.env\n";
+const IGNORED: &str = "**/target\n**/.topology\n**/.git\n**/.env\n**/.venv\n**/.netrc\n**/__pycache__\n";
 /// The workspace directory in the build stage.
 const ROOT: &str = "/build";
 
@@ -90,18 +91,7 @@ pub(crate) fn name(language: Language) -> String {
 
 /// Renders the Dockerfile of the services in a language. Its build context is the project directory.
 pub fn of_language(topology: &Topology, language: Language, pattern: Option<&ImagePattern>) -> (File, BuildContext) {
-    let (topology, file) = (topology.as_declared(), name(language));
-    let command = |service: &Service| {
-        let called = image(pattern, topology, service);
-        format!("#   docker build --file {file} --build-arg SERVICE={} --tag {called} .", service.name)
-    };
-    let commands: Vec<String> = topology.services_in(language).map(command).collect();
-    let text = match language {
-        Language::Python => include_str!("python.Dockerfile"),
-        Language::Java => include_str!("java.Dockerfile"),
-    };
-    let text = text.replace("{{name}}", topology.name.value.as_str()).replace("{{commands}}", &commands.join("\n"));
-    (File::new(&file, text), containing(Path::new(""), &[]))
+    internal::of_language_with(topology, language, pattern, OLDEST_PYTHON)
 }
 
 /// Renders the ignore file that accompanies the Dockerfile of a project without a `.dockerignore`.
@@ -171,4 +161,32 @@ pub fn console(topology: &Topology, root: &Path, sources: &[&str], pattern: Opti
         .replace("{{folder}}", &below("/project"))
         .replace("{{files}}", &Vec::from_iter(files).join(" \\\n    "));
     File::new("console.Dockerfile", text)
+}
+
+/// For the crates of this workspace. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    use super::{BuildContext, File, ImagePattern, Language, Path, Service, Topology, containing, image, name};
+
+    /// As [`super::of_language`], for a project that declares the minor version `python`.
+    pub fn of_language_with(
+        topology: &Topology,
+        language: Language,
+        pattern: Option<&ImagePattern>,
+        python: &str,
+    ) -> (File, BuildContext) {
+        let topology = topology.as_declared();
+        let file = name(language);
+        let command = |service: &Service| {
+            let called = image(pattern, topology, service);
+            format!("#   docker build --file {file} --build-arg SERVICE={} --tag {called} .", service.name)
+        };
+        let commands: Vec<String> = topology.services_in(language).map(command).collect();
+        let text = match language {
+            Language::Python => include_str!("python.Dockerfile").replace("{{python}}", python),
+            Language::Java => include_str!("java.Dockerfile").to_owned(),
+        };
+        let text = text.replace("{{name}}", topology.name.value.as_str()).replace("{{commands}}", &commands.join("\n"));
+        (File::new(&file, text), containing(Path::new(""), &[]))
+    }
 }

@@ -1,12 +1,13 @@
 # syntax=docker/dockerfile:1
 # Builds the image of each Java service of `{{name}}`:
 {{commands}}
+# For a private Maven repository, add `--secret id=maven,src=$HOME/.m2/settings.xml`.
 
 FROM maven:3.9-eclipse-temurin-17 AS build
 WORKDIR /build
 COPY . /build
 # This step builds all services, and is cached for the remaining images.
-RUN --mount=type=cache,sharing=locked,target=/var/cache/maven \
+RUN --mount=type=cache,sharing=locked,target=/var/cache/maven --mount=type=secret,id=maven,target=/root/.m2/settings.xml \
     mvn --batch-mode --quiet --file generated/java/reactor/pom.xml -Dmaven.test.skip=true package -Dmaven.repo.local=/var/cache/maven
 ARG SERVICE
 RUN cd "services/${SERVICE:?pass --build-arg SERVICE=NAME}/target" \

@@ -1,21 +1,32 @@
 # syntax=docker/dockerfile:1
 # Builds the image of each Python service of `{{name}}`:
 {{commands}}
+# For a private index, add `--secret id=pip,src=pip.conf`; for a login to it or to Git, `--secret id=netrc,src=.netrc`.
 
-FROM python:3.11-slim-trixie
-ENV PYTHONUNBUFFERED=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore
-# This layer is shared by all services, and survives changes to their code.
-COPY generated/python/requirements.txt /tmp/requirements.txt
-RUN pip install --no-cache-dir --requirement /tmp/requirements.txt
+# This stage has Git and a compiler, for requirements that need them.
+FROM python:{{python}}-trixie AS build
+ENV UV_LINK_MODE=copy
+WORKDIR /project
 ARG SERVICE
 # The project is mounted, because the requirements of a service may name its other directories.
-RUN --mount=type=bind,target=/project,rw \
-    cd /project \
-    && own="services/${SERVICE:?pass --build-arg SERVICE=NAME}/requirements.txt" \
-    && if [ ! -f "$own" ]; then own=/dev/null; fi \
-    && pip install --no-cache-dir ./generated/python --requirement "$own"
+RUN --mount=type=bind,target=/project,rw --mount=type=cache,target=/root/.cache \
+    --mount=type=secret,id=pip,target=/etc/pip.conf --mount=type=secret,id=netrc,target=/root/.netrc \
+    --mount=type=ssh --mount=type=secret,id=known_hosts,target=/etc/ssh/ssh_known_hosts \
+    declared=$(grep -sE -m 1 '^[^#]' .python-version | grep -oE '^(c?python[-@]?)?3\.(1[1-9]|[2-9][0-9])' | grep -o '3.*'); \
+    if [ "${declared:-{{python}}}" != {{python}} ]; then \
+        echo 'error: .python-version has changed; run `topology export dockerfile -o .`' >&2; exit 1; \
+    fi \
+    && python -m venv --without-pip /opt/venv \
+    && /opt/venv/bin/python -I generated/python/tools/install.py --standalone "services/${SERVICE:?pass --build-arg SERVICE=NAME}" \
+    && { python -m compileall -qq /opt/venv/lib || true; }
+
+FROM python:{{python}}-slim-trixie
+ENV PYTHONUNBUFFERED=1 PATH=/opt/venv/bin:$PATH
+COPY --from=build /opt/venv /opt/venv
+ARG SERVICE
 COPY --chown=10001:10001 services/${SERVICE} /service
 WORKDIR /service
+RUN --mount=type=bind,source=generated/python/tools,target=/opt/tools python -I /opt/tools/check.py
 USER 10001:10001
 # The service serves `/health`, `/ready` and `/metrics` on this port.
 ENV TOPOLOGY_HTTP_LISTEN=0.0.0.0:8080

@@ -159,12 +159,10 @@ impl System<'_> {
             Language::Python => format!(
                 "# Copy {source} to {home}, and run in the project:\n\
                  #   python3 -m venv {home}/.venv\n\
-                 #   {home}/.venv/bin/pip install ./{package}\n\
-                 # Add `--requirement {source}/{}` if the service has that file.\n\
+                 #   {home}/.venv/bin/python {} --standalone {source}\n\
                  ExecStart={home}/.venv/bin/python -u {home}/{}",
-                layout::SERVICE_REQUIREMENTS,
+                codegen::project::internal::PYTHON_INSTALLER,
                 layout::PYTHON_MAIN,
-                package = layout::package_folder(language),
             ),
             Language::Java => format!(
                 "# Copy {source}/{} and {source}/{} into {home}.\nExecStart=java -jar {home}/service.jar",

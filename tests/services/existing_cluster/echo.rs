@@ -13,13 +13,13 @@ use crate::executables;
 
 pub(super) fn python(imported: &Imported) -> Command {
     generate(imported, "python");
-    let stub = imported.folder.join("services/echo/main.py");
+    let stub = imported.folder.join("services/echo/echo_service.py");
     for topic in &imported.topics {
         let send = format!("output.send_{}(message.key, message.value, headers={{'echo': '1'}})", snake_case(topic));
         project::edit(&stub, "print(message.key, message.value)", &format!("if not message.header('echo'): {send}"));
     }
     let mut command = super::python();
-    command.arg(stub).env("PYTHONPATH", "generated/python/src");
+    command.arg(stub.with_file_name("main.py")).env("PYTHONPATH", "generated/python/src");
     command
 }
 

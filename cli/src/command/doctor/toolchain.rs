@@ -41,7 +41,7 @@ pub(super) async fn check(topology: &Topology, environment: &Environment, root: 
         }
     }
     if let Ok(run) = RunId::new() {
-        for language in topology.languages() {
+        for language in toolchain::languages(topology) {
             let name = match language {
                 Language::Python => "Python",
                 Language::Java => "JDK and Maven",

@@ -97,7 +97,8 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
         Ok::<_, Failure>((infrastructure, planned))
     };
     toolchain::java::remove_copies(job.project);
-    let build = toolchain::build(job.project, job.topology, job.profile, supervisor.run_id(), terminal);
+    let build =
+        toolchain::build(job.project, job.topology, toolchain::Goal::Run(job.profile), supervisor.run_id(), terminal);
     let ((infrastructure, planned), built) = tokio::try_join!(start, build)?;
     let apply_began = Instant::now();
     job.apply(&planned).await?;

@@ -49,7 +49,7 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     };
     let run = RunId::new().map_err(cannot)?;
     start_cluster(&client, &status, terminal).await?;
-    let build = toolchain::build(job.project, job.topology, job.profile, &run, terminal);
+    let build = toolchain::build(job.project, job.topology, toolchain::Goal::Run(job.profile), &run, terminal);
     let prepare = async {
         let worker = Box::pin(update_worker(job, &client, (&status, &endpoints), &run)).await?;
         Ok::<_, Failure>((worker, job.plan(&endpoints).await?))

@@ -13,8 +13,15 @@ const METHODS: &str = "build builder clone components equals finalize getClass h
     toString wait yield";
 
 /// The package and the Maven group of a topology whose manifest sets none. The JVM reserves the package `java`.
-pub(crate) fn default_package(topology: &str) -> String {
+pub(super) fn default_package(topology: &str) -> String {
     Some(segment(topology)).filter(|root| root != "java").unwrap_or_else(|| "java_".to_owned())
+}
+
+/// The default package, and below it that of an Avro namespace without dots.
+pub(crate) fn default_packages(topology: &str, namespace: &str) -> (String, String) {
+    let root = default_package(topology);
+    let events = format!("{root}.events.{}", segment(namespace));
+    (root, events)
 }
 
 /// The package of a service's own code. It does not follow that of the library, because the user's files would not move.

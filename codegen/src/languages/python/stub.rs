@@ -1,49 +1,78 @@
-//! Generates the `main.py` of a service, which its user then owns.
+//! Generates the initial code of a service, which its user then owns.
 
 use super::names::{Names, class};
 use super::service::{doc, signature};
 use super::source::{self, list};
-use crate::languages::description::Service;
+use super::workspace;
+use crate::file::File;
+use crate::languages::description::{Consuming, Service};
+use crate::languages::template::fill;
 
-pub(super) fn main(names: &Names<'_>, service: &Service<'_>, module: &str) -> String {
-    let has_settings = !service.settings.is_empty();
-    let (definition, argument, runtime) = if let Some(consumer) = &service.consumer {
-        let mut name = class(service.name);
-        if matches!(name.as_str(), "Context" | "Message") {
-            name += "Handler";
-        }
-        let statement = if consumer.batch.is_some() { "print(messages)" } else { "print(message.key, message.value)" };
-        let prefix = format!("{module}.");
-        let method =
-            |topic: &usize| format!("{}        {statement}\n", signature(names, service, *topic, ("", &prefix)));
-        let constructor = has_settings.then(|| {
-            format!("    def __init__(self, settings: {module}.Settings) -> None:\n        self.settings = settings\n")
-        });
-        let methods: Vec<String> = constructor.into_iter().chain(consumer.reads.iter().map(method)).collect();
-        let settings = if has_settings { format!("{module}.Settings.from_env()") } else { String::new() };
-        let definition = format!("class {name}({module}.Handler):\n{}", methods.join("\n"));
-        (definition, format!("{name}({settings})"), "Context, Message")
-    } else {
-        let parameters = [format!("producer: {module}.Producer"), "context: Context".to_owned()];
-        let example = service.writes.first().map_or("", |topic| names.topic(*topic).1);
-        let (read, shown) = if has_settings {
-            (format!("    settings = {module}.Settings.from_env()\n"), ", settings")
-        } else {
-            Default::default()
-        };
-        let definition = format!(
-            "{}\n{read}    while not context.wait(1):\n        print(\"call producer.queue_{example}(...) here\"{shown})\n",
-            list("def produce(", &parameters, ") -> None:", 0)
-        );
-        (definition, "produce".to_owned(), "Context")
+const CONSUMER: &str = "
+    class {{name}}({{module}}.Handler):
+        {{constructor}}
+
+        {{methods}}
+
+
+    def main() -> None:
+        {{module}}.run({{name}}({{settings}}))";
+const CONSTRUCTOR: &str = "
+    def __init__(self, settings: {{module}}.Settings) -> None:
+        self.settings = settings";
+const METHOD: &str = "
+    {{signature}}
+        print({{printed}})";
+const PRODUCER: &str = r#"
+    {{signature}}
+        {{settings}}
+        while not context.wait(1):
+            print("call producer.queue_{{topic}}(...) here"{{printed}})
+
+
+    def main() -> None:
+        {{module}}.run(produce)"#;
+
+pub(super) fn files(names: &Names<'_>, service: &Service<'_>, generated_module: &str) -> [File; 2] {
+    // The stub's function `main` would hide a module of that name.
+    let (module, alias) = if generated_module == "main" { ("main_", " as main_") } else { (generated_module, "") };
+    let (body, runtime) = match &service.consumer {
+        Some(consuming) => (consumer(names, service, consuming, module), "Context, Message"),
+        None => (producer(names, service, module), "Context"),
     };
     let package = &names.package;
-    let [events, runtime, own] = [
-        format!("from {package} import events"),
-        format!("from {package}.runtime import {runtime}"),
-        format!("from {package}.services import {module}"),
-    ];
+    let events = format!("from {package} import events");
+    let runtime = format!("from {package}.runtime import {runtime}");
+    let own = format!("from {package}.services import {generated_module}{alias}");
     let imports = [("events", events.as_str()), ("", &runtime), ("", &own)];
-    let body = format!("{definition}\n\nif __name__ == \"__main__\":\n    {module}.run({argument})\n");
-    source::script(&doc(service), &[&imports], &body)
+    let code = workspace::code_module(generated_module, package);
+    workspace::service(&service.folder, &code, source::script(&doc(service), &[&imports], &body))
+}
+
+fn consumer(names: &Names<'_>, service: &Service<'_>, consuming: &Consuming<'_>, module: &str) -> String {
+    let mut name = class(service.name);
+    if matches!(name.as_str(), "Context" | "Message") {
+        name += "Handler";
+    }
+    let printed = if consuming.batch.is_some() { "messages" } else { "message.key, message.value" };
+    let prefix = format!("{module}.");
+    let method = |topic: &usize| fill!(METHOD, printed, signature = signature(names, service, *topic, ("", &prefix)));
+    let methods: Vec<String> = consuming.reads.iter().map(method).collect();
+    let (constructor, settings) = if service.settings.is_empty() {
+        (String::new(), String::new())
+    } else {
+        (fill!(CONSTRUCTOR, module), format!("{module}.Settings.from_env()"))
+    };
+    fill!(CONSUMER, name, module, constructor, settings, methods = methods.join("\n\n"))
+}
+
+fn producer(names: &Names<'_>, service: &Service<'_>, module: &str) -> String {
+    let parameters = [format!("producer: {module}.Producer"), "context: Context".to_owned()];
+    let topic = service.writes.first().map_or("", |topic| names.topic(*topic).1);
+    let (settings, printed) = if service.settings.is_empty() {
+        (String::new(), "")
+    } else {
+        (format!("settings = {module}.Settings.from_env()"), ", settings")
+    };
+    fill!(PRODUCER, module, topic, settings, printed, signature = list("def produce(", &parameters, ") -> None:", 0))
 }

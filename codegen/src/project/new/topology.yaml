@@ -42,23 +42,4 @@ topics:
     retention: 30d
     owner: revenue
 
-producers: # services/checkout produces records
-  checkout: { doc: Takes orders from customers., topics: [orders] }
-
-processors: # services/revenue runs this flow; expressions are Rust, with the event's fields in scope
-  revenue:
-    doc: Turns paid orders into payments.
-    flow:
-      orders: { source: orders }
-      paid: { from: orders, filter: "status == Status::Paid && amount > 0.0" }
-      payment:
-        from: paid
-        into: payment
-        map:
-          order_id: id
-          amount: "(amount * 100.0).round() / 100.0"
-          paid_at: created_at
-      out: { from: payment, sink: payments }
-
-consumers: # services/billing consumes records; after the last retry, a record goes to the dead-letter queue (`topology dlq list`)
-  billing: { doc: Sends an invoice for each payment., topics: [payments], on_error: { retries: 5, backoff: 200ms..30s, then: dead_letter } }
+{{services}}

@@ -7,7 +7,7 @@ from decimal import Decimal
 from fraud import topics
 from fraud.events import Decision, Payment
 from fraud.services import scorer
-from main import Scorer
+from scorer_service import Scorer
 
 
 class ScorerTest(unittest.TestCase):
