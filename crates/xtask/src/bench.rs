@@ -2,7 +2,7 @@
 //!
 //! * [`selection`]: the names and jobs on the command line.
 //! * [`build`]: the CLI and the drivers in `benches`.
-//! * [`lint`], [`keystroke`], [`plan`], [`against`] and [`up`]: the benchmarks that need no driver.
+//! * [`lint`], [`keystroke`], [`plan`], [`against`], [`up`] and [`first_event`]: the benchmarks that need no driver.
 //! * [`measure`]: the time and memory of a whole process.
 
 mod selection;
@@ -12,6 +12,7 @@ mod keystroke;
 mod plan;
 mod against;
 mod up;
+mod first_event;
 mod measure;
 
 use std::path::Path;
@@ -34,11 +35,20 @@ fn run_one(selection: &Selection<'_>) -> Result<(), String> {
     match selection.name {
         "lint" => run_lint(selection),
         "schema" => run_schema(selection),
-        "up" => up::run(&build::measured_cli()?),
+        "up" => run_up(selection),
         "codec" => drive(selection, None),
         "services" | "languages" | "streams" | "nexmark" => drive(selection, Some(&build::debug_cli()?)),
         _ => drive(selection, Some(&build::measured_cli()?)),
     }
+}
+
+fn run_up(selection: &Selection<'_>) -> Result<(), String> {
+    let topology = build::measured_cli()?;
+    if selection.includes("shop") {
+        up::run(&topology)?;
+    }
+    let mut languages = ["rust", "python"].into_iter().filter(|language| selection.includes(language));
+    languages.try_for_each(|language| first_event::run(&topology, language))
 }
 
 fn run_lint(selection: &Selection<'_>) -> Result<(), String> {

@@ -15,7 +15,7 @@ const BENCHMARKS: [(&str, &[&str]); 12] = [
     ("registry", &["start", "failover", "lookups", "registrations"]),
     ("console", &["polling", "memory", "graph", "scan", "kafka"]),
     ("provision", &["resources", "connectors", "kafka"]),
-    ("up", &[]),
+    ("up", &["shop", "rust", "python"]),
 ];
 
 const STREAMS: &[&str] = &[
