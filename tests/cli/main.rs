@@ -41,6 +41,7 @@ mod teams;
 mod toolchains;
 mod new_projects;
 mod python_environment;
+mod type_names;
 mod type_versions;
 mod up;
 mod workflows;

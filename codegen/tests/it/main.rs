@@ -15,6 +15,7 @@ mod features;
 mod formats;
 mod java;
 mod python;
+mod python_versions;
 mod random;
 mod rejected;
 

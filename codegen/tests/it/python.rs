@@ -4,15 +4,15 @@ use std::path::Path;
 use std::process::Command;
 
 use topology::Topology;
-use topology::ir::{Implementation, Language, ServiceKind};
+use topology::ir::{Implementation, Language, RuntimeDependency, ServiceKind};
 use topology_codegen::File;
 use topology_codegen::languages::{files_in, layout};
 
 use crate::corpora::corpus;
 use crate::workspace::{expect_success, repository};
 
-/// The package that keeps its copy of the run-time code. The others import the original, so that `mypy` checks it once.
-const COMPLETE: &str = "codegen_tests_projects_python";
+/// The package that keeps its copy of the run-time code. The others depend on it, so that `mypy` checks it once.
+pub(crate) const COMPLETE: &str = "codegen_tests_projects_python";
 
 #[test]
 fn the_run_time_code_passes_ruff_and_its_tests() {
@@ -51,15 +51,15 @@ fn package(name: &str, mut topology: Topology) -> Vec<File> {
     for service in topology.services.iter_mut().filter(|service| !matches!(service.kind, ServiceKind::Processor(_))) {
         service.implementation = Implementation::Package(Language::Python);
     }
+    if name != COMPLETE {
+        topology = topology.with_runtime_dependency(RuntimeDependency::released(env!("CARGO_PKG_VERSION"), None));
+    }
     let mut files = files_in(&topology, Language::Python);
     // The packages share one directory, so the settings of a single project do not apply.
     files.retain(|file| file.path != "pyproject.toml");
     for file in &mut files {
         if let Some(service) = file.path.strip_prefix("services/").and_then(|path| path.strip_suffix("_service.py")) {
             file.path = format!("stubs/{name}_{}.py", service.replace(['-', '.', '/'], "_"));
-        } else if let Some((_, module)) = file.path.split_once("/runtime/").filter(|_| name != COMPLETE) {
-            let module = format!("topology_runtime.{}", module.trim_end_matches(".py").replace('/', "."));
-            file.text = format!("from {} import *  # noqa: F403\n", module.trim_end_matches(".__init__"));
         }
     }
     files

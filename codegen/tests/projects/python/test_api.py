@@ -7,6 +7,9 @@ from decimal import Decimal
 
 import pytest
 from codegen_tests_projects_python import events, topics
+from codegen_tests_projects_python.events import python
+from codegen_tests_projects_python.events.json import tree as json_tree
+from codegen_tests_projects_python.events.protobuf import list_
 from codegen_tests_projects_python.runtime import (
     ABSENT,
     Context,
@@ -47,6 +50,12 @@ class Events(print_.Handler):
 
 
 NAMES = events.None_(from_="a")
+
+
+def test_each_type_is_also_in_the_module_of_its_namespace() -> None:
+    record: python.None_ = NAMES
+    assert record.symbol is python.True_.MRO
+    assert (json_tree.Tree, list_.Members.Inner) == (events.Tree, events.MembersInner)
 
 
 def test_defaults_have_the_types_of_their_branches() -> None:

@@ -77,11 +77,18 @@ def test_a_package_imports_and_writes_what_it_has_read(package: str) -> None:
         process.submit(check, package).result()
 
 
+def test_two_packages_in_one_process_share_the_runtime() -> None:
+    names = ("examples_shop", "examples_bank")
+    first, second = (importlib.import_module(f"{name}.runtime") for name in names)
+    assert first.Reject is second.Reject
+    topics = vars(importlib.import_module(f"{names[1]}.topics")).values()
+    assert any(isinstance(topic, first.Topic) for topic in topics)
+
+
 def check(package: str) -> None:
     random.seed(package)
-    for module in pkgutil.iter_modules([str(SOURCES / package / "services")]):
-        importlib.import_module(f"{package}.services.{module.name}")
-    importlib.import_module(f"{package}.topics")
+    for module in pkgutil.walk_packages([str(SOURCES / package)], f"{package}."):
+        importlib.import_module(module.name)
     for cls in vars(importlib.import_module(f"{package}.events")).values():
         for field in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
             if field.default_factory is not dataclasses.MISSING:

@@ -1,0 +1,113 @@
+//! Checks that a generated name stays with its type when other schemas are added, moved or merged.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use topology_tests::binary::{self, assert_contains};
+use topology_tests::project;
+
+use crate::folder::write;
+
+const LOCK: &str = "generated/topology.lock";
+const MANIFEST: &str = "topology: shop
+version: 1
+runtime: { version: VERSION }
+package: { rust: {}, python: {}, java: {} }
+schemas:
+  old: old/status.FORMAT
+topics: { statuses: { value: old } }
+";
+
+/// A generated project with `sales.Status`, and the undeclared file of another `Status` in `namespace`.
+fn generated(format: &str, namespace: &str) -> TempDir {
+    let folder = project::manifest(&MANIFEST.replace("VERSION", env!("CARGO_PKG_VERSION")).replace("FORMAT", format));
+    for (age, namespace) in [("old", "sales"), ("young", namespace)] {
+        let fields = json!([{"name": age, "type": "long"}]);
+        let text = match format {
+            "avsc" => json!({"type": "record", "name": "Status", "namespace": namespace, "fields": fields}).to_string(),
+            "json" => {
+                json!({"title": "Status", "type": "object", "properties": {age: {"type": "integer"}}}).to_string()
+            }
+            _ => format!("syntax = \"proto3\"; package {namespace}; message Status {{ int64 {age} = 1; }}"),
+        };
+        write(folder.path(), &format!("{age}/status.{format}"), &text);
+    }
+    binary::run(folder.path(), &["generate"]).expect_code(0);
+    folder
+}
+
+fn declare_other(root: &Path, format: &str) {
+    project::edit(&root.join("topology.yaml"), "schemas:\n", &format!("schemas:\n  young: young/status.{format}\n"));
+}
+
+fn read(root: &Path, path: &str) -> String {
+    fs::read_to_string(root.join(path)).expect("the file is generated")
+}
+
+fn lock(root: &Path) -> Value {
+    serde_json::from_str(&read(root, LOCK)).expect("the lock is JSON")
+}
+
+fn regenerate(root: &Path) {
+    binary::run(root, &["generate"]).expect_code(0);
+    binary::run(root, &["generate", "--check"]).expect_code(0);
+    assert_contains(&read(root, "generated/python/src/shop/topics.py"), &["events.Status]"]);
+}
+
+#[test]
+fn a_new_schema_takes_no_name_from_an_existing_type() {
+    let cases = [
+        ("avsc", "logistics", "sales::Status;", "logistics.py", "Status = _events.LogisticsStatus"),
+        ("avsc", "sales", "sales::{Status,", "sales.py", "Status2 = _events.Status2"),
+        ("proto", "sales", "protobuf::sales::Status;", "protobuf/sales.py", "Status2 = _events.Status2"),
+        ("json", "", "json::status::Status;", "json/status.py", "Status = _events.Status\n"),
+    ];
+    for (format, namespace, export, module, alias) in cases {
+        for is_of_earlier_release in [false, true] {
+            let folder = generated(format, namespace);
+            let root = folder.path();
+            let mut before = lock(root);
+            let names = before.as_object_mut().and_then(|lock| lock.remove("names")).expect("the lock has names");
+            if is_of_earlier_release {
+                write(root, LOCK, &format!("{before:#}"));
+            }
+            declare_other(root, format);
+            regenerate(root);
+            let after = lock(root);
+            for (name, owner) in names.as_object().expect("the names are an object") {
+                assert_eq!(&after["names"][name], owner, "{name} in {format}; {is_of_earlier_release}");
+            }
+            let rust: String = read(root, "generated/events/src/lib.rs").split_whitespace().collect();
+            assert_contains(&rust, &[export]);
+            assert_contains(&read(root, &format!("generated/python/src/shop/events/{module}")), &[alias]);
+        }
+    }
+}
+
+#[test]
+fn a_type_keeps_its_name_in_another_file() {
+    let folder = generated("avsc", "logistics");
+    let root = folder.path();
+    fs::rename(root.join("old/status.avsc"), root.join("moved.avsc")).expect("the project is writable");
+    project::edit(&root.join("topology.yaml"), "old/status", "moved");
+    declare_other(root, "avsc");
+    regenerate(root);
+    assert_eq!(lock(root)["names"]["rust Status"], "sales::Status in moved.avsc");
+}
+
+#[test]
+fn a_merge_conflict_keeps_the_names_unless_one_has_two_owners() {
+    let folder = generated("avsc", "logistics");
+    let root = folder.path();
+    declare_other(root, "avsc");
+    let ours = "    \"python Status\": \"sales.Status in old/status.avsc\",\n";
+    let theirs = "    \"python Status\": \"logistics.Status in young/status.avsc\",\n";
+    project::edit(&root.join(LOCK), ours, &format!("<<<<<<< HEAD\n{ours}=======\n{theirs}>>>>>>> other\n"));
+    let refusal = binary::run(root, &["generate"]).expect_code(1).transcript();
+    assert_contains(&refusal, &["logistics.Status", "sales.Status", "delete the lines of one type"]);
+
+    project::edit(&root.join(LOCK), theirs, "");
+    regenerate(root);
+}
