@@ -60,7 +60,7 @@ pub(crate) use self::registry::{HttpArgs, RegistryArgs, RegistryCommand, ServeAr
 pub(crate) use self::replay::ReplayArgs;
 pub(crate) use self::schema::{
     CanonicalForm, CheckAgainst, SchemaArgs, SchemaCanonicalArgs, SchemaCheckArgs, SchemaCommand, SchemaDiffArgs,
-    SchemaExplainArgs, SchemaFingerprintArgs, SchemaFmtArgs, SchemaTextArgs,
+    SchemaExplainArgs, SchemaFingerprintArgs, SchemaFmtArgs, SchemaPullArgs, SchemaTextArgs,
 };
 pub(crate) use self::sources::ImportProjectArgs;
 pub(crate) use self::test::TestArgs;

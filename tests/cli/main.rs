@@ -33,6 +33,7 @@ mod registered_schemas;
 mod renamed_services;
 mod review;
 mod schema;
+mod schema_pull;
 mod sql;
 mod startup;
 mod state;

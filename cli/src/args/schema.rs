@@ -19,6 +19,8 @@ pub(crate) enum SchemaCommand {
     Check(SchemaCheckArgs),
     /// List the differences between two schemas and their effect on compatibility
     Diff(SchemaDiffArgs),
+    /// Fetch or refresh the schemas of external topics and subjects from a registry
+    Pull(SchemaPullArgs),
     /// Format schema files; only whitespace changes
     Fmt(SchemaFmtArgs),
     /// Print the canonical form of a schema, as a registry stores it
@@ -88,6 +90,30 @@ pub(crate) struct SchemaCheckArgs {
     pub(crate) format: LintFormat,
     #[command(flatten)]
     pub(crate) text: SchemaTextArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  topology schema pull --env prod            every external topic and subject
+  topology schema pull customers --env prod  one topic
+  topology schema pull --check --env prod    in CI")]
+pub(crate) struct SchemaPullArgs {
+    /// External topics, or schemas with `external: true`. Default: all.
+    #[arg(value_name = "TOPIC")]
+    pub(crate) topics: Vec<String>,
+    /// Write nothing, and exit with 1 if a file would change.
+    #[arg(long)]
+    pub(crate) check: bool,
+    /// Also replace files with local edits. The project's own schemas are never replaced.
+    #[arg(long)]
+    pub(crate) force: bool,
+    /// Schema registry to use instead of the environment's.
+    #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL", hide_env_values = true)]
+    pub(crate) registry_url: Option<Url>,
+    /// CA certificates (PEM) to trust for `--registry-url`, in addition to the system's.
+    #[arg(long, value_name = "FILE", requires = "registry_url")]
+    pub(crate) ca_file: Option<PathBuf>,
 }
 
 /// The baseline of `schema check --against`.

@@ -2,6 +2,7 @@
 //!
 //! * [`source`]: reads a schema and its references.
 //! * [`check`] and [`diff`]: compare two schemas, or the project's schemas with a revision or a registry.
+//! * [`mod@pull`]: fetches the schemas of external topics.
 //! * [`mod@print`]: prints canonical forms and fingerprints.
 //! * [`mod@format`]: formats files.
 //! * [`explain`]: explains a compatibility rule.
@@ -9,6 +10,7 @@
 mod source;
 mod check;
 pub(super) mod diff;
+mod pull;
 mod print;
 mod format;
 pub(super) mod explain;
@@ -22,6 +24,7 @@ pub(crate) fn run(command: SchemaCommand, scope: &Scope) -> Result<ExitStatus, F
     match command {
         SchemaCommand::Check(args) => check::run(&args, scope),
         SchemaCommand::Diff(args) => diff::run(&args, scope),
+        SchemaCommand::Pull(args) => pull::run(&args, scope),
         SchemaCommand::Fmt(args) => format::run(&args, scope.terminal),
         SchemaCommand::Canonical(args) => print::canonical(&args, scope),
         SchemaCommand::Fingerprint(args) => print::fingerprint(&args, scope),

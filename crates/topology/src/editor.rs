@@ -95,6 +95,11 @@ impl Project {
         Self::load_with(&self.manifest, &texts, files)
     }
 
+    /// The project as it would be with these files, which need not exist.
+    pub(crate) fn with_files(&self, texts: &BTreeMap<String, String>, files: &dyn ProjectFiles) -> io::Result<Self> {
+        Self::load_with(&self.manifest, texts, files)
+    }
+
     /// The text of a file after the edits that apply to it.
     pub(crate) fn applied(&self, file: FileId, edits: &[Fix]) -> String {
         let mut edits: Vec<&Fix> = edits.iter().filter(|edit| edit.location.file == file).collect();

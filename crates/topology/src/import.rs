@@ -21,7 +21,7 @@ mod standalone;
 mod tools;
 mod selection;
 mod inference;
-mod schemas;
+pub(crate) mod schemas;
 mod payloads;
 mod settings;
 mod services;

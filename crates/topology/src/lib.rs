@@ -47,6 +47,7 @@
 //!    * [`json_schema`]: the JSON Schema of the manifest.
 //!    * [`editor`]: completion, hover, navigation and rename.
 //!    * [`fix`]: applies the fixes that are safe.
+//!    * [`pull`]: copies the schemas of external topics from a registry.
 
 pub mod source;
 mod limit;
@@ -94,6 +95,7 @@ pub mod convert;
 pub mod json_schema;
 pub mod editor;
 pub mod fix;
+pub mod pull;
 
 #[cfg(test)]
 mod testing;

@@ -59,6 +59,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 pub(crate) use contract::Project;
+pub(crate) use contract::file::{format_of, joined};
 pub(crate) use include::included;
 #[cfg(test)]
 pub(crate) use include::tests::project as test_project;

@@ -16,7 +16,7 @@ use provision::plan::{KEPT_CONFIG, is_internal};
 use provision::{Connection, Observed};
 use topology::import::{FoundTopic, Place};
 
-pub use self::registry::catalog;
+pub use self::registry::{catalog, partial_catalog, subject_names};
 pub use self::sampling::sample;
 
 /// The topics whose configs cannot be described.

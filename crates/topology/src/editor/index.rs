@@ -199,7 +199,7 @@ pub(super) fn touches(location: Location, file: FileId, offset: usize) -> bool {
     location.contains(Location { file, span: Span::from(offset..offset) })
 }
 
-pub(super) fn entry<'t>(mapping: Value<'t>, key: &str) -> Option<(Value<'t>, Value<'t>)> {
+pub(crate) fn entry<'t>(mapping: Value<'t>, key: &str) -> Option<(Value<'t>, Value<'t>)> {
     let Kind::Mapping(entries) = mapping.kind() else { return None };
     entries.iter().find(|(own, _)| own.text() == key)
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schema::protobuf::MessageDescriptor;
-use schema::{Document, Format, Referenced, Severity, Source, Strictness, avro};
+use schema::{Document, Format, Referenced, Severity, Source, Strictness, avro, json, layout};
 use serde_json::Value;
 
 use super::FoundSubject;
@@ -54,6 +54,27 @@ pub struct CatalogVersion {
 
 /// A subject, and the number of one of its versions.
 pub type VersionKey<'a> = (&'a str, u32);
+
+impl CatalogVersion {
+    /// The extension of its file, with the dot.
+    pub(crate) fn extension(&self) -> &'static str {
+        match self.format {
+            Format::Avro => ".avsc",
+            Format::Json => ".json",
+            Format::Protobuf => ".proto",
+        }
+    }
+
+    /// The schema, formatted for a file.
+    pub(crate) fn file_text(&self) -> String {
+        let text = match self.format {
+            Format::Avro => layout::avro(&self.schema).ok(),
+            Format::Json => json::read(&self.schema).ok().map(|value| layout::json(&self.schema, &value)),
+            Format::Protobuf => None,
+        };
+        text.unwrap_or_else(|| self.schema.clone())
+    }
+}
 
 impl Catalog {
     /// A catalog in which each subject has one version.
@@ -107,7 +128,7 @@ impl Catalog {
     }
 
     /// The direct references of a version, each with its name.
-    pub(super) fn references(&self, key: VersionKey<'_>) -> Result<Vec<(&str, VersionKey<'_>)>, String> {
+    pub(crate) fn references(&self, key: VersionKey<'_>) -> Result<Vec<(&str, VersionKey<'_>)>, String> {
         let mut found = Vec::new();
         for (name, subject, number) in &self.version(key).references {
             let target = match *number {
@@ -131,7 +152,7 @@ impl Catalog {
     }
 
     /// Like [`Self::document`], but fails unless a manifest can declare the version.
-    pub(super) fn declarable(&self, key: VersionKey<'_>) -> Result<Document, String> {
+    pub(crate) fn declarable(&self, key: VersionKey<'_>) -> Result<Document, String> {
         let source = self.source(key)?;
         let mut texts = BTreeMap::new();
         for to in &source.references {

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use heck::{ToKebabCase as _, ToSnakeCase as _};
-use schema::{Format, json, layout};
+use schema::Format;
 use serde_json::Value;
 
 use super::catalog::{Catalog, CatalogVersion, VersionKey};
@@ -159,12 +159,8 @@ impl<'a> Schemas<'a> {
 
     /// Writes the file of a version, and returns its path. An imported file is where other tools look for it.
     fn write(&mut self, key: VersionKey<'a>, name: &str) -> String {
-        let CatalogVersion { format, schema, .. } = self.catalog.version(key);
-        let (extension, text) = match format {
-            Format::Avro => (".avsc", layout::avro(schema).ok()),
-            Format::Json => (".json", json::read(schema).ok().map(|value| layout::json(schema, &value))),
-            Format::Protobuf => (".proto", None),
-        };
+        let version = self.catalog.version(key);
+        let extension = version.extension();
         let import = self.referenced.get(key.0).and_then(|name| name.strip_suffix(extension));
         let import = import.filter(|stem| is_own_path(stem) && self.current(key.0) == Some(key));
         let numbered = (2..=u32::MAX).map(|number| format!("{name}-{number}"));
@@ -172,29 +168,33 @@ impl<'a> Schemas<'a> {
         let mut paths = stems.map(|stem| format!("schemas/{stem}{extension}"));
         let path =
             paths.find(|path| self.paths.insert(path.to_lowercase())).expect("there are fewer files than suffixes");
-        self.files.insert(path.clone(), text.unwrap_or_else(|| schema.clone()));
+        self.files.insert(path.clone(), version.file_text());
         path
     }
 
-    /// A unique schema name, derived from the record name, or from the subject if that name is taken.
     fn free_name(&self, record: Option<&str>, key: VersionKey<'a>) -> String {
         let suffix = if self.current(key.0) == Some(key) { String::new() } else { format!("-v{}", key.1) };
-        let name = |text: &str| {
-            let ascii: String = text.chars().filter(char::is_ascii).take(MAX_NAME_CHARS).collect();
-            Some(ascii.to_kebab_case()).filter(|name| !name.is_empty()).map(|name| name + &suffix)
-        };
-        let simple = record.and_then(|record| record.rsplit('.').next()).and_then(name);
-        let subject = name(key.0).unwrap_or_else(|| "schema".to_owned());
-        let numbered = (2..=u32::MAX).map(|number| format!("{subject}-{number}"));
-        let mut names = simple.into_iter().chain([subject.clone()]).chain(numbered);
-        let is_free = |name: &String| !PAYLOAD_WORDS.contains(&name.as_str()) && !self.names.contains(name);
-        names.find(is_free).expect("there are fewer schemas than suffixes")
+        free_name(record, key.0, &suffix, &self.names)
     }
+}
+
+/// A unique schema name, derived from the record name, or from the subject if that name is taken.
+pub(crate) fn free_name(record: Option<&str>, subject: &str, suffix: &str, taken: &BTreeSet<String>) -> String {
+    let name = |text: &str| {
+        let ascii: String = text.chars().filter(char::is_ascii).take(MAX_NAME_CHARS).collect();
+        Some(ascii.to_kebab_case()).filter(|name| !name.is_empty()).map(|name| name + suffix)
+    };
+    let simple = record.and_then(|record| record.rsplit('.').next()).and_then(name);
+    let subject = name(subject).unwrap_or_else(|| "schema".to_owned());
+    let numbered = (2..=u32::MAX).map(|number| format!("{subject}-{number}"));
+    let mut names = simple.into_iter().chain([subject.clone()]).chain(numbered);
+    let is_free = |name: &String| !PAYLOAD_WORDS.contains(&name.as_str()) && !taken.contains(name);
+    names.find(is_free).expect("there are fewer schemas than suffixes")
 }
 
 /// Whether the name of an import is a plain relative path. A file at the path of a well-known import would become a
 /// reference of the schemas that are registered without one.
-fn is_own_path(name: &str) -> bool {
+pub(crate) fn is_own_path(name: &str) -> bool {
     let is_plain = |part: &str| {
         part.starts_with(|first: char| first.is_ascii_alphanumeric())
             && part.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
@@ -203,7 +203,7 @@ fn is_own_path(name: &str) -> bool {
 }
 
 /// Whether a schema is a union that a manifest would otherwise take for its only branch.
-fn is_union_of_one(version: &CatalogVersion) -> bool {
+pub(crate) fn is_union_of_one(version: &CatalogVersion) -> bool {
     version.format == Format::Avro
         && version.references.is_empty()
         && serde_json::from_str::<[Value; 1]>(&version.schema).is_ok()

@@ -151,12 +151,22 @@ impl<'t> Fields<'t> {
 
     /// The field of a required key. `example` is the value that the help suggests if it is missing.
     pub(super) fn require(&self, name: &str, example: &str, findings: &mut Findings) -> Option<Field<'t>> {
+        self.require_with_help(name, || format!("add `{name}: {example}`"), findings)
+    }
+
+    /// Like [`Self::require`], with another remedy.
+    pub(super) fn require_with_help(
+        &self,
+        name: &str,
+        help: impl FnOnce() -> String,
+        findings: &mut Findings,
+    ) -> Option<Field<'t>> {
         let field = self.get(name);
         if field.is_none() {
             findings.push_absence(
                 Diagnostic::error("manifest::missing-key", format!("{} has no `{name}`", self.subject))
                     .label(self.place, format!("`{name}` is missing here"))
-                    .help(format!("add `{name}: {example}`")),
+                    .help(help()),
             );
         }
         field

@@ -96,10 +96,14 @@ fn topic<'t>(
         Some(field) => payloads.read(&field, findings),
         None => Some(Spanned::new(Payload::Nothing, declared)),
     };
-    let value = fields.require("value", "SCHEMA", findings);
+    let external = fields.get("external").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
+    let help = match external {
+        Some(_) => "run `topology schema pull` to fetch its types from a registry, or add `value: bytes`",
+        None => "add `value: SCHEMA`",
+    };
+    let value = fields.require_with_help("value", || help.to_owned(), findings);
     let value = value.and_then(|field| payloads.read(&field, findings));
     let [key_strategy, value_strategy] = strategies(&fields, declared, findings);
-    let external = fields.get("external").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
     if external.is_none() && entry.key.text() == Topic::OWNERSHIP_RECORDS {
         findings.push(reserved_name(declared));
     }

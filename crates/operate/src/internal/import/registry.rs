@@ -1,9 +1,12 @@
-//! Reads the subjects of all contexts of a registry.
+//! Reads the subjects of a registry: all for an import, and some for `schema pull`.
 
-use provision::registry::{Client, Config, SchemaVersion};
+use provision::registry::{Client, Config, Listing, Refusal, SchemaVersion};
 use provision::{Connection, Error};
 use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion};
 use topology::ir::subject_context;
+
+/// The HTTP status for a principal that lacks a permission.
+const FORBIDDEN: u16 = 403;
 
 /// The contents of a connection's registry. The subjects in the context of its URL have unqualified names.
 pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
@@ -25,6 +28,49 @@ pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
         catalog.subjects.entry(alias).or_default().versions = versions;
     }
     Ok(catalog)
+}
+
+/// All versions of some subjects, and of those that they reference. Each subject comes with whether it is required; any
+/// other is omitted if the principal may not read it.
+pub fn partial_catalog(client: &Client, mut pending: Vec<(String, bool)>) -> Result<Catalog, Error> {
+    let home = url_context(client.url()).map(|context| format!(":{context}:")).unwrap_or_default();
+    let mut catalog = Catalog::default();
+    // Required subjects are read first, so that their references are required too.
+    pending.sort_by_key(|(_, is_required)| *is_required);
+    while let Some((name, is_required)) = pending.pop() {
+        if catalog.subjects.contains_key(&name) {
+            continue;
+        }
+        let versions = match all_versions(client, &name) {
+            Err(refusal) if !is_required && refusal.status == FORBIDDEN => continue,
+            found => found.map_err(|refusal| client.error(&format!("describe subject `{name}`"), refusal))?,
+        };
+        let versions = versions.into_iter().filter_map(|it| Some((it.version, version(it, &name, &home)?))).collect();
+        let subject = CatalogSubject { versions, ..CatalogSubject::default() };
+        let references = subject.versions.values().flat_map(|version| &version.references);
+        pending.extend(references.map(|(_, target, _)| (target.clone(), is_required)));
+        catalog.subjects.insert(name, subject);
+    }
+    Ok(catalog)
+}
+
+/// The names of the subjects; empty if the principal may not list them.
+pub fn subject_names(client: &Client) -> Result<Vec<String>, Error> {
+    match client.subjects(Listing::default()) {
+        Err(refusal) if refusal.status == FORBIDDEN => Ok(Vec::new()),
+        found => found.map_err(|refusal| client.error("list its subjects", refusal)),
+    }
+}
+
+/// The versions of a subject, including soft-deleted ones, which not every registry marks as such.
+fn all_versions(client: &Client, subject: &str) -> Result<Vec<SchemaVersion>, Refusal> {
+    let live = client.versions(subject, false)?;
+    let mut found = Vec::new();
+    for number in client.versions(subject, true)? {
+        let deleted = !live.contains(&number);
+        found.extend(client.version(subject, number, deleted)?.map(|version| SchemaVersion { deleted, ..version }));
+    }
+    Ok(found)
 }
 
 /// The context that the URL of a registry selects, such as `.staging`.

@@ -12,7 +12,7 @@ use crate::resource::ownership::Claims;
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::Findings;
 
-const COPY: &str = "update the schema file from the owner's latest version";
+const PULL: &str = "fetch the owner's latest version with `topology schema pull`";
 
 pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
     if !desired.destroys() {
@@ -84,7 +84,9 @@ impl Problem {
                 "Services would decode the schema id and the encoded record as a plain value, and would write records \
                   that its other consumers cannot read."
                     .into(),
-            help: format!("declare a copy of the owner's schema, or use `{side}: bytes` to handle the raw bytes"),
+            help: format!(
+                "set `{side}` to a new schema name and run `topology schema pull`, or use `{side}: bytes` to handle the raw bytes"
+            ),
             details: Vec::new(),
         }
     }
@@ -104,11 +106,11 @@ fn unusable(
     }
     if let Some(format) = &seen.other_format {
         let what = format!("has format {format}, but its declared schema has format {}", subject.schema.format);
-        return Some(problem(name, &what, "Consumers of one format cannot read the other.", COPY));
+        return Some(problem(name, &what, "Consumers of one format cannot read the other.", PULL));
     }
     let why = subject.needs_id.as_ref().filter(|_| seen.declared_version.is_none() && !desired.keeps_versions(name))?;
     let why = format!("{why} That needs the id of exactly this schema, which only the owner registers.");
-    let help = "use a copy of a registered version, or have the owner register this one";
+    let help = "replace the file with `topology schema pull --force`, or have the owner register this one";
     let version = name.pin().map(|version| format!(" of version {version}")).unwrap_or_default();
     Some(problem(name, &format!("does not have the declared schema{version}"), &why, help))
 }
@@ -147,7 +149,7 @@ fn check_versions(
         let details = differences.map(|it| format!("{} ({} at {})", it.what, it.rule.name, it.path)).collect();
         let what = format!("has a latest version, {version}, that the declared schema cannot read");
         let why = "Consumers would fail to decode the records of the topic.";
-        problems.push(Problem { details, ..problem(name, &what, why, COPY) });
+        problems.push(Problem { details, ..problem(name, &what, why, PULL) });
     }
     if !versions.is_empty() {
         notices.push(Notice::ExternalVersionsUnreadable { subject: name.clone(), versions });

@@ -88,7 +88,11 @@ pub(in crate::resolve) fn read_named(
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let finding = Diagnostic::error("schema::file-not-found", format!("file `{shown}` does not exist"));
             let finding = field.point(finding, "no such file");
-            findings.push(finding.help("create it, or correct the path; it is relative to the file that names it"));
+            let pull =
+                if format_of(path).is_some() { ". `topology schema pull` fetches an external schema" } else { "" };
+            findings.push(
+                finding.help(format!("create it, or correct the path; it is relative to the file that names it{pull}")),
+            );
             return None;
         }
         Err(error) => {
@@ -131,7 +135,7 @@ pub(in crate::resolve) fn path(
 
 /// Resolves a path against a directory of the project; `None` if the path is absolute, leaves the project or names no
 /// file.
-pub(in crate::resolve) fn joined(directory: &str, path: &str) -> Option<String> {
+pub(crate) fn joined(directory: &str, path: &str) -> Option<String> {
     if directory.is_empty() || path.starts_with('/') { inside(path) } else { inside(&format!("{directory}/{path}")) }
 }
 
@@ -150,7 +154,7 @@ pub(super) fn inside(path: &str) -> Option<String> {
 }
 
 /// The format that a file extension implies.
-pub(super) fn format_of(path: &str) -> Option<Format> {
+pub(crate) fn format_of(path: &str) -> Option<Format> {
     let name = path.rsplit('/').next().unwrap_or(path);
     match name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).as_deref() {
         Some("avsc" | "avdl") => Some(Format::Avro),

@@ -37,6 +37,7 @@ pub(super) const CRATE: Layered = Layered {
         // Editor
         &["json_schema", "editor"],
         &["fix"],
+        &["pull"],
         // The fixtures of unit tests
         &["testing"],
     ],
