@@ -9,7 +9,7 @@ use operate::internal::git::{self, Revision};
 use topology::compatibility::{self, Comparison, NOT_COMPARED, Promise, edits_with_upgrade};
 use topology::load::ProjectFiles as _;
 use topology::source::{FileId, Sources};
-use topology::{Diagnostic, Loaded, Severity};
+use topology::{Diagnostic, Loaded, POLICY_VIOLATION, Severity};
 
 use crate::failure::Failure;
 use crate::project::Project;
@@ -20,6 +20,27 @@ pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promi
     let found = compare(project, revision, promise, &mut sources);
     project.sources = sources;
     project.diagnostics.extend(found?.findings);
+    Ok(())
+}
+
+/// Adds the findings about `package.version`. Call it before other comparisons add errors to the project.
+pub(crate) fn add_package_findings(project: &mut Project, revision: &str) -> Result<(), Failure> {
+    // A revision may name the runtime of an earlier `topology`.
+    let harmless = [POLICY_VIOLATION, "package::runtime-version"];
+    let can_generate =
+        |found: &[Diagnostic]| found.iter().all(|it| it.severity < Severity::Error || harmless.contains(&it.code));
+    let new =
+        project.topology.as_ref().filter(|it| it.package().version.is_some() && can_generate(&project.diagnostics));
+    let Some(new) = new else { return Ok(()) };
+    let Some((loaded, _)) = find(project, revision)? else { return Ok(()) };
+    let Some(old) = loaded.topology.as_ref().filter(|it| it.package().version.is_some()) else { return Ok(()) };
+    let found = if can_generate(&topology::check(&loaded)) {
+        compatibility::internal::version_findings(new, old, &codegen::compare::internal::package_changes(new, old))
+    } else {
+        let message = format!("revision `{revision}` has errors, so its packages are not compared");
+        vec![Diagnostic::warning(NOT_COMPARED, message).help("compare with a revision that `topology lint` accepts")]
+    };
+    project.diagnostics.extend(found);
     Ok(())
 }
 

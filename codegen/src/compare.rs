@@ -12,6 +12,12 @@ use similar::TextDiff;
 use crate::file::{File, Ownership};
 use crate::lock;
 
+/// What only the other crates of this workspace use. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::api::package_changes;
+}
+
 /// A generated file that is missing, stale or unexpected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {

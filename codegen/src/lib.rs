@@ -11,6 +11,7 @@
 //! * [`languages`]: the packages and stubs in Python and Java.
 //! * `vendor`: the project's copies of the runtimes.
 //! * [`lock`]: the hashes of the generated files.
+//! * `api`: the changes to the packages that break their callers.
 //! * [`compare`]: compares the files on disk with their expected content.
 //! * [`locate`]: maps a span in generated code back to the manifest.
 //!
@@ -26,6 +27,7 @@ pub mod project;
 pub mod languages;
 mod vendor;
 pub mod lock;
+mod api;
 pub mod compare;
 pub mod locate;
 mod render;

@@ -28,6 +28,7 @@ mod manifest_schema;
 mod mermaid;
 mod open_files;
 mod package;
+mod package_versions;
 mod provision;
 mod registered_schemas;
 mod renamed_services;

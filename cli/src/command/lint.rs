@@ -20,7 +20,8 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         project = scope.global.project()?;
     }
     if let Some(revision) = &args.against {
-        baseline::add_findings(&mut project, revision, Promise::default())
+        baseline::add_package_findings(&mut project, revision)
+            .and_then(|()| baseline::add_findings(&mut project, revision, Promise::default()))
             .inspect_err(|_| scope.terminal.findings(&project.sources, &project.diagnostics))?;
     }
     if let Some(topology) = &project.topology {

@@ -16,7 +16,7 @@ use super::source::{Scope, Source, ident};
 use super::{default, doc};
 
 /// The maximum number of positional parameters of `new`.
-const MAX_PARAMETERS: usize = 7;
+pub(crate) const MAX_PARAMETERS: usize = 7;
 
 const DOC: &str = " Creates a record from the required fields. Other fields get their schema default, or `None`.";
 

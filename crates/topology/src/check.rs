@@ -26,7 +26,10 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     // * a grant may have removed the finding. Grants did not always count as readers and writers of a topic, so older
     //   manifests have both the grant and the entry.
     let is_granted = |code: &str| depends_on_grants(code) && topology.grants().next().is_some();
-    let was_checked = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
+    let needs_revision = |code: &str| {
+        compatibility::CODES.contains(&code) || compatibility::PACKAGE_RULES.iter().any(|rule| rule.code == code)
+    };
+    let was_checked = |code: &str| is_whole && !needs_revision(code) && !is_granted(code);
     findings = allowance::remove_allowed(topology, findings, was_checked);
     for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
         finding.fix = suggested::fix(finding, &loaded.sources);

@@ -16,6 +16,7 @@ mod formats;
 mod identity;
 mod inherited;
 mod namespace;
+mod package;
 mod partitioning;
 mod pending;
 mod committed_offsets;
@@ -41,12 +42,19 @@ pub use encoding::{ENCODING_CHANGED, allows_encoding_change, encodes_like};
 pub use identity::StateIdentities;
 pub(crate) use namespace::RULES as NAMESPACE_RULES;
 pub use namespace::{NO_LONGER_DEPLOYED, PREFIX_CHANGED};
+pub(crate) use package::RULES as PACKAGE_RULES;
 pub use partitioning::KEYS_MOVE;
 pub use state::{AGGREGATES_MOVED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
 pub use stored::{RowSchemas, Unreadable};
 pub(crate) use topics::RULES as TOPIC_RULES;
 pub use topics::{RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
+
+/// What only the other crates of this workspace use. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::compatibility::package::{PackageChanges, version_findings};
+}
 
 /// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.
 pub(crate) const CODES: [&str; 15] = [

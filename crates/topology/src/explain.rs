@@ -51,6 +51,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .chain(schema::RULES)
         .chain(crate::compatibility::TOPIC_RULES)
         .chain(crate::compatibility::NAMESPACE_RULES)
+        .chain(crate::compatibility::PACKAGE_RULES)
         .chain(references::RULES)
         .chain(protobuf::RULES)
         .chain(json_schema::RULES)

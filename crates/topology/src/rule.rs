@@ -47,10 +47,13 @@ pub const STATE_CHANGED: &str = "flow::state-changed";
 /// The code for a lower partition count.
 pub const FEWER_PARTITIONS: &str = "topic::fewer-partitions";
 
+/// The code for a change to the generated API that needs a new major version.
+pub(crate) const BREAKING_CHANGE: &str = "package::breaking-change";
+
 /// Whether `allow` can suppress a finding.
 ///
-/// Only three errors can be suppressed. They are harmless if the topic is empty or the state is rebuilt, and lint
-/// cannot tell whether that is the case.
+/// Only four errors can be suppressed. They are harmless if the topic is empty, the state is rebuilt or no caller is
+/// affected, and lint cannot tell whether that is the case.
 pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
-    severity != Severity::Error || [PRIMITIVE_CHANGED, STATE_CHANGED, FEWER_PARTITIONS].contains(&code)
+    severity != Severity::Error || [PRIMITIVE_CHANGED, STATE_CHANGED, FEWER_PARTITIONS, BREAKING_CHANGE].contains(&code)
 }

@@ -21,6 +21,45 @@ impl<'t> Version<'t> {
         self == generator || (is_later_patch && self.pre_release.is_none())
     }
 
+    /// Compares by the precedence of semantic versions, in which a number in a pre-release is lower than any word.
+    pub(crate) fn is_higher_than(self, other: Self) -> bool {
+        let precedence = |version: Self| {
+            let parts = version.pre_release.unwrap_or_default().split('.');
+            let parts: Vec<Result<u64, &str>> = parts.map(|part| number(part).ok_or(part)).collect();
+            (version.numbers, version.pre_release.is_none(), parts)
+        };
+        precedence(self) > precedence(other)
+    }
+
+    /// Whether it is a later major version than `earlier`, or that is the pre-release of one.
+    pub(crate) fn may_break(self, earlier: Self) -> bool {
+        let major = earlier.major_position();
+        let is_unstable = earlier.pre_release.is_some() && earlier.numbers[major + 1..].iter().all(|part| *part == 0);
+        is_unstable || self.numbers[..=major] > earlier.numbers[..=major]
+    }
+
+    /// The first release that may have breaking changes.
+    pub(crate) fn next_major(self) -> String {
+        self.raised(self.major_position(), 1)
+    }
+
+    /// The next release for compatible changes.
+    pub(crate) fn next_minor(self) -> String {
+        if self.pre_release.is_some() { self.raised(2, 0) } else { self.raised((self.major_position() + 1).min(2), 1) }
+    }
+
+    /// The position of the number that a breaking change raises: as in Cargo, the first that is not zero.
+    fn major_position(self) -> usize {
+        self.numbers.iter().position(|part| *part != 0).unwrap_or(2)
+    }
+
+    fn raised(self, position: usize, step: u64) -> String {
+        let mut numbers = self.numbers;
+        numbers[position] = numbers[position].saturating_add(step);
+        numbers[position + 1..].fill(0);
+        numbers.map(|part| part.to_string()).join(".")
+    }
+
     /// The normal form of PEP 440; `None` for a pre-release that Python has no notation for.
     pub(crate) fn in_python(self) -> Option<String> {
         let release = self.numbers.map(|part| part.to_string()).join(".");
