@@ -2,12 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use topology::name::internal::JAVA_KEYWORDS;
 use topology::rust::ident::{allocate, snake_case, type_name, upper_camel_case};
 
-const KEYWORDS: &str = "_ abstract assert boolean break byte case catch char class const continue default do double \
-    else enum extends false final finally float for goto if implements import instanceof int interface long native new \
-    null package private protected public return short static strictfp super switch synchronized this throw throws \
-    transient true try void volatile while";
 /// The methods that every record and its builder have.
 const METHODS: &str = "build builder clone components equals finalize getClass hashCode notify notifyAll toBuilder \
     toString wait yield";
@@ -40,7 +37,7 @@ pub(super) fn free(wanted: &str, is_taken: impl Fn(&str) -> bool) -> String {
 }
 
 pub(super) fn is_keyword(name: &str) -> bool {
-    KEYWORDS.split(' ').any(|keyword| keyword == name)
+    JAVA_KEYWORDS.split(' ').any(|keyword| keyword == name)
 }
 
 /// One part of a package name. Git and Docker are told to ignore directories named `target`.

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology::Topology;
+use topology::name::internal::{PYTHON_KEYWORDS, PYTHON_MODULES};
 use topology::rust::ident::{allocate, snake_case, type_name};
 use topology::rust::internal::NameScope;
 
@@ -14,11 +15,6 @@ use super::namespaces::NamedType;
 use super::protobuf;
 use crate::languages::description::{Binding, Description};
 
-const KEYWORDS: &str = "False None True and as assert async await break class continue def del elif else except \
-                        finally for from global if import in is lambda nonlocal not or pass raise return try while with \
-                        yield";
-/// The modules that a package of the same name would hide, or be hidden by.
-const MODULES: &str = include_str!("modules.txt");
 /// The names that a stub uses beside the module of its service.
 const IN_STUBS: &str = "bytes context events int list message messages output print produce producer self str topics";
 
@@ -78,7 +74,7 @@ pub(super) fn default_package(topology: &str) -> String {
 }
 
 fn importable(name: String) -> String {
-    if is_keyword(&name) || has_word(MODULES, &name) { name + "_topology" } else { name }
+    if is_keyword(&name) || has_word(PYTHON_MODULES, &name) { name + "_topology" } else { name }
 }
 
 /// The short name of each type. Types with the same name get their namespace as a prefix.
@@ -132,7 +128,7 @@ pub(super) fn lower(name: &str, noun: &str) -> String {
 }
 
 pub(super) fn is_keyword(name: &str) -> bool {
-    has_word(KEYWORDS, name)
+    has_word(PYTHON_KEYWORDS, name)
 }
 
 pub(super) fn has_word(words: &str, word: &str) -> bool {
