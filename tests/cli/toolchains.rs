@@ -14,6 +14,17 @@ const TOPICS: &str = "topology: shop\nversion: 1\nenvironments: { local: { clust
 const JAVA: &str = "producers:\n  checkout: { language: java, topics: [orders] }\n";
 const PYTHON: &str = "consumers:\n  fraud: { language: python, topics: [orders], on_error: { then: dead_letter } }\n";
 const RUST: &str = "  audit: { topics: [orders] }\n";
+/// It becomes ready only with the packages of the virtual environment and the generated one.
+const COMMAND: &str = "  app: { language: python, command: [python, app.py], ready: /ready, topics: [orders] }\n";
+const APPLICATION: &str = "\
+from shop.services import app
+
+class Handler(app.Handler):
+    def on_orders(self, *arguments: object) -> None:
+        print(arguments)
+
+app.run(Handler())
+";
 
 fn manifest(services: &[&str]) -> tempfile::TempDir {
     project::manifest(&format!("{TOPICS}{}", services.concat()))
@@ -219,15 +230,16 @@ impl Drop for Running<'_> {
 
 #[test]
 fn up_restarts_only_the_python_service_whose_code_has_changed() {
-    let folder = manifest(&[PYTHON, "  audit: { language: python, topics: [orders] }\n"]);
+    let folder = manifest(&[PYTHON, "  audit: { language: python, topics: [orders] }\n", COMMAND]);
     let root = folder.path();
+    write(root, "app.py", APPLICATION);
     let python = python();
     let venv = python.rsplit_once("/bin/").expect("the interpreter is in a virtual environment").0;
     let variables = [("TOPOLOGY_VENV", venv), ("TOPOLOGY_ANY_PORT", "1"), ("CARGO", "/nonexistent/cargo")];
     let up = |code| binary::run_with(root, &["up", "--detach", "--wait"], &variables).expect_code(code).stderr;
     let pids = || {
         let state: Value = serde_json::from_str(&read(root, ".topology/state.json")).expect("valid JSON");
-        ["fraud", "audit"].map(|name| state["processes"][name]["identity"]["pid"].as_u64().expect("it runs"))
+        ["fraud", "audit", "app"].map(|name| state["processes"][name]["identity"]["pid"].as_u64().expect("it runs"))
     };
     let _running = Running(root);
     up(0);
@@ -239,5 +251,5 @@ fn up_restarts_only_the_python_service_whose_code_has_changed() {
     write(root, "services/fraud/rules/limits.py", "LIMIT = 1\n");
     up(0);
     let after = pids();
-    assert!(after[0] != before[0] && after[1] == before[1], "{before:?} {after:?}");
+    assert!(after[0] != before[0] && after[1..] == before[1..], "{before:?} {after:?}");
 }

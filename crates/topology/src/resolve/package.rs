@@ -6,7 +6,7 @@
 mod notation;
 pub(super) mod runtime;
 
-use schema::Format;
+use schema::avro::NamedKind;
 
 use super::contract::Contracts;
 use super::fields::{Field, Fields};
@@ -14,7 +14,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::package::{JAVA, PACKAGE, PYTHON, RUST};
-use crate::ir::{JavaDependency, JavaPackage, Package, PythonPackage, RustPackage, SchemaId};
+use crate::ir::{JavaDependency, JavaPackage, Package, PythonPackage, RustPackage, SchemaId, SchemaKind};
 use crate::source::Spanned;
 
 /// Reads the `package` of the root manifest.
@@ -65,11 +65,18 @@ fn java(fields: &Fields<'_>, contracts: &Contracts<'_>, findings: &mut Findings)
 fn class(entry: &Field<'_>, contracts: &Contracts<'_>, findings: &mut Findings) -> Option<(SchemaId, Spanned<String>)> {
     let name = notation::CLASS.read(entry, findings);
     let id = contracts.declared.find_key(entry, findings)?.value;
-    if contracts.schemas[id.index()].format() == Format::Json {
+    let is_bindable = match contracts.schemas[id.index()].kind {
+        SchemaKind::Avro { root } => {
+            contracts.avro.wrapped(root).is_none() && matches!(contracts.avro.get(root).kind, NamedKind::Record(_))
+        }
+        SchemaKind::Protobuf { .. } => true,
+        SchemaKind::Json { .. } => false,
+    };
+    if !is_bindable {
         let message = format!("schema `{}` cannot be bound to an existing class", entry.key_name());
         findings.push(
             Diagnostic::error("package::unbindable-schema", message)
-                .label(entry.key.location(), "this is a JSON Schema")
+                .label(entry.key.location(), "neither an Avro record nor a Protobuf message")
                 .note("Only the classes of Avro records and Protobuf messages contain their schema and their encoding.")
                 .help("remove the entry, and use the generated class"),
         );

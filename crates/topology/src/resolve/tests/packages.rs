@@ -27,6 +27,8 @@ fn a_mistake_is_one_finding() {
         ("package: { java: { package: com.new.shop } }", "package::notation"),
         ("package: { java: { package: topology.runtime } }", "name::reserved"),
         ("package: { java: { classes: { order: com.acme.Order } } }", "reference::unresolved"),
+        ("schemas: { a: text.avsc }\npackage: { java: { classes: { a: b.C } } }", "package::unbindable-schema"),
+        ("schemas: { a: region.avsc }\npackage: { java: { classes: { a: b.C } } }", "package::unbindable-schema"),
         ("package: { java: { dependencies: ['a:b'] } }", "package::notation"),
         ("package: { java: { dependencies: ['a:b:1', 'a:b:2'] } }", "name::taken"),
         ("package: { java: { group: a, name: b, dependencies: ['a:b:1'] } }", "name::taken"),
