@@ -31,6 +31,7 @@ mod gaps;
 mod group_protocol;
 mod handlers;
 mod interchange;
+mod java_versions;
 mod kills;
 mod languages;
 mod late_requests;
@@ -268,6 +269,12 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         java_reproduces_every_record,
         rust_reproduces_every_record,
         kafka_streams_and_mirror_maker_keep_their_topics,
+    }
+    java_versions as "java_versions::" {
+        the_oldest_libraries_work,
+        the_newest_libraries_work,
+        spring_boot_3_consumes_and_produces,
+        spring_boot_4_consumes_and_produces,
     }
     languages::contract as "languages::" { failures_look_the_same_in_every_language }
     languages::corpus as "languages::" { every_language_reads_what_every_language_writes_on_apache_kafka }

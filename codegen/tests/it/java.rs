@@ -29,6 +29,13 @@ fn the_library_includes_every_run_time_source() {
 }
 
 #[test]
+fn the_runtime_has_the_version_of_the_generator() {
+    let source = std::fs::read_to_string(original().join("src/main/java/topology/runtime/Versions.java"));
+    let constant = concat!("String RUNTIME = \"", env!("CARGO_PKG_VERSION"), "\";");
+    assert!(source.expect("it is in the repository").contains(constant), "Versions.java needs `{constant}`");
+}
+
+#[test]
 fn every_library_passes_javac_and_the_junit_tests() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("java-libraries");
     std::fs::remove_dir_all(&folder).ok();

@@ -26,7 +26,6 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
-import org.apache.kafka.common.header.internals.RecordHeaders;
 import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.junit.jupiter.api.AfterEach;
@@ -62,7 +61,7 @@ class GroupMemberTest {
                     value.length,
                     Arrays.copyOf(value, 1),
                     value,
-                    new RecordHeaders(),
+                    Outgoing.headersOf(List.of()),
                     Optional.empty());
             return new ConsumerRecords<>(Map.of(PARTITION, List.of(record)), Map.of());
         }
@@ -135,6 +134,18 @@ class GroupMemberTest {
         stop();
         assertEquals(List.of(1L, 2L), commits);
         assertNull(context.error());
+    }
+
+    @Test
+    void commitsTheOffsetAfterTransactionMarkersOnlyWithTheRecordsBefore() {
+        start(copying(OnError.Then.STOP), "a", "b");
+        await(() -> producer.history().size() == 2);
+        consumer.schedulePollTask(() -> consumer.seek(PARTITION, 5));
+        await(() -> consumer.position(PARTITION) == 5);
+        producer.completeNext();
+        await(() -> !commits.isEmpty());
+        stop();
+        assertEquals(List.of(1L, 5L), commits);
     }
 
     @Test

@@ -91,6 +91,13 @@ class AvroTest {
     }
 
     @Test
+    void acceptsAnyNameAndEncodesNestedAndSpecialDefaults() {
+        String inner = "{'type':'record','name':'S','fields':[{'name':'x','type':'float','default':'Infinity'}]}";
+        String reader = "{'name':'m','type':{'type':'map','values':" + inner + "},'default':{'k':{}}}";
+        assertEquals("02026b" + "0000807f" + "00", resolved("{'name':'a-b','type':'int'}", reader, "02"));
+    }
+
+    @Test
     void resolvesRootsThatAreNotRecords() {
         assertEquals("0261", resolvedRoot("\"bytes\"", "\"string\"", "61"));
         assertEquals("61", resolvedRoot("\"string\"", "\"bytes\"", "0261"));
@@ -114,6 +121,7 @@ class AvroTest {
     void refusesOtherUnitsAndAmbiguousBranches() {
         String time = "{'name':'a','type':{'type':'long','logicalType':'timestamp-%s'}}";
         assertThrows(DecodeException.class, () -> resolved(time.formatted("micros"), time.formatted("millis"), "02"));
+        assertThrows(DecodeException.class, () -> resolved(time.formatted("nanos"), time.formatted("millis"), "02"));
         String decimal = "{'name':'a','type':{'type':'bytes','logicalType':'decimal','precision':9,'scale':%d}}";
         assertThrows(DecodeException.class, () -> resolved(decimal.formatted(2), decimal.formatted(3), "0201"));
         String card = "{'type':'record','name':'%s.Card','fields':[]}";

@@ -64,9 +64,12 @@ class JsonTest {
 
     @Test
     void refusesIncompleteAndDeepDocuments() {
-        for (String text : List.of("", "{", "[1", "1 2", "[".repeat(100_000))) {
+        for (String text : List.of("", "{", "[1", "1 2", "[".repeat(100_000), "1".repeat(2000))) {
             assertThrows(DecodeException.class, () -> Json.parse(text));
         }
+        String deepest = "[".repeat(512) + "]".repeat(512);
+        assertEquals(1, Json.parse(deepest).size());
+        assertThrows(DecodeException.class, () -> Json.parse("[" + deepest + "]"));
     }
 
     @Test
