@@ -5,6 +5,7 @@
 <plugin>
   <artifactId>maven-compiler-plugin</artifactId>
   <version>${compiler-plugin.version}</version>
+  {{compiler}}
 </plugin>
 <plugin>
   <artifactId>maven-surefire-plugin</artifactId>

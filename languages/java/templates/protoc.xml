@@ -24,3 +24,19 @@
     </execution>
   </executions>
 </plugin>
+<!-- The classes are compiled against the oldest supported protobuf-java, so that they run on it too. -->
+<plugin>
+  <artifactId>maven-dependency-plugin</artifactId>
+  <version>${dependency-plugin.version}</version>
+  <executions>
+    <execution>
+      <goals>
+        <goal>copy</goal>
+      </goals>
+      <configuration>
+        <artifact>com.google.protobuf:protobuf-java:${protoc.version}</artifact>
+        <outputDirectory>${project.build.directory}/protobuf/${protoc.version}</outputDirectory>
+      </configuration>
+    </execution>
+  </executions>
+</plugin>

@@ -19,7 +19,6 @@
 
   <dependencyManagement>
     <dependencies>
-      {{protobuf}}
       <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-jdk14</artifactId>

@@ -23,10 +23,17 @@ const LIBRARIES: [Artifact<'static>; 6] = [
     Artifact::new("org.jspecify", "jspecify", "${jspecify.version}"),
     Artifact::new("org.slf4j", "slf4j-api", "${slf4j.version}"),
 ];
-/// The oldest supported version, because classes do not run on an older one than they were compiled against.
-const PROTOBUF: Artifact<'static> = Artifact::new("com.google.protobuf", "protobuf-java", "${protoc.version}");
+const PROTOBUF: Artifact<'static> = Artifact::new("com.google.protobuf", "protobuf-java", "${protobuf.version}");
 /// The plugins of Maven's life cycle, whose default versions depend on Maven's own.
 const PLUGINS: &str = template!("plugins.xml");
+const OLDEST_PROTOBUF: &str = "
+    <configuration>
+      <!-- The protobuf-java on the module path hides the one on the class path. -->
+      <compilerArgs>
+        <arg>--module-path=${project.build.directory}/protobuf/${protoc.version}</arg>
+        <arg>--add-modules=ALL-MODULE-PATH</arg>
+      </compilerArgs>
+    </configuration>";
 const DEPENDENCY: &str = "
     <dependency>
       {{coordinates}}
@@ -69,15 +76,13 @@ pub(super) fn files(topology: &Topology, stubs: &[&Service<'_>], proto_files: &[
         dependencies: lines(dependencies(topology).iter().map(Artifact::dependency)),
         proto_files,
     };
-    let protobuf = declared(topology).find(|it| it.is_version_of(&PROTOBUF));
     let reactor = fill!(
         template!("reactor.xml"),
         header = HEADER,
         modules = lines(stubs.iter().map(|service| format!("<module>../../../{}</module>", service.folder))),
         properties = properties(),
-        protobuf = protobuf.unwrap_or(Artifact { version: "${protobuf.version}", ..PROTOBUF }).dependency(),
         library = library.artifact.dependency(),
-        plugins = PLUGINS,
+        plugins = fill!(PLUGINS, compiler = ""),
     );
     let mut files = vec![
         File::generated("generated/java/pom.xml", library.pom()),
@@ -94,7 +99,8 @@ pub(super) fn files(topology: &Topology, stubs: &[&Service<'_>], proto_files: &[
 
 /// The POM of the run-time library as an artifact of its own.
 pub(super) fn runtime_pom() -> String {
-    let protobuf = fill!(DEPENDENCY, coordinates = PROTOBUF.coordinates(), optional = "<optional>true</optional>");
+    let oldest = Artifact { version: "${protoc.version}", ..PROTOBUF };
+    let protobuf = fill!(DEPENDENCY, coordinates = oldest.coordinates(), optional = "<optional>true</optional>");
     let library = Library {
         artifact: RUNTIME,
         description: "The run-time code of the Java libraries that topology generates.",
@@ -107,13 +113,10 @@ pub(super) fn runtime_pom() -> String {
 
 /// The dependencies of the generated library. Those of the manifest replace ours.
 fn dependencies(topology: &Topology) -> Vec<Artifact<'_>> {
-    let is_protobuf = |kind: &SchemaKind| matches!(kind, SchemaKind::Protobuf { .. });
     let mut all: Vec<Artifact<'_>> = Vec::new();
     all.extend(runtime::required_version(topology).map(|version| Artifact { version, ..RUNTIME }));
     all.extend(LIBRARIES);
-    // An existing class brings the protobuf-java that it needs. Maven would prefer ours, which is nearer.
-    let mut bound = topology.package().java.iter().flat_map(|java| java.classes.keys());
-    if topology.schemas.iter().any(|it| is_protobuf(&it.kind)) && !bound.any(|id| is_protobuf(&topology[*id].kind)) {
+    if topology.schemas.iter().any(|schema| matches!(schema.kind, SchemaKind::Protobuf { .. })) {
         all.push(PROTOBUF);
     }
     all.retain(|ours| !declared(topology).any(|it| it.is_version_of(ours)));
@@ -160,7 +163,8 @@ impl Library<'_> {
     fn pom(&self) -> String {
         let digest = Sha256::digest(self.proto_files.iter().map(|file| file.text.as_str()).collect::<String>());
         let digest: String = digest.iter().take(6).map(|byte| format!("{byte:02x}")).collect();
-        let protoc = if self.proto_files.is_empty() { "" } else { template!("protoc.xml") };
+        let (protoc, compiler) =
+            if self.proto_files.is_empty() { ("", "") } else { (template!("protoc.xml"), OLDEST_PROTOBUF) };
         fill!(
             template!("library.xml"),
             header = HEADER,
@@ -169,7 +173,7 @@ impl Library<'_> {
             license = self.license.map(|name| fill!(LICENSE, name)).unwrap_or_default(),
             properties = properties(),
             dependencies = self.dependencies,
-            plugins = PLUGINS,
+            plugins = fill!(PLUGINS, compiler = fill!(compiler)),
             protoc = fill!(protoc, digest),
         )
     }
