@@ -14,8 +14,9 @@ mod zip;
 mod output;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
-use codegen::{File, Options};
+use codegen::{File, Options, lock};
 use topology::Topology;
 use topology::ir::RuntimeDependency;
 
@@ -23,6 +24,7 @@ pub(crate) use self::output::OutputDirectory;
 use crate::args::PackageLanguage;
 use crate::failure::Failure;
 use crate::terminal::Terminal;
+use crate::{disk, generation};
 
 /// The contents of a directory, by relative path.
 type FileTree = BTreeMap<String, Vec<u8>>;
@@ -53,22 +55,36 @@ pub(crate) enum Role {
     Generated,
 }
 
+/// Generates the code of the packages.
+pub(crate) fn generate(topology: &Topology) -> Result<Vec<File>, Failure> {
+    generation::check_names(topology)?;
+    let runtime = RuntimeDependency::released(env!("CARGO_PKG_VERSION"), None);
+    Ok(codegen::generate(&topology.with_runtime_dependency(runtime), &Options::default()))
+}
+
+/// Whether the project's lock file has the names of the `generated` types.
+pub(crate) fn are_names_locked(root: &Path, generated: &[File]) -> Result<bool, Failure> {
+    let names = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok()?["names"].as_object().cloned();
+    let locked = disk::read(&root.join(lock::PATH))?.and_then(|text| names(&text));
+    let current = generated.iter().find(|file| file.path == lock::PATH).and_then(|file| names(&file.text));
+    Ok(locked.unwrap_or_default() == current.unwrap_or_default())
+}
+
 /// Builds the packages of all `languages`, and writes them only if all have been built.
 pub(crate) async fn build(
     topology: &Topology,
+    generated: &[File],
     languages: &[PackageLanguage],
     output: &OutputDirectory,
     terminal: Terminal,
 ) -> Result<Vec<Bundle>, Failure> {
     languages.iter().try_for_each(|language| output.check(*language))?;
-    let runtime = RuntimeDependency::released(env!("CARGO_PKG_VERSION"), None);
-    let generated = codegen::generate(&topology.with_runtime_dependency(runtime), &Options::default());
     let mut bundles = Vec::new();
     for language in languages {
         bundles.push(match language {
-            PackageLanguage::Rust => rust::bundle(topology, &generated, output)?,
-            PackageLanguage::Python => python::bundle(&generated, output)?,
-            PackageLanguage::Java => Box::pin(java::bundle(&generated, output, terminal)).await?,
+            PackageLanguage::Rust => rust::bundle(topology, generated, output)?,
+            PackageLanguage::Python => python::bundle(generated, output)?,
+            PackageLanguage::Java => Box::pin(java::bundle(generated, output, terminal)).await?,
         });
     }
     output.write(&bundles)?;

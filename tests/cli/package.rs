@@ -78,10 +78,13 @@ fn a_new_version_replaces_the_old_one_and_has_the_same_runtime() {
     let root = shop.path();
     let runtime = || fs::read(root.join(format!("dist/python/topology_runtime-{VERSION}-py3-none-any.whl"))).unwrap();
     write(root, "dist/notes.txt", "mine");
-    assert_contains(&package(root, &[]).expect_code(0).stdout, &["uv publish", WHEEL]);
+    let unlocked = package(root, &[]).expect_code(0);
+    assert_contains(&unlocked.stdout, &["uv publish", WHEEL]);
+    assert_contains(&unlocked.stderr, &["may rename them", "run `topology generate`"]);
+    binary::run(root, &["generate"]).expect_code(0);
     let first = runtime();
     project::edit(&root.join("topology.yaml"), "1.4.0", "1.5.0-rc.1, license: MIT");
-    package(root, &[]).expect_code(0);
+    assert!(!package(root, &[]).expect_code(0).stderr.contains("may rename them"));
     assert_eq!(runtime(), first);
     assert!(!root.join(WHEEL).exists() && root.join(WHEEL.replace("1.4.0", "1.5.0rc1")).exists());
     assert_eq!(fs::read_to_string(root.join("dist/notes.txt")).unwrap(), "mine");

@@ -22,7 +22,14 @@ pub(crate) fn run(args: &PackageArgs, scope: &Scope) -> Result<ExitStatus, Failu
             .help("set it in the manifest: `package: { version: 1.0.0 }`"));
     }
     let output = OutputDirectory::new(&project.root, args.out.as_deref(), topology)?;
-    let bundles = interrupt::block_on(packaging::build(topology, &languages, &output, terminal))?;
+    let generated = packaging::generate(topology)?;
+    if !packaging::are_names_locked(&project.root, &generated)? {
+        terminal.report(
+            "warning: generated/topology.lock does not have the current names of the types, so the next version may \
+             rename them\n    help: run `topology generate`, and commit the lock file",
+        );
+    }
+    let bundles = interrupt::block_on(packaging::build(topology, &generated, &languages, &output, terminal))?;
     let packages = bundles.iter().flat_map(|bundle| &bundle.packages);
     for package in packages.clone() {
         terminal.step("Packaged", &package.paths[0]);

@@ -126,7 +126,6 @@ impl Track {
     fn create_team(&self, company: &Company, team: &str, schema: &str) {
         self.create(company, team, ["topology.yaml", schema]);
         commit_all(&company.root.join(team));
-        company.run(team, "topology generate");
         self.publish(company, team);
     }
 
