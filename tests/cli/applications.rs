@@ -62,3 +62,17 @@ package:
         ],
     );
 }
+
+#[test]
+fn lint_warns_if_a_language_could_fetch_the_runtime_from_a_public_registry() {
+    const CODE: &str = "package::public-runtime";
+    let git = format!("runtime: {{ git: 'file:///topology', rev: v1, version: {} }}", env!("CARGO_PKG_VERSION"));
+    for (rest, is_reported) in [
+        ("package: { python: {} }", false),
+        ("package: { java: {} }", true),
+        ("package: { java: {} }\nallow: { package::public-runtime: Maven uses our mirror. }", false),
+    ] {
+        let folder = project::manifest(&format!("{TOPICS}{git}\n{rest}"));
+        assert_eq!(output(folder.path(), &["lint", "--format", "json"]).contains(CODE), is_reported, "{rest}");
+    }
+}

@@ -42,7 +42,7 @@ pub(super) const RULES: &[Rule] = &[RUNTIME_VERSION, PUBLIC_RUNTIME, PYTHON_VERS
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     findings.extend(topology.runtime_dependency().and_then(runtime_version));
-    findings.extend(topology.runtime_dependency().and_then(public_runtime));
+    findings.extend(public_runtime(topology));
     findings.extend(python_version(topology));
 }
 
@@ -61,16 +61,20 @@ fn runtime_version(runtime: &RuntimeDependency) -> Option<Diagnostic> {
     )
 }
 
-fn public_runtime(runtime: &RuntimeDependency) -> Option<Diagnostic> {
-    let declared = runtime.declared.filter(|_| runtime.registry.is_none() && runtime.git.is_none())?;
+fn public_runtime(topology: &Topology) -> Option<Diagnostic> {
+    let runtime = topology.runtime_dependency().filter(|it| it.version.is_some() && it.registry.is_none())?;
+    let remedy = match runtime.git {
+        None => "add `registry: NAME`, and configure your package managers to use it",
+        Some(_) if topology.package_languages().contains(&Language::Java) => {
+            "configure Maven to use it, and `allow` this warning; or remove `version`"
+        }
+        Some(_) => return None,
+    };
     Some(
         PUBLIC_RUNTIME
             .finding("the runtime may be fetched from a public registry")
-            .label(declared, "this version has no `registry`")
-            .help(
-                "publish the runtime of `topology package` to your own registry, add `registry: NAME`, and configure \
-                 your package managers to use it",
-            ),
+            .label(runtime.declared?, "this version has no `registry`")
+            .help(format!("publish the runtime of `topology package` to your own registry, {remedy}")),
     )
 }
 
