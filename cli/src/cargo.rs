@@ -71,8 +71,8 @@ pub(crate) async fn build(
     let mut collected = CargoOutput::default();
     let services = service_crates(topology.as_declared());
     if !codegen::is_rust_project(topology) {
-        if topology.as_declared().languages().is_empty() {
-            terminal.step("Skipped", "the build, because no service is generated");
+        if crate::toolchain::languages(topology.as_declared()).is_empty() {
+            terminal.step("Skipped", "the build, because `topology` builds none of the services");
         }
         return Ok(BuildOutput::default());
     }

@@ -11,6 +11,7 @@ use include_dir::{Dir, include_dir};
 use sha2::{Digest as _, Sha256};
 use topology::Topology;
 use topology::ir::RuntimeSource;
+use worktree::Files;
 
 use crate::dependents;
 use crate::failure::Failure;
@@ -19,12 +20,29 @@ static RUNTIME: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/src");
 static AUTH: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/auth/src");
 static CODEC: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../codec/src");
 
+const RUNTIME_MANIFEST: &str = "generated/runtime/Cargo.toml";
+/// The last line of [`RUNTIME_MANIFEST`] in a copy that stays whole. Later releases read it.
+const STAYS_WHOLE: &str =
+    "# This copy keeps all features. For a smaller one, delete this directory and run `topology generate`.";
+
 /// The project's copy of the crates; empty if it needs none.
+///
+/// A copy from before 0.3.0 stays whole, because applications outside the project may use any part of it.
 pub(crate) fn vendored(root: &Path, topology: &Topology) -> Vec<File> {
     if !is_vendored(topology) || !topology.as_declared().has_rust_package() {
         return Vec::new();
     }
-    vendored_crates(topology, files(), &dependents::used_crates(root))
+    let existing = Files::of(root).read_text(RUNTIME_MANIFEST);
+    let stays_whole = existing.is_ok_and(|text| !text.contains("@generated") || text.contains(STAYS_WHOLE));
+    if !stays_whole {
+        return vendored_crates(topology, files(), &dependents::used_crates(root));
+    }
+    let mut copy =
+        vendored_crates(topology, files(), &["generated/runtime", "generated/codec"].map(str::to_owned).into());
+    if let Some(manifest) = copy.iter_mut().find(|file| file.path == RUNTIME_MANIFEST) {
+        manifest.text += &format!("\n{STAYS_WHOLE}\n");
+    }
+    copy
 }
 
 /// The crates with all features and without tests, under `generated/runtime/` and `generated/codec/`.

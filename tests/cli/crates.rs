@@ -60,6 +60,19 @@ fn the_copy_has_only_what_the_project_uses() {
 }
 
 #[test]
+fn the_copy_of_an_earlier_release_stays_whole_until_it_is_deleted() {
+    let project =
+        folder(&[("generated/runtime/Cargo.toml", "[package]\nname = 'topology-runtime'\nversion = '0.2.0'\n")]);
+    let root = project.path();
+    generate(root, "");
+    binary::run(root, &["generate", "--check"]).expect_code(0);
+    assert!(root.join("generated/runtime/src/streams").exists() && root.join("generated/events").exists());
+    fs::remove_dir_all(root.join("generated/runtime")).expect("the project is writable");
+    generate(root, "");
+    assert!(!root.join("generated/runtime").exists() && !root.join("generated/codec").exists());
+}
+
+#[test]
 fn a_new_name_and_version_reach_the_users_cargo_files() {
     let project = folder(&[]);
     let root = project.path();
