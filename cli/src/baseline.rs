@@ -105,7 +105,7 @@ fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>,
         }
     };
     if let Some(topology) = old.as_mut().and_then(|old| old.topology.as_mut()) {
-        topology::rust::internal::read_lock(topology, &files.read(codegen::lock::PATH).unwrap_or_default());
+        topology::rust::internal::read_lock(topology, &files);
     }
     Ok(old.map(|old| (old, files)))
 }

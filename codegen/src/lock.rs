@@ -15,7 +15,7 @@ use crate::file::File;
 use crate::render::HEADER;
 
 /// The path of the lock file.
-pub const PATH: &str = "generated/topology.lock";
+pub const PATH: &str = topology::rust::internal::LOCK_PATH;
 
 #[derive(Serialize)]
 struct Lock<'a> {

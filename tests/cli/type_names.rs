@@ -87,6 +87,25 @@ fn a_new_schema_takes_no_name_from_an_existing_type() {
 }
 
 #[test]
+fn lint_checks_an_expression_against_the_type_that_has_the_name() {
+    for format in ["avsc", "proto"] {
+        let folder = generated(format, "sales");
+        let root = folder.path();
+        write(root, "young/status.avsc", r#"{"type": "record", "name": "sales.Status", "fields": []}"#);
+        declare_other(root, "avsc");
+        let processor = "copies: { value: old } }
+processors:
+  copier:
+    flow:
+      all: { source: statuses }
+      same: { from: all, filter: 'Status { old: 1 }.old == old' }
+      out: { from: same, sink: copies }";
+        project::edit(&root.join("topology.yaml"), "old } }", &format!("old }}, {processor}"));
+        binary::run(root, &["lint"]).expect_code(0);
+    }
+}
+
+#[test]
 fn a_type_keeps_its_name_in_another_file() {
     let folder = generated("avsc", "logistics");
     let root = folder.path();

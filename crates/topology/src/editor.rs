@@ -61,7 +61,10 @@ impl Project {
     fn load_with(manifest: &str, replaced: &BTreeMap<String, String>, files: &dyn ProjectFiles) -> io::Result<Self> {
         proc_macro2::extra::invalidate_current_thread_spans();
         let recorder = Recorder { files, replaced, read: RefCell::default() };
-        let loaded = load_project(manifest, recorder.read(manifest)?, &recorder);
+        let mut loaded = load_project(manifest, recorder.read(manifest)?, &recorder);
+        if let Some(topology) = &mut loaded.topology {
+            crate::rust::internal::read_lock(topology, files);
+        }
         Ok(Self { loaded, manifest: manifest.to_owned(), texts: recorder.read.into_inner() })
     }
 

@@ -25,6 +25,7 @@ pub mod record;
 
 pub use allocate::TypePath;
 pub(crate) use allocate::is_in_prelude;
+pub(crate) use locked::checked_types;
 pub use shape::{NullPlace, Part, RustField, RustType, Union, UnionId, Variant};
 
 use std::collections::BTreeMap;
@@ -39,7 +40,9 @@ use crate::name::ServiceName;
 #[doc(hidden)]
 pub mod internal {
     pub use super::allocate::is_in_prelude;
-    pub use super::locked::{NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording};
+    pub use super::locked::{
+        LOCK_PATH, NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording,
+    };
     use super::{RustTypes, Topology, TypePath};
     pub use crate::ir::name_lock::NameKey;
 

@@ -46,10 +46,11 @@ impl Project {
         })?;
         let root = folder_of(&manifest)?;
         let mut loaded = topology::load_project(&manifest.display().to_string(), text, &OnDisk(&root));
+        if let Some(topology) = &mut loaded.topology {
+            topology::rust::internal::read_lock(topology, &OnDisk(&root));
+        }
         let diagnostics = topology::check_on(&loaded, today());
         if let Some(topology) = &mut loaded.topology {
-            let lock = worktree::Files::of(&root).read(codegen::lock::PATH).unwrap_or_default();
-            topology::rust::internal::read_lock(topology, &lock);
             let selected = topology.environment(environment).map(|environment| environment.name.clone());
             topology.select(selected.as_ref().map(EnvironmentName::as_str));
         }

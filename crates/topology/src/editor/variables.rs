@@ -15,7 +15,7 @@ use crate::case::snake_case;
 use crate::diagnostic::Fix;
 use crate::ir::{Function, Schema, Side, Topology};
 use crate::load::ProjectFiles;
-use crate::rust::{RustType, RustTypes, record};
+use crate::rust::{RustType, checked_types, record};
 use crate::source::{FileId, Location};
 
 /// The keys that name the first input of a stage.
@@ -116,7 +116,7 @@ impl<'c> Flow<'c> {
             let visible = fields.iter().filter(|field| field.one_of.as_ref().is_none_or(|name| *name == field.name));
             return visible.map(|field| CompletionKind::Field.item(snake_case(&field.name), "")).collect();
         };
-        let rust = RustTypes::new(&self.topology.avro);
+        let rust = checked_types(&self.topology);
         let record = path.iter().try_fold(root, |record, name| {
             match &rust.fields(record).iter().find(|field| field.ident == *name)?.rust_type {
                 RustType::Named(nested) => Some(*nested),

@@ -35,7 +35,7 @@ use crate::ir::{
     Stage, Topology,
 };
 use crate::rule::Rule;
-use crate::rust::{RustType, RustTypes, record};
+use crate::rust::{RustType, checked_types, record};
 use crate::source::{Location, Spanned};
 use aggregate::Call;
 use infer::{Infer, Inferred, converts, fits, may_wrap};
@@ -48,7 +48,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     if topology.processors().next().is_none() {
         return;
     }
-    let rust = RustTypes::new(&topology.avro);
+    let rust = checked_types(topology);
     let types = Types::of(topology, &rust);
     for (service, processor) in topology.processors() {
         let contexts = processor.sees_headers().into_iter().zip(processor.record_contexts());

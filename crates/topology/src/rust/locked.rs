@@ -8,11 +8,16 @@ use std::sync::{Arc, PoisonError};
 
 use schema::avro::TypeId;
 
+use super::RustTypes;
 use super::ident::allocate;
 use super::json::JsonTypes;
+use crate::files::ProjectFiles;
 use crate::ir::Topology;
 use crate::ir::name_lock::{NameKey, NameLock};
 use crate::source::Location;
+
+/// The path of the lock file in a project.
+pub const LOCK_PATH: &str = "generated/topology.lock";
 
 /// Items whose names must differ, such as the types of one module.
 ///
@@ -103,9 +108,23 @@ impl<'t> NameScope<'t> {
     }
 }
 
-/// Gives the topology the names in the text of its lock file. Call this before an environment is selected.
-pub fn read_lock(topology: &mut Topology, text: &[u8]) {
-    topology.name_lock = Arc::new(NameLock::parse(&String::from_utf8_lossy(text), topology));
+/// Gives the topology the names in its lock file, if it has one. Call this before an environment is selected.
+pub fn read_lock(topology: &mut Topology, files: &dyn ProjectFiles) {
+    let text = files.read(LOCK_PATH).unwrap_or_default();
+    topology.name_lock = Arc::new(NameLock::parse(&String::from_utf8_lossy(&text), topology));
+}
+
+/// The Avro types as lint sees them. A short name that the lock gives to another type, of any format, is not theirs.
+pub(crate) fn checked_types(topology: &Topology) -> RustTypes {
+    let mut types = RustTypes::named(&topology.avro, Some(topology));
+    let owners = topology.name_lock.scopes.get("rust").into_iter().flatten();
+    let owners: BTreeMap<&String, &NameKey> = owners.map(|(name, owner)| (name, owner)).collect();
+    for path in types.paths.values_mut().filter(|path| !path.modules.is_empty()) {
+        if let Some(owner) = owners.get(&path.ident) {
+            path.at_root &= owner.name == format!("{}::{}", path.modules.join("::"), path.ident);
+        }
+    }
+    types
 }
 
 /// A copy of the topology that collects the names of one generation for [`recorded`].

@@ -3,13 +3,13 @@
 //! Type names match the generated crate, except where two schemas have the same name.
 
 use crate::ir::{Payload, Processor, SchemaKind, Side, Topology};
-use crate::rust::{RustTypes, ident};
+use crate::rust::{RustTypes, checked_types, ident};
 
 /// An `impl Aggregate` with empty method bodies.
 pub(super) fn skeleton(topology: &Topology, processor: &Processor, name: &str) -> Option<String> {
     let (stage, state) = processor.aggregate()?;
     let command = processor.inputs(stage).next()?.value;
-    let types = Types { topology, rust: RustTypes::new(&topology.avro) };
+    let types = Types { topology, rust: checked_types(topology) };
     let (id, command, state) = (types.borrowed(stage.key), types.borrowed(command), types.owned(state));
     let has_old = !processor.upcasts().is_empty();
     let event = if has_old { format!("{name}Event") } else { types.owned(stage.value) };
