@@ -11,7 +11,6 @@ pub struct Account {
     /// Null until the account is opened.
     #[cfg_attr(feature = "serde", serde(default))]
     pub owner: ::std::option::Option<::std::string::String>,
-    /// The field `balance`.
     #[cfg_attr(feature = "serde", serde(default))]
     pub balance: i64,
 }
@@ -78,7 +77,6 @@ impl ::topology_codec::Viewable for Account {
 pub struct AccountView<'a> {
     /// Null until the account is opened.
     pub owner: ::std::option::Option<&'a str>,
-    /// The field `balance`.
     pub balance: i64,
 }
 
@@ -120,11 +118,8 @@ impl ::std::convert::From<AccountView<'_>> for Account {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Credit {
-    /// The field `from`.
     pub from: ::std::string::String,
-    /// The field `to`.
     pub to: ::std::string::String,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -199,11 +194,8 @@ impl ::topology_codec::Viewable for Credit {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct CreditView<'a> {
-    /// The field `from`.
     pub from: &'a str,
-    /// The field `to`.
     pub to: &'a str,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -247,7 +239,6 @@ impl ::std::convert::From<CreditView<'_>> for Credit {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Deposit {
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -300,7 +291,6 @@ impl ::topology_codec::Viewable for Deposit {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Deposited {
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -353,7 +343,6 @@ impl ::topology_codec::Viewable for Deposited {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Open {
-    /// The field `owner`.
     pub owner: ::std::string::String,
 }
 
@@ -412,7 +401,6 @@ impl ::topology_codec::Viewable for Open {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct OpenView<'a> {
-    /// The field `owner`.
     pub owner: &'a str,
 }
 
@@ -449,7 +437,6 @@ impl ::std::convert::From<OpenView<'_>> for Open {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Opened {
-    /// The field `owner`.
     pub owner: ::std::string::String,
 }
 
@@ -508,7 +495,6 @@ impl ::topology_codec::Viewable for Opened {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct OpenedView<'a> {
-    /// The field `owner`.
     pub owner: &'a str,
 }
 
@@ -545,7 +531,6 @@ impl ::std::convert::From<OpenedView<'_>> for Opened {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct PaidIn {
-    /// The field `euros`.
     pub euros: i64,
 }
 
@@ -598,9 +583,7 @@ impl ::topology_codec::Viewable for PaidIn {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Received {
-    /// The field `from`.
     pub from: ::std::string::String,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -668,9 +651,7 @@ impl ::topology_codec::Viewable for Received {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ReceivedView<'a> {
-    /// The field `from`.
     pub from: &'a str,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -711,9 +692,7 @@ impl ::std::convert::From<ReceivedView<'_>> for Received {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Refused {
-    /// The field `from`.
     pub from: ::std::string::String,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -781,9 +760,7 @@ impl ::topology_codec::Viewable for Refused {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct RefusedView<'a> {
-    /// The field `from`.
     pub from: &'a str,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -824,9 +801,7 @@ impl ::std::convert::From<RefusedView<'_>> for Refused {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Sent {
-    /// The field `to`.
     pub to: ::std::string::String,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -894,9 +869,7 @@ impl ::topology_codec::Viewable for Sent {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct SentView<'a> {
-    /// The field `to`.
     pub to: &'a str,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -937,9 +910,7 @@ impl ::std::convert::From<SentView<'_>> for Sent {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Transfer {
-    /// The field `to`.
     pub to: ::std::string::String,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -1007,9 +978,7 @@ impl ::topology_codec::Viewable for Transfer {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct TransferView<'a> {
-    /// The field `to`.
     pub to: &'a str,
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -1050,7 +1019,6 @@ impl ::std::convert::From<TransferView<'_>> for Transfer {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Withdraw {
-    /// The field `amount`.
     pub amount: i64,
 }
 
@@ -1103,7 +1071,6 @@ impl ::topology_codec::Viewable for Withdraw {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Withdrawn {
-    /// The field `amount`.
     pub amount: i64,
 }
 

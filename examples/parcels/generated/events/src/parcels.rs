@@ -8,11 +8,8 @@
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Lost {
-    /// The field `parcel`.
     pub parcel: ::std::string::String,
-    /// The field `customer`.
     pub customer: ::std::string::String,
-    /// The field `reason`.
     pub reason: ::std::string::String,
 }
 
@@ -87,11 +84,8 @@ impl ::topology_codec::Viewable for Lost {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct LostView<'a> {
-    /// The field `parcel`.
     pub parcel: &'a str,
-    /// The field `customer`.
     pub customer: &'a str,
-    /// The field `reason`.
     pub reason: &'a str,
 }
 
@@ -131,14 +125,10 @@ impl ::std::convert::From<LostView<'_>> for Lost {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Sent {
-    /// The field `parcel`.
     pub parcel: ::std::string::String,
-    /// The field `city`.
     pub city: ::std::string::String,
-    /// The field `express`.
     #[cfg_attr(feature = "serde", serde(default))]
     pub express: bool,
-    /// The field `at`.
     pub at: ::topology_codec::TimestampMillis,
 }
 
@@ -217,13 +207,9 @@ impl ::topology_codec::Viewable for Sent {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct SentView<'a> {
-    /// The field `parcel`.
     pub parcel: &'a str,
-    /// The field `city`.
     pub city: &'a str,
-    /// The field `express`.
     pub express: bool,
-    /// The field `at`.
     pub at: ::topology_codec::TimestampMillis,
 }
 

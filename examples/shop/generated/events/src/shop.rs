@@ -118,14 +118,11 @@ pub struct Order {
     pub id: ::std::string::String,
     /// The customer's id.
     pub customer: ::std::string::String,
-    /// The field `region`.
     pub region: Region,
-    /// The field `status`.
     #[cfg_attr(feature = "serde", serde(default = "Order::default_status"))]
     pub status: Status,
     /// The order total, in euros.
     pub amount: f64,
-    /// The field `lines`.
     #[cfg_attr(feature = "serde", serde(default))]
     pub lines: ::std::vec::Vec<Line>,
     /// An optional note from the customer.
@@ -272,13 +269,10 @@ pub struct OrderView<'a> {
     pub id: &'a str,
     /// The customer's id.
     pub customer: &'a str,
-    /// The field `region`.
     pub region: Region,
-    /// The field `status`.
     pub status: Status,
     /// The order total, in euros.
     pub amount: f64,
-    /// The field `lines`.
     pub lines: ::topology_codec::view::List<'a, LineView<'a>>,
     /// An optional note from the customer.
     pub note: ::std::option::Option<&'a str>,
@@ -340,7 +334,6 @@ pub struct Payment {
     pub order_id: ::std::string::String,
     /// The customer's id.
     pub customer: ::std::string::String,
-    /// The field `region`.
     pub region: Region,
     /// The amount paid, in euros, rounded to cents.
     pub amount: f64,
@@ -455,7 +448,6 @@ pub struct PaymentView<'a> {
     pub order_id: &'a str,
     /// The customer's id.
     pub customer: &'a str,
-    /// The field `region`.
     pub region: Region,
     /// The amount paid, in euros, rounded to cents.
     pub amount: f64,
@@ -502,11 +494,8 @@ impl ::std::convert::From<PaymentView<'_>> for Payment {
 /// Where the customer lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Region {
-    /// `EU`
     Eu,
-    /// `US`
     Us,
-    /// `APAC`
     Apac,
 }
 
@@ -717,11 +706,8 @@ impl ::std::convert::From<RevenueView<'_>> for Revenue {
 /// The order status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Status {
-    /// `NEW`
     New,
-    /// `PAID`
     Paid,
-    /// `CANCELLED`
     Cancelled,
 }
 

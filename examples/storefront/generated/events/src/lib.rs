@@ -6,6 +6,7 @@
 //! which is also the encoding order.
 #![forbid(unsafe_code)]
 #![allow(
+    missing_docs,
     clippy::approx_constant,
     clippy::derivable_impls,
     clippy::doc_lazy_continuation,
@@ -24,4 +25,21 @@ pub use ::topology_codec::{
     Date, Decimal, Duration, LocalTimestampMicros, LocalTimestampMillis,
     LocalTimestampNanos, TimeMicros, TimeMillis, TimestampMicros, TimestampMillis,
     TimestampNanos, Uuid,
+};
+
+#[allow(
+    dead_code,
+    unused_imports,
+    reason = "the import hides the constant, unless the runtime predates it"
+)]
+const _: () = {
+    const VERSION: (u32, u32, u32) = (0, 0, 0);
+    {
+        use ::topology_codec::*;
+        let (0, 3, 0..) = VERSION else {
+            panic!(
+                "this crate needs topology-runtime and topology-codec 0.3.0 or a later 0.3.x; select that version with `runtime` in topology.yaml, and run `topology generate`"
+            )
+        };
+    }
 };

@@ -5,11 +5,8 @@
 /// A customer complaint.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, ::serde::Serialize)]
 pub struct Complaint {
-    /// The property `customer`.
     pub customer: ::std::string::String,
-    /// The property `kind`.
     pub kind: ComplaintKind,
-    /// The property `message`.
     pub message: ::std::string::String,
     /// The value of the parcel, in cents.
     #[serde(skip_serializing_if = "::std::option::Option::is_none")]
@@ -61,7 +58,6 @@ impl crate::reading::Object for Complaint {
     }
 }
 
-/// The type of `Complaint kind` in the schema.
 #[derive(
     Clone,
     Copy,
@@ -75,14 +71,11 @@ impl crate::reading::Object for Complaint {
     ::serde::Serialize
 )]
 pub enum ComplaintKind {
-    /// The string `late`.
     #[default]
     #[serde(rename = "late")]
     Late,
-    /// The string `damaged`.
     #[serde(rename = "damaged")]
     Damaged,
-    /// The string `lost`.
     #[serde(rename = "lost")]
     Lost,
 }

@@ -5,15 +5,10 @@
 /// A notification to a customer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, ::serde::Serialize)]
 pub struct Notification {
-    /// The property `parcel`.
     pub parcel: ::std::string::String,
-    /// The property `customer`.
     pub customer: ::std::string::String,
-    /// The property `channel`.
     pub channel: NotificationChannel,
-    /// The property `text`.
     pub text: ::std::string::String,
-    /// The property `urgent`.
     #[serde(skip_serializing_if = "::std::option::Option::is_none")]
     pub urgent: ::std::option::Option<bool>,
 }
@@ -61,7 +56,6 @@ impl crate::reading::Object for Notification {
     }
 }
 
-/// The type of `Notification channel` in the schema.
 #[derive(
     Clone,
     Copy,
@@ -75,11 +69,9 @@ impl crate::reading::Object for Notification {
     ::serde::Serialize
 )]
 pub enum NotificationChannel {
-    /// The string `mail`.
     #[default]
     #[serde(rename = "mail")]
     Mail,
-    /// The string `text`.
     #[serde(rename = "text")]
     Text,
 }

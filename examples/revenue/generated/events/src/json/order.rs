@@ -5,11 +5,8 @@
 /// The columns of the table `orders` that the processor uses.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, ::serde::Serialize)]
 pub struct Order {
-    /// The property `customer`.
     pub customer: ::std::string::String,
-    /// The property `status`.
     pub status: ::std::string::String,
-    /// The property `cents`.
     pub cents: i64,
 }
 

@@ -5,9 +5,7 @@
 /// The paid orders of one customer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, ::serde::Serialize)]
 pub struct Total {
-    /// The property `orders`.
     pub orders: i64,
-    /// The property `cents`.
     pub cents: i64,
 }
 

@@ -8,7 +8,6 @@
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Article {
-    /// The field `title`.
     pub title: ::std::string::String,
     /// The key of a supplier.
     pub supplier: i64,
@@ -92,7 +91,6 @@ impl ::topology_codec::Viewable for Article {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ArticleView<'a> {
-    /// The field `title`.
     pub title: &'a str,
     /// The key of a supplier.
     pub supplier: i64,
@@ -139,9 +137,7 @@ impl ::std::convert::From<ArticleView<'_>> for Article {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Delivery {
-    /// The field `town`.
     pub town: ::std::string::String,
-    /// The field `pieces`.
     pub pieces: i64,
     /// The event time. Scanners upload it later, when they are docked.
     pub left_at: ::topology_codec::TimestampMillis,
@@ -216,9 +212,7 @@ impl ::topology_codec::Viewable for Delivery {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct DeliveryView<'a> {
-    /// The field `town`.
     pub town: &'a str,
-    /// The field `pieces`.
     pub pieces: i64,
     /// The event time. Scanners upload it later, when they are docked.
     pub left_at: ::topology_codec::TimestampMillis,
@@ -263,9 +257,7 @@ impl ::std::convert::From<DeliveryView<'_>> for Delivery {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Moves {
-    /// The field `sold`.
     pub sold: i64,
-    /// The field `left`.
     pub left: i64,
     /// The destination of the latest delivery, if any.
     #[cfg_attr(feature = "serde", serde(default))]
@@ -330,9 +322,7 @@ impl ::topology_codec::Viewable for Moves {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct MovesView<'a> {
-    /// The field `sold`.
     pub sold: i64,
-    /// The field `left`.
     pub left: i64,
     /// The destination of the latest delivery, if any.
     pub town: ::std::option::Option<&'a str>,
@@ -381,11 +371,8 @@ impl ::std::convert::From<MovesView<'_>> for Moves {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Offer {
-    /// The field `title`.
     pub title: ::std::string::String,
-    /// The field `supplier`.
     pub supplier: ::std::string::String,
-    /// The field `days`.
     pub days: i32,
 }
 
@@ -460,11 +447,8 @@ impl ::topology_codec::Viewable for Offer {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct OfferView<'a> {
-    /// The field `title`.
     pub title: &'a str,
-    /// The field `supplier`.
     pub supplier: &'a str,
-    /// The field `days`.
     pub days: i32,
 }
 
@@ -508,9 +492,7 @@ impl ::std::convert::From<OfferView<'_>> for Offer {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Shelf {
-    /// The field `article`.
     pub article: ::std::string::String,
-    /// The field `pieces`.
     pub pieces: i64,
 }
 
@@ -578,9 +560,7 @@ impl ::topology_codec::Viewable for Shelf {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ShelfView<'a> {
-    /// The field `article`.
     pub article: &'a str,
-    /// The field `pieces`.
     pub pieces: i64,
 }
 
@@ -621,9 +601,7 @@ impl ::std::convert::From<ShelfView<'_>> for Shelf {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Stock {
-    /// The field `shelves`.
     pub shelves: i64,
-    /// The field `pieces`.
     pub pieces: i64,
 }
 
@@ -680,7 +658,6 @@ impl ::topology_codec::Viewable for Stock {
     serde(crate = "::topology_codec::serde")
 )]
 pub struct Supplier {
-    /// The field `name`.
     pub name: ::std::string::String,
     /// How long a delivery takes.
     pub days: i32,
@@ -750,7 +727,6 @@ impl ::topology_codec::Viewable for Supplier {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct SupplierView<'a> {
-    /// The field `name`.
     pub name: &'a str,
     /// How long a delivery takes.
     pub days: i32,
