@@ -39,12 +39,12 @@ use crate::name::ServiceName;
 /// For the crates of this workspace. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use super::allocate::is_in_prelude;
-    pub use super::locked::{
+    pub use crate::ir::name_lock::NameKey;
+    pub use crate::rust::allocate::is_in_prelude;
+    pub use crate::rust::locked::{
         LOCK_PATH, NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording,
     };
-    use super::{RustTypes, Topology, TypePath};
-    pub use crate::ir::name_lock::NameKey;
+    use crate::rust::{RustTypes, Topology, TypePath};
 
     /// As [`RustTypes::new`], with the names of the lock file.
     pub fn locked_types(topology: &Topology) -> RustTypes {
