@@ -1,5 +1,7 @@
 //! Finds the user's Cargo packages that depend on generated crates, and keeps them building when such a crate gets
-//! another name or version.
+//! another name or version. [`python`] does the same for Python services.
+
+pub(crate) mod python;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};

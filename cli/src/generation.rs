@@ -26,6 +26,7 @@ pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, F
     obsolete.remove_stubs(root, &mut written)?;
     stubs::update_workspace(root, declared, &obsolete, &mut written)?;
     stubs::omit_written(root, declared, &mut files)?;
+    dependents::python::update(root, declared, &mut written)?;
     dependents::update(root, &files, &mut written)?;
     let written = disk::write(root, &files, written)?;
     stubs::remove_build_output(root)?;

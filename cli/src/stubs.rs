@@ -14,6 +14,7 @@ use topology::Topology;
 use topology::ir::Language;
 use worktree::Files;
 
+use crate::dependents::python;
 use crate::disk::{self, Written};
 use crate::failure::Failure;
 use crate::renamed;
@@ -78,7 +79,7 @@ impl Obsolete {
 /// Removes the build output that is left of a package after its files were removed, by `generate` or by a checkout.
 /// Cargo would take the directory for a member of the workspace.
 pub(crate) fn remove_build_output(root: &Path) -> Result<(), Failure> {
-    let mut folders = Language::ALL.into_iter().map(layout::package_folder);
+    let mut folders = Language::ALL.into_iter().map(layout::package_folder).chain(python::package_folders(root));
     folders.try_for_each(|folder| remove_if_only(root, &folder, &[]).map(drop))
 }
 

@@ -9,7 +9,7 @@ use topology_tests::binary::{self, assert_contains};
 use topology_tests::project;
 use topology_tests::up::Up;
 
-use crate::folder::folder;
+use crate::folder::{folder, write};
 use crate::workflows::{Job, bash, run};
 
 pub(crate) fn create(name: &str, language: &str) -> (TempDir, PathBuf) {
@@ -59,6 +59,25 @@ fn pyproject_is_written_only_with_the_first_python_service() {
     fs::remove_file(root.join("pyproject.toml")).expect("`generate` has written the file");
     binary::run(&root, &["generate"]).expect_code(0);
     assert!(!root.join("pyproject.toml").exists());
+}
+
+#[test]
+fn the_services_follow_a_renamed_python_package() {
+    let (_home, root) = create("shop", "python");
+    binary::run(&root, &["generate"]).expect_code(0);
+    write(&root, "generated/python/src/shop/__pycache__/topics.pyc", "");
+    write(&root, "services/billing/rules.py", "import shop.topics\nfrom shopping import cart\n");
+    let package = "version: 1\npackage: { python: { name: acme-events, module: acme } }\n";
+    project::edit(&root.join("topology.yaml"), "version: 1\n", package);
+    assert_contains(&binary::run(&root, &["generate"]).expect_code(1).stderr, &["rules.py", "use `acme` there"]);
+    project::edit(&root.join("services/billing/rules.py"), "shop.topics", "acme.topics");
+    binary::run(&root, &["generate"]).expect_code(0);
+
+    let read = |path: &str| fs::read_to_string(root.join(path)).expect("the file exists");
+    assert_contains(&read("pyproject.toml"), &["[\"acme-events\"]", "\"acme-events\" = { path"]);
+    assert_contains(&read("services/revenue/test_revenue.py"), &["from acme import", "from acme.events import"]);
+    assert_contains(&read("services/billing/rules.py"), &["from shopping import"]);
+    assert!(!root.join("generated/python/src/shop").exists());
 }
 
 #[test]
