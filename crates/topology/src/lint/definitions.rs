@@ -13,8 +13,8 @@ const SEVERAL_DEFINITIONS: Rule = Rule {
     code: "schema::several-definitions",
     severity: Severity::Advice,
     summary: "An Avro or Protobuf type that two files define differently.",
-    why: "Each schema uses its own definition, so generated code has a type for each, numbered in the order of the \
-          manifest. The difference may also be an edit that has missed a copy of the type.",
+    why: "Each schema uses its own definition, so generated code has a type for each, and a new one gets a \
+          number. The difference may also be an edit that has missed a copy of the type.",
     example: "\
 schemas: { home: home.avsc, work: work.avsc }
 topics: { homes: { key: string, value: home }, offices: { key: string, value: work } }
@@ -47,9 +47,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.push(
             SEVERAL_DEFINITIONS
                 .finding(format!("`{one}` and `{other}` define `{name}` differently"))
-                .label(second.1, "this definition is generated as a separate type, with a numeric suffix")
+                .label(second.1, "this definition is generated as a separate type")
                 .label(first.1, "the first definition")
-                .help("make the definitions equal; if they are meant to differ, keep the order of their schemas"),
+                .help("make the definitions equal; if they are meant to differ, commit generated/topology.lock"),
         );
     }
 }
