@@ -99,7 +99,7 @@ def test_nested_json_unions_take_linear_time() -> None:
         read_json(named["list"], "[" * 60 + "1" + "]" * 60)
 
 
-def test_two_packages_can_have_the_same_protobuf_file_but_not_two_versions_of_it() -> None:
+def test_two_packages_can_have_the_same_protobuf_file_or_two_versions_of_it() -> None:
     def file(package: str, *names: str) -> bytes:
         messages = [descriptor_pb2.DescriptorProto(name=name) for name in names]
         return descriptor_pb2.FileDescriptorProto(
@@ -109,8 +109,20 @@ def test_two_packages_can_have_the_same_protobuf_file_but_not_two_versions_of_it
     for package, encoded in (("one", file("first", "A")), ("two", file("first", "A")), ("three", file("second", "A"))):
         Files(package).add(encoded)
     assert message("first.A") is not message("second.A")
-    with pytest.raises(ImportError, match="another version"):
-        Files("four").add(file("first", "A", "B"))
+    newer = descriptor_pb2.FileDescriptorProto.FromString(file("first", "A"))
+    newer.dependency.append(timestamp_pb2.DESCRIPTOR.name)
+    for number, (name, label) in enumerate([("at", "LABEL_OPTIONAL"), ("times", "LABEL_REPEATED")], 1):
+        newer.message_type[0].field.add(
+            name=name, number=number, label=label, type="TYPE_MESSAGE", type_name=".google.protobuf.Timestamp"
+        )
+    files = Files("four")
+    files.add(timestamp_pb2.DESCRIPTOR.serialized_pb)
+    files.add(newer.SerializeToString())
+    time = timestamp_pb2.Timestamp(seconds=1)
+    value = message("first.A", files.pool)(at=time, times=[time])
+    value.times.add().CopyFrom(time)
+    assert [it.ToSeconds() for it in (value.at, *value.times)] == [1, 1, 1]
+    assert not message("first.A").DESCRIPTOR.fields
 
 
 def test_keys_have_the_bytes_of_rust_services() -> None:

@@ -128,7 +128,7 @@ pub(super) fn module(names: &Names<'_>) -> String {
     let types = declarations.iter().map(|declared| {
         let name = declared.full_name();
         let kind = if let Content::Enum(_) = declared.content { "enum" } else { "message" };
-        format!("{} = _protobuf.{kind}({})\n", names.protobuf[&name], string(&name))
+        format!("{} = _protobuf.{kind}({}, _files.pool)\n", names.protobuf[&name], string(&name))
     });
     let template = r#"
         _files = _protobuf.Files("{{package}}")

@@ -14,18 +14,18 @@ from .schema import FRAME_LENGTH, Contract, Schema, WriterSchema, instance_of, t
 _MAX_INDEXES = 100
 
 
-def message(full_name: str) -> Any:
+def message(full_name: str, pool: Any = POOL) -> Any:
     """The class of a message, with its nested types as attributes."""
-    descriptor = POOL.FindMessageTypeByName(full_name)
+    descriptor = pool.FindMessageTypeByName(full_name)
     cls = message_factory.GetMessageClass(descriptor)
     for nested in descriptor.nested_types:
-        setattr(cls, nested.name, message(nested.full_name))
+        setattr(cls, nested.name, message(nested.full_name, pool))
     return cls
 
 
-def enum(full_name: str) -> Any:
+def enum(full_name: str, pool: Any = POOL) -> Any:
     """The names and numbers of an enum."""
-    descriptor = POOL.FindEnumTypeByName(full_name)
+    descriptor = pool.FindEnumTypeByName(full_name)
     values = {value.name: value.number for value in descriptor.values if value.name not in vars(_Enum)}
     return type(descriptor.name, (_Enum,), values | {"DESCRIPTOR": descriptor})
 

@@ -4,6 +4,8 @@ The pool refuses a second definition of a type, unless it is the same file with 
 on how the application ran `protoc`. If the import path has a `_pb2` module with the same types, its descriptor is
 therefore registered instead of ours. The module can then be imported at any time, and has the same classes. It is read
 and not imported, because the package around it may import ours.
+
+Packages are released independently. If another one has registered another version of a type, ours gets a private pool.
 """
 
 import ast
@@ -12,16 +14,16 @@ import os
 import re
 import sys
 import sysconfig
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from google.protobuf import descriptor_pool
+from google.protobuf import descriptor_pool, message_factory
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto
-from google.protobuf.message import DecodeError
+from google.protobuf.message import DecodeError, Message
 
 from .logs import log
 
@@ -30,6 +32,11 @@ POOL: Any = descriptor_pool.Default()  # type: ignore[no-untyped-call, unused-ig
 _MAX_DIRECTORIES = 1000
 """The limit of the search in one entry of the import path, which may be a home directory."""
 _DESCRIPTOR = re.compile(r"""AddSerializedFile\(\s*(b['"].*['"])\s*\)""")
+_HELP = "\n  help: generate both from the same version of the file"
+
+
+class _PackageConflictError(Exception):
+    """Another generated package has another version of a type."""
 
 
 class Files:
@@ -38,11 +45,34 @@ class Files:
     def __init__(self, package: str) -> None:
         self._package = package
         self._names: dict[str, str] = {}
-        """The name of each file in the pool."""
+        """The name of each file in the default pool."""
+        self.pool = POOL
+        """The pool that has the types, once all files are added."""
+        self._added: list[bytes] = []
+        self._classes: list[type] = []
+        """The classes of a private pool, which the library would otherwise drop and create again."""
 
     def add(self, encoded: bytes) -> None:
         """Adds a file after its imports, unless the application or another package has the same types."""
-        file = FileDescriptorProto.FromString(encoded)
+        self._added.append(encoded)
+        if self.pool is not POOL:
+            self._add_privately(encoded)
+            return
+        try:
+            self._share(FileDescriptorProto.FromString(encoded))
+        except _PackageConflictError as conflict:
+            log.warning("%s; `%s` has Protobuf classes of its own", conflict, self._package)
+            self.pool = type(POOL)()
+            for added in self._added:
+                self._add_privately(added)
+
+    def _add_privately(self, encoded: bytes) -> None:
+        messages = [*self.pool.AddSerializedFile(encoded).message_types_by_name.values()]
+        for descriptor in messages:
+            messages += descriptor.nested_types
+            self._classes.append(_accepting_other_pools(message_factory.GetMessageClass(descriptor)))
+
+    def _share(self, file: FileDescriptorProto) -> None:
         name = file.name
         if _import_library(name):
             self._names[name] = name
@@ -58,7 +88,10 @@ class Files:
             with suppress(KeyError):
                 other = POOL.FindFileContainingSymbol(symbol)
                 if conflict := self._conflict(file, other.serialized_pb, other.name):
-                    raise ImportError(conflict)
+                    modules = [module for name, module in [*sys.modules.items()] if name.endswith("_pb2")]
+                    if any(getattr(module, "DESCRIPTOR", None) is other for module in modules):
+                        raise ImportError(conflict + _HELP)
+                    raise _PackageConflictError(conflict)
                 return str(other.name)
         return None
 
@@ -74,7 +107,7 @@ class Files:
                     return self._register(encoded)
         # The application may never import these modules.
         for conflict in conflicts:
-            log.warning("%s", conflict)
+            log.warning("%s", conflict + _HELP)
         return None
 
     def _register(self, encoded: bytes) -> str:
@@ -92,8 +125,7 @@ class Files:
             return None
         return (
             f"`{place}` has another version of the Protobuf types in `{file.name}` of package `{self._package}`: "
-            f"`{min(different)[0].lstrip('.')}` differs, and a process can have only one version\n"
-            "  help: generate both from the same version of the file"
+            f"`{min(different)[0].lstrip('.')}` differs"
         )
 
     @cached_property
@@ -109,6 +141,37 @@ class Files:
                     for key in (file.name, *_symbols(file)):
                         found.setdefault(key, {})[path] = encoded
         return found
+
+
+def _accepting_other_pools(cls: Any) -> Any:
+    """Lets a class of a private pool copy from the messages of other pools, such as the library's `Timestamp`."""
+    fields = {field.name: field.message_type for field in cls.DESCRIPTOR.fields}
+    initialize = cls.__init__
+    copy = cls.CopyFrom
+    merge = cls.MergeFrom
+
+    def construct(self: Any, /, **values: Any) -> None:
+        initialize(self, **{name: _converted(value, fields.get(name)) for name, value in values.items()})
+
+    cls.__init__ = construct
+    cls.CopyFrom = lambda self, other: copy(self, _converted(other, cls.DESCRIPTOR))
+    cls.MergeFrom = lambda self, other: merge(self, _converted(other, cls.DESCRIPTOR))
+    return cls
+
+
+def _converted(value: Any, descriptor: Any) -> Any:
+    """The value of a field, with each message as that of the same name in the descriptor's pool."""
+    if descriptor is None:
+        return value
+    if isinstance(value, Message):
+        if value.DESCRIPTOR is descriptor or value.DESCRIPTOR.full_name != descriptor.full_name:
+            return value
+        return message_factory.GetMessageClass(descriptor).FromString(value.SerializePartialToString())
+    if isinstance(value, Mapping) and descriptor.GetOptions().map_entry:
+        return {key: _converted(item, descriptor.fields_by_name["value"].message_type) for key, item in value.items()}
+    if isinstance(value, Sequence) and not isinstance(value, str | bytes):
+        return [_converted(item, descriptor) for item in value]
+    return value
 
 
 def _import_library(name: str) -> bool:
