@@ -6,11 +6,13 @@
 //! * `surface`: the items of an API, and their comparison.
 //! * `definitions`, `messages`: the types of Avro and JSON Schema; those of Protobuf.
 //! * `clients`: topics and services.
+//! * `names`: the names that the lock file assigns.
 
 mod surface;
 mod definitions;
 mod messages;
 mod clients;
+mod names;
 
 use std::collections::BTreeMap;
 
@@ -18,6 +20,7 @@ use topology::Topology;
 use topology::compatibility::internal::PackageChanges;
 use topology::ir::Language;
 
+use self::names::Names;
 use self::surface::{Ecosystem, PACKAGE, Surface};
 use crate::crates::{events_package, library_crates};
 use crate::file::{File, Options, Ownership};
@@ -28,6 +31,7 @@ use crate::languages::description::Description;
 struct PackageContent {
     files: BTreeMap<String, String>,
     surface: Surface,
+    names: Names,
 }
 
 /// How the packages of `old` have changed. Both topologies must be free of errors.
@@ -39,7 +43,12 @@ pub fn package_changes(new: &Topology, old: &Topology) -> PackageChanges {
         if after.files != before.files {
             changes.changed.push(ecosystem.name());
         }
-        for change in after.surface.breaks_since(&before.surface) {
+        let mut breaks = after.surface.breaks_since(&before.surface);
+        // A removed type loses its names too, and they would only repeat that finding.
+        if breaks.is_empty() {
+            breaks = after.names.lost_since(&before.names);
+        }
+        for change in breaks {
             changes.breaking.entry(change).or_default().push(ecosystem.name());
         }
     }
@@ -63,7 +72,7 @@ fn contents(topology: &Topology) -> BTreeMap<Ecosystem, PackageContent> {
         types.add_to(&mut surface);
         messages::add(&mut surface, &description.proto_files, ecosystem);
         clients::add(&mut surface, topology, &types);
-        packages.insert(ecosystem, PackageContent { files, surface });
+        packages.insert(ecosystem, PackageContent { files, surface, names: Names::of(&generated, ecosystem) });
     }
     packages
 }

@@ -4,7 +4,7 @@ use tempfile::TempDir;
 use topology_tests::binary::{self, assert_contains};
 use topology_tests::project::edit;
 
-use crate::folder::{commit_all, folder};
+use crate::folder::{commit_all, folder, write};
 
 const MANIFEST: &str = "\
 topology: shop
@@ -106,6 +106,22 @@ fn each_breaking_change_names_its_languages() {
     );
     assert_accepted(&lint(&project, &[("topology.yaml", "1.4.0", "2.0.0")], 0));
     assert_accepted(&lint(&project, &[("topology.yaml", "version: 2.0.0, ", "")], 0));
+}
+
+#[test]
+fn a_new_type_of_the_same_name_is_minor_only_while_the_lock_is_kept() {
+    for (namespace, lost) in [("net", "no longer has the name `Order`"), ("shop", "field `shop.Order.id` is removed")] {
+        let project = project(MANIFEST);
+        binary::run(project.path(), &["generate"]).expect_code(0);
+        commit_all(project.path());
+        let other = format!(r#"{{"type": "record", "name": "Order", "namespace": "{namespace}", "fields": []}}"#);
+        write(project.path(), "other.avsc", &other);
+        let edits =
+            [("topology.yaml", "schemas:", "schemas:\n  other: other.avsc"), ("topology.yaml", "1.4.0", "1.5.0")];
+        assert_accepted(&lint(&project, &edits, 0));
+        std::fs::remove_file(project.path().join("generated/topology.lock")).expect("the lock exists");
+        assert_contains(&lint(&project, &[], 1), &["need version 2.0.0", lost]);
+    }
 }
 
 fn only_types(version: &str) -> TempDir {

@@ -165,6 +165,21 @@ fn keys_and_unselected_topics_keep_their_version_of_a_shared_type() {
 }
 
 #[test]
+fn a_pull_names_the_topic_that_gets_another_class() {
+    let team = Fixture::new(
+        "package: { python: {} }\nschemas: { credit: credit.proto, revoked: { file: revoked.proto, type: crm.Revoked } }\n\
+         topics:\n  credits: { external: true, value: credit }\n  revocations: { external: true, value: revoked }\n",
+    );
+    let file = proto("message Credit { int32 sum = 1; } message Revoked { Credit credit = 1; }");
+    team.register("credits-value", "PROTOBUF", &file, &[]);
+    team.register("revocations-value", "PROTOBUF", &file, &[]);
+    team.pull(&[]);
+    team.expect("generate", 0, &[]);
+    team.register("credits-value", "PROTOBUF", &file.replace("sum = 1;", "sum = 1; int32 scale = 2;"), &[]);
+    team.expect("schema pull credits", 0, &["in Python: the value of topic `revocations` changes", "Revoked2"]);
+}
+
+#[test]
 fn edits_own_files_and_own_keys_stop_the_whole_pull() {
     let team = Fixture::new(
         "schemas: { a: a.avsc, b: b.avsc }\ntopics:\n  one: { external: true, value: a }\n  two: { external: true, value: b }\n",

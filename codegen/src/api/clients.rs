@@ -39,7 +39,12 @@ fn payload(topology: &Topology, topic: &Topic, side: Side, types: &Types<'_>) ->
         let schema = types.description.schemas.iter().find(|it| it.name == topology[id].name.as_str())?;
         Some(match schema.root {
             Root::Definition(id) => types.names[id].clone(),
-            Root::Message { full_name, .. } => format!("message {full_name}"),
+            Root::Message { file, full_name } => {
+                format!(
+                    "message {}",
+                    types.description.proto_files[file].message_name(full_name, schema.contract.indexes)
+                )
+            }
         })
     };
     match topic.payload(side).value {

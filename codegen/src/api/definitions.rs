@@ -6,6 +6,7 @@ use heck::ToKebabCase as _;
 use schema::Format;
 use schema::avro::{FixedLogical, Logical};
 use topology::Topology;
+use topology::rust::internal::locked_types;
 
 use super::surface::{Ecosystem, PACKAGE, Surface};
 use crate::events::constructor::MAX_PARAMETERS;
@@ -20,7 +21,8 @@ pub(super) struct Types<'a> {
 
 /// The full name of each definition. Further definitions of one name have a number.
 pub(super) fn names(topology: &Topology, description: &Description<'_>) -> Vec<String> {
-    let mut of_avro = topology.avro.iter().map(|(id, _)| topology.avro.generated_name(id));
+    let locked = locked_types(topology);
+    let mut of_avro = topology.avro.iter().map(|(id, _)| locked.path(id).ident.as_str());
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     let names = description.definitions.iter().map(|definition| {
         let root = (definition.format == Format::Json).then_some("json");

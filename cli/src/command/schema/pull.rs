@@ -3,6 +3,7 @@
 use std::io;
 use std::path::Path;
 
+use codegen::compare::internal::package_changes;
 use operate::internal::project::check_paths;
 use operate::internal::{connect, import};
 use provision::connection::Timeouts;
@@ -18,6 +19,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::plural::counted;
 use crate::project::OnDisk;
+use crate::project::Project;
 
 pub(super) fn run(args: &SchemaPullArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;
@@ -55,7 +57,9 @@ pub(super) fn run(args: &SchemaPullArgs, scope: &Scope) -> Result<ExitStatus, Fa
     if !args.check {
         write(&project.root, &pulled)?;
     }
-    report(&pulled, client.url(), args, scope)
+    report(&pulled, client.url(), args, scope)?;
+    warn_about_code(&project, scope)?;
+    Ok(ExitStatus::Clean)
 }
 
 fn refused(error: PullError) -> Failure {
@@ -89,7 +93,7 @@ fn write(root: &Path, pulled: &Pulled) -> Result<(), Failure> {
     Ok(())
 }
 
-fn report(pulled: &Pulled, registry: &str, args: &SchemaPullArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
+fn report(pulled: &Pulled, registry: &str, args: &SchemaPullArgs, scope: &Scope) -> Result<(), Failure> {
     let terminal = scope.terminal;
     for (path, file) in &pulled.files {
         let origin = file.origin.as_ref().map(|(subject, version)| format!(" (version {version} of `{subject}`)"));
@@ -108,8 +112,20 @@ fn report(pulled: &Pulled, registry: &str, args: &SchemaPullArgs, scope: &Scope)
     } else {
         terminal.step("Pulled", &format!("{count} from {registry}; `topology generate` updates the code"));
     }
-    if scope.global.project()?.has_errors() {
-        terminal.report("warning: the manifest has errors; `topology lint` shows them");
+    Ok(())
+}
+
+/// Names the changes that can break the project's own code. Python would otherwise show them only at run time.
+fn warn_about_code(before: &Project, scope: &Scope) -> Result<(), Failure> {
+    let after = scope.global.project()?;
+    if after.has_errors() {
+        scope.terminal.report("warning: the manifest has errors; `topology lint` shows them");
+    } else if let Some((new, old)) = after.topology.as_ref().zip(before.topology.as_ref())
+        && !before.has_errors()
+    {
+        for (change, languages) in package_changes(new, old).breaking {
+            scope.terminal.report(&format!("warning: check your code in {}: {change}", languages.join(", ")));
+        }
     }
-    Ok(ExitStatus::Clean)
+    Ok(())
 }

@@ -1,0 +1,35 @@
+//! The names that the lock file assigns. They can change without any change to their types, if the lock was deleted.
+
+use std::collections::BTreeMap;
+
+use super::surface::Ecosystem;
+use crate::file::File;
+use crate::lock;
+
+/// The declared name of the type that owns each generated name, by the entry in the lock file.
+#[derive(Default)]
+pub(super) struct Names(BTreeMap<String, String>);
+
+impl Names {
+    pub(super) fn of(generated: &[File], ecosystem: Ecosystem) -> Self {
+        let text = generated.iter().find(|file| file.path == lock::PATH).map_or("", |file| file.text.as_str());
+        let lock: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
+        let scope = ecosystem.name().to_lowercase();
+        let entries = lock["names"].as_object().into_iter().flatten().filter(|(entry, _)| entry.starts_with(&scope));
+        let owners = entries.filter_map(|(entry, owner)| {
+            let (declared, _file) = owner.as_str()?.split_once(" in ")?;
+            Some((entry.clone(), declared.to_owned()))
+        });
+        Self(owners.collect())
+    }
+
+    /// Each name that is gone, or belongs to another type.
+    pub(super) fn lost_since(&self, old: &Self) -> Vec<String> {
+        let lost = old.0.iter().filter(|(entry, owner)| self.0.get(*entry) != Some(*owner));
+        lost.map(|(entry, owner)| {
+            let name = entry.rsplit(' ').next().unwrap_or(entry);
+            format!("`{owner}` no longer has the name `{name}` in {}", lock::PATH)
+        })
+        .collect()
+    }
+}
