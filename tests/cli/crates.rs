@@ -140,3 +140,17 @@ fn compiling_the_services_of_two_projects_into_one_application_gives_no_warning(
     topology_tests::project::lock(&application);
     assert_eq!(cargo(&application, "run --quiet"), Ok(String::new()));
 }
+
+#[test]
+fn compiling_a_copy_with_only_streams_or_only_an_outbox_gives_no_warning() {
+    let stateful = folder(&[]);
+    topology_tests::project::copy(&binary::repository().join("examples/warehouse"), stateful.path());
+    edit(&stateful.path().join("topology.yaml"), "runtime: { path: ../.. }", "");
+    binary::run(stateful.path(), &["generate"]).expect_code(0);
+    let with_outbox = folder(&[]);
+    generate(with_outbox.path(), &PRODUCER.replace("[notes]", "[notes], outbox: sqlite"));
+    for (project, omitted) in [(stateful, "outbox"), (with_outbox, "streams")] {
+        assert!(!project.path().join("generated/runtime/src").join(omitted).exists());
+        assert_eq!(cargo(project.path(), "check --quiet"), Ok(String::new()));
+    }
+}
