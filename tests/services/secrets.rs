@@ -20,6 +20,7 @@ const BASIC: &str = "YWRhOnMzY3JldC1tYXJrZXI=";
 
 const MANIFEST: &str = r#"topology: shop
 version: 1
+package: { version: 1.0.0, python: {} }
 defaults: { topics: { replication_factor: 1, partitions: 1 } }
 schemas: { order: order.avsc }
 topics: { sales: { key: string, value: order, traffic: { rate: 1/s, size: 100B } } }
@@ -82,7 +83,7 @@ const PROCESSING: &str = "processors describe log; processors reset log; process
     aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a";
 const CONNECTORS: &str = "connectors status; connectors offsets copy; connectors pause copy; connectors resume copy; \
     connectors restart copy; connectors reset copy --yes";
-const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; cost; \
+const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; package; cost; \
     graph --format html; export grafana monitoring; export dockerfile; explain cluster::written-password; manifest-schema; \
     schema diff order.avsc order.avsc; schema fmt order.avsc --check; schema canonical order.avsc; schema fingerprint order.avsc; \
     schema pull; schema explain; registry user ada; completions bash; man; help plan; new other; lsp; destroy --yes";
