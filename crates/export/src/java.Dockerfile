@@ -7,8 +7,9 @@ FROM maven:3.9-eclipse-temurin-17 AS build
 WORKDIR /build
 COPY . /build
 # This step builds all services, and is cached for the remaining images.
-RUN --mount=type=cache,sharing=locked,target=/var/cache/maven --mount=type=secret,id=maven,target=/root/.m2/settings.xml \
-    mvn --batch-mode --quiet --file generated/java/reactor/pom.xml -Dmaven.test.skip=true package -Dmaven.repo.local=/var/cache/maven
+RUN --mount=type=cache,sharing=locked,target=/var/cache/maven --mount=type=secret,id=maven \
+    settings=$([ ! -f /run/secrets/maven ] || echo --settings=/run/secrets/maven) \
+    && mvn $settings --batch-mode --quiet --file generated/java/reactor/pom.xml -Dmaven.test.skip=true package -Dmaven.repo.local=/var/cache/maven
 ARG SERVICE
 RUN cd "services/${SERVICE:?pass --build-arg SERVICE=NAME}/target" \
     && mkdir -p lib /service \

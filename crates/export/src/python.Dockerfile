@@ -5,12 +5,12 @@
 
 # This stage has Git and a compiler, for requirements that need them.
 FROM python:{{python}}-trixie AS build
-ENV UV_LINK_MODE=copy
+ENV UV_LINK_MODE=copy HOME=/build
 WORKDIR /project
 ARG SERVICE
 # The project is mounted, because the requirements of a service may name its other directories.
-RUN --mount=type=bind,target=/project,rw --mount=type=cache,target=/root/.cache \
-    --mount=type=secret,id=pip,target=/etc/pip.conf --mount=type=secret,id=netrc,target=/root/.netrc \
+RUN --mount=type=bind,target=/project,rw --mount=type=cache,target=/build/.cache \
+    --mount=type=secret,id=pip,target=/etc/pip.conf --mount=type=secret,id=netrc,target=/build/.netrc \
     --mount=type=ssh --mount=type=secret,id=known_hosts,target=/etc/ssh/ssh_known_hosts \
     declared=$(grep -sE -m 1 '^[^#]' .python-version | grep -oE '^(c?python[-@]?)?3\.(1[1-9]|[2-9][0-9])' | grep -o '3.*'); \
     if [ "${declared:-{{python}}}" != {{python}} ]; then \
