@@ -56,7 +56,7 @@ pub(crate) fn update(root: &Path, files: &[File], written: &mut Written) -> Resu
     if lock == old_lock { Ok(()) } else { rewrite(root, Path::new(CARGO_LOCK), &lock, written) }
 }
 
-/// The text of each `Cargo.toml` of the user, by its directory. Unreadable files are left for Cargo to report.
+/// The content of each `Cargo.toml` of the user, by its directory. Unreadable files are left for Cargo to report.
 fn manifests(root: &Path) -> BTreeMap<PathBuf, String> {
     let files = Files::of(root);
     let mut found = BTreeMap::new();

@@ -16,7 +16,7 @@
 //! * `maven`: the POMs.
 //! * `runtime`: the run-time library.
 
-/// The text of a file in `languages/java/templates`.
+/// The content of a file in `languages/java/templates`.
 macro_rules! template {
     ($name:literal) => {
         include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../languages/java/templates/", $name))

@@ -5,7 +5,7 @@ pub const FILE: &str = ".python-version";
 /// The oldest supported version, which is also that of a project that declares none.
 pub const OLDEST: &str = "3.11";
 
-/// The minor version that the text of [`FILE`] or a full version names, such as `3.13`. `None` if that is no supported
+/// The minor version that the content of [`FILE`] or a full version names, such as `3.13`. `None` if that is no supported
 /// version: pyenv also accepts `system` and the names of environments.
 pub fn minor(text: &str) -> Option<String> {
     let line = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'))?;

@@ -44,7 +44,7 @@ pub(super) fn types(topology: &Topology, description: &Description<'_>, type_nam
     definitions.chain(declared).collect()
 }
 
-/// The path in the package and the text of each module.
+/// The path in the package and the content of each module.
 pub(super) fn modules(topology: &Topology, names: &Names<'_>, types: &[NamedType]) -> Vec<(String, String)> {
     let declarations = protobuf::declarations(names.description);
     let messages = declarations.iter().map(|declared| &names.protobuf[&declared.full_name()]);

@@ -64,7 +64,7 @@ pub fn project() -> Vec<File> {
     DISTRIBUTION.into_iter().map(|(path, text)| File::generated(path, text)).chain(sources).collect()
 }
 
-/// The path in the package and the text of each module.
+/// The path in the package and the content of each module.
 pub(super) fn modules(topology: &Topology, names: &Names<'_>) -> Vec<(String, String)> {
     let protobuf = PROTOBUF.into_iter().filter(|_| !names.description.proto_files.is_empty());
     let is_shared = topology.runtime_dependency().is_some();

@@ -6,7 +6,7 @@ use crate::source::Sources;
 use crate::syntax::{self, Entries, Kind, Value};
 use crate::yaml::{Style, Yaml};
 
-/// The text with `new` at a path of keys, which are created as needed. `None` if an anchor may share the place.
+/// The YAML with `new` at a path of keys, which are created as needed. `None` if an anchor may share the place.
 ///
 /// A scalar on the way is the short form of a schema, and becomes its `file`.
 pub(super) fn set(text: &str, path: &[&str], new: Yaml) -> Option<String> {

@@ -47,7 +47,7 @@ fn is_fatal(found: &Diagnostic, project: &Project) -> bool {
     found.severity == Severity::Error && (is_in_schema || matches!(family, Some("schema" | "yaml" | "name")))
 }
 
-/// The canonical form of each key schema, with the texts of its references.
+/// The canonical form of each key schema, with the contents of its references.
 fn key_texts(topology: &Topology, topic: &Topic) -> Vec<(String, Vec<Arc<str>>)> {
     let documents = topology.schemas_of(topic.key.value).into_iter().map(|id| &topology[id].document);
     documents.map(|it| (it.canonical(), it.source().references.iter().map(|to| to.text.clone()).collect())).collect()
