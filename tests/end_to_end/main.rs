@@ -95,8 +95,8 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
         console::the_console_works_in_a_browser,
         exports::the_shop_starts_from_its_kubernetes_export,
         exports::the_shop_starts_from_its_compose_export,
-        console::the_console_diagnoses_a_degraded_system,
     }
+    shop_degraded { console::the_console_diagnoses_a_degraded_system }
     shop_kafka { kafka::the_shop_runs_on_apache_kafka }
     shop_zookeeper { kafka::the_shop_runs_on_zookeeper }
     kafka { kafka::provisioning_scenarios_pass_on_apache_kafka }
@@ -130,8 +130,8 @@ fn main() {
                 let mut current = current.lock().unwrap_or_else(PoisonError::into_inner);
                 if current.0 != scenario {
                     // This stops the previous scenario's system, whose directory the next scenario may reuse.
-                    *current =
-                        (scenario, if scenario == "shop" { Scenario::with_few_orders() } else { Scenario::default() });
+                    let is_long = matches!(scenario, "shop" | "shop_clients");
+                    *current = (scenario, if is_long { Scenario::with_few_orders() } else { Scenario::default() });
                 }
                 std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| test(&mut current.1)))
                     .map_err(|panic| reason(panic.as_ref()))

@@ -21,6 +21,9 @@ pub(crate) const PARCELS: &str = "live-parcels";
 
 const WITH_CONSOLE: (&str, &str) = ("TOPOLOGY_NO_CONSOLE", "no");
 
+/// A lower order rate than the default. Every order costs CPU time, and every audit reads it again.
+const FEW_ORDERS: (&str, &str) = ("ORDERS_PER_SECOND", "3");
+
 /// A project and its running system. The default is the shop, which is copied and started on first use.
 #[derive(Debug, Default)]
 pub(crate) struct Scenario {
@@ -37,9 +40,9 @@ impl Scenario {
         Self { shop: Some(shop), up: Some(up), ..Self::default() }
     }
 
-    /// A shop with a lower order rate than the default. Every order costs CPU time, and every audit reads it again.
+    /// A shop with [`FEW_ORDERS`].
     pub(crate) fn with_few_orders() -> Self {
-        Self { environment: vec![("ORDERS_PER_SECOND", "3")], ..Self::default() }
+        Self { environment: vec![FEW_ORDERS], ..Self::default() }
     }
 
     /// The project directory. The shop is copied on first use.
@@ -148,9 +151,9 @@ pub(crate) fn start_up(folder: &Path, arguments: &[&str]) -> Up {
     wait_ready(Up::start(folder, arguments))
 }
 
-/// Like [`start_up`], with the console, which most tests do not need.
+/// Like [`start_up`], with the console, which most tests do not need, and with [`FEW_ORDERS`].
 pub(crate) fn start_up_with_console(folder: &Path, arguments: &[&str]) -> Up {
-    wait_ready(Up::start_with(folder, arguments, &[WITH_CONSOLE]))
+    wait_ready(Up::start_with(folder, arguments, &[WITH_CONSOLE, FEW_ORDERS]))
 }
 
 fn wait_ready(mut up: Up) -> Up {
