@@ -8,7 +8,7 @@ from typing import Any
 import confluent_kafka
 from confluent_kafka import KafkaError, Uuid
 
-from topology_runtime import Context, Message, Topic, consumer, group, workers
+from topology_runtime import Context, Message, Topic, consumer, group, process, workers
 from topology_runtime.cluster import Cluster
 from topology_runtime.output import BaseOutput
 from topology_runtime.processor import Handlers
@@ -54,7 +54,7 @@ async def handle_later(message: Message[str, str], *others: Any) -> None:
 
 
 if __name__ == "__main__":
-    for module in (group, workers):
+    for module in (group, process, workers):
         vars(module)["WORK_TIMEOUT"] = 0.5
     vars(confluent_kafka)["Producer"] = Refusing
     Cluster.request_topic_ids = request_topic_ids  # type: ignore[method-assign]

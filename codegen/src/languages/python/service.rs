@@ -44,6 +44,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service<'_>) -> String {
     let own = [
         ("", if has_events { "from .. import events, runtime, topics" } else { "from .. import runtime, topics" }),
         ("_consumer", "from ..runtime import consumer as _consumer"),
+        ("_handler_context", "from ..runtime import handler_context as _handler_context"),
         ("_output", "from ..runtime import output as _output"),
         ("_processor", "from ..runtime import processor as _processor"),
         ("_producer", "from ..runtime import producer as _producer"),

@@ -7,16 +7,20 @@ In reading order:
 * `schema`, `avro`, `json_schema`, `protobuf_files`, `protobuf`: the encoding of values.
 * `variables`, `http`, `tokens`, `registry`, `logs`, `config`: the `TOPOLOGY_*` variables, logins and client properties.
 * `topic`: the binding of a topic, which also works with a bare client.
-* `service`, `metrics`, `status`, `process`: the process around a service.
+* `service`, `metrics`, `status`, `listener`, `host`, `probes`: the state of services, and its HTTP routes.
+* `forks`, `signals`, `process`, `running`: a service as a process, or inside an application.
 * `cluster`, `sender`, `producer`: writing records, and the services that only do that.
 * `partition`, `failure`, `output`, `processor`, `workers`, `progress`, `group`, `consumer`: consumers.
+* `deadline`, `handler_context`, `loop_sender`: parts of the workers.
 * `testing`: services without a cluster.
 """
 
+from . import probes
 from .config import Config
 from .errors import ConfigError, DecodeError, EncodeError, RegistryError, Reject, SendError, ServiceError
 from .message import Context, Headers, Message
 from .producer import Delivery
+from .running import RunningService
 from .testing import DeadLetter, Harness, Outcome, Written
 from .topic import Binding, Topic
 from .values import (
@@ -54,6 +58,7 @@ __all__ = [
     "Outcome",
     "RegistryError",
     "Reject",
+    "RunningService",
     "Secret",
     "SendError",
     "ServiceError",
@@ -61,4 +66,5 @@ __all__ = [
     "TimestampNanos",
     "Topic",
     "Written",
+    "probes",
 ]

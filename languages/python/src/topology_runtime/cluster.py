@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 from confluent_kafka import KafkaError, KafkaException, TopicCollection
 from confluent_kafka.admin import AdminClient
 
+from . import forks
 from .errors import RegistryError, ServiceError
 from .logs import KafkaLogger, log
 from .process import Process, backoff
@@ -20,6 +21,7 @@ C = TypeVar("C")
 
 REQUEST_TIMEOUT = 5.0
 
+_CONNECT_STEP = 0.25
 _NO_BROKER = "no broker can be reached"
 _kafka = logging.getLogger("kafka")
 
@@ -36,6 +38,7 @@ class Cluster:
         self.topic_ids: dict[str, bytes] = {}
         """The newest id of each topic; empty if the brokers have no topic ids."""
         self._seen_ids: set[tuple[str, bytes]] = set()
+        forks.protect(self)
 
     def client(self, create: Callable[[dict[str, Any]], C], properties: dict[str, Any], on_statistics: Any = None) -> C:
         """Creates a client that reports its errors and its connections to `/ready`."""
@@ -128,18 +131,29 @@ class Cluster:
 
     def _partitions(self, topic: str) -> list[int] | str:
         """The partitions of a topic, or why it cannot be used."""
-        admin = self._admin_client()
         try:
-            metadata = admin.list_topics(topic, timeout=REQUEST_TIMEOUT)
+            metadata = self._request_metadata(topic)
         except KafkaException as error:
             # A failed login makes the request time out; its reason arrives as an error of the client.
-            admin.poll(0)
+            self._admin_client().poll(0)
             return f"no broker responded: {self._login_failure or reason_of(error)}"
-        admin.poll(0)
+        self._admin_client().poll(0)
         self.id, found = metadata.cluster_id, metadata.topics.get(topic)
         if found is not None and found.error is not None and found.error.code() != KafkaError.UNKNOWN_TOPIC_OR_PART:
             return f"topic `{topic}` cannot be used: {found.error.str()}"
         return [*found.partitions] if found is not None and found.partitions else _missing(topic)
+
+    def _request_metadata(self, topic: str) -> Any:
+        """Waits for a connection in short steps, so that a service without brokers closes at once."""
+        deadline = time.monotonic() + REQUEST_TIMEOUT
+        while True:
+            try:
+                return self._admin_client().list_topics(topic, timeout=_CONNECT_STEP)
+            except KafkaException as error:
+                if error.args[0].code() == KafkaError._TIMED_OUT:
+                    return self._admin_client().list_topics(topic, timeout=REQUEST_TIMEOUT)
+                if time.monotonic() > deadline or self._process.stopping.wait(0.01):
+                    raise
 
     def _admin_client(self) -> AdminClient:
         if self._admin is None:

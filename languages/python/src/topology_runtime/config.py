@@ -84,6 +84,7 @@ class Config:
         self._connection = self._read_connection(env)
         self.registry: Registry = _registry(env)
         self.listen = env.parse("TOPOLOGY_HTTP_LISTEN", ("127.0.0.1", 0), _address, "host:port")
+        self.has_listen = "TOPOLOGY_HTTP_LISTEN" in env.values
         self.stops_on_gap = env.choice("TOPOLOGY_ON_GAP", "warn", "stop") == "stop"
         self.stuck_after = env.parse("TOPOLOGY_STUCK_AFTER", 60.0, _seconds_or_off, "a duration such as 90s, or off")
         self.log_format = env.choice("TOPOLOGY_LOG_FORMAT", "text", "json")

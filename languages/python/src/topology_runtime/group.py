@@ -52,6 +52,10 @@ class Member:
         self._process.spawn("topics", self._watch_topics)
         self._process.spawn("consumer", self._run)
 
+    def close_unjoined(self) -> None:
+        """Releases the client after a startup that has not completed."""
+        self._consumer.close()
+
     def _run(self) -> None:
         try:
             try:

@@ -40,6 +40,21 @@ def begin(levels: dict[str, int], log_format: str) -> None:
         logging.getLogger(name).setLevel(level)
 
 
+def report(text: str, error: BaseException | None = None) -> None:
+    """Logs an error, to stderr if no handler would receive it. `dictConfig` disables existing loggers by default."""
+    if not log.disabled and _has_handler(log):
+        log.error("%s", text, exc_info=error)
+        return
+    details = None if error is None else (type(error), error, error.__traceback__)
+    logging.StreamHandler().handle(log.makeRecord(log.name, logging.ERROR, "", 0, "error: %s", (text,), details))
+
+
+def _has_handler(logger: logging.Logger) -> bool:
+    if any(not isinstance(handler, logging.NullHandler) for handler in logger.handlers):
+        return True
+    return logger.propagate and logger.parent is not None and _has_handler(logger.parent)
+
+
 class KafkaLogger:
     """Forwards librdkafka's log at a lower level, because it logs errors that it then recovers from."""
 

@@ -2,7 +2,7 @@
 
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import accumulate
 
@@ -83,6 +83,25 @@ class Metrics:
             yield f"_count{_topic(topic)}", counts[-1]
             for bound, count in zip((*BUCKETS, "+Inf"), counts, strict=True):
                 yield f'_bucket{{topic="{topic}",le="{bound}"}}', count
+
+
+def merge(services: Sequence[tuple[str, str]]) -> str:
+    """Combines the texts of named services. With several, each family appears once, and each sample names its service.
+
+    If a service is open more than once, its further instances also have the label `copy`.
+    """
+    if len(services) == 1:
+        return services[0][1]
+    families: dict[str, list[str]] = {}
+    copies = Counter[str]()
+    for service, text in services:
+        own = f'service="{service}"' + (f',copy="{copies[service]}"' if copies[service] else "")
+        copies[service] += 1
+        for family in text.split("# HELP ")[1:]:
+            help_, kind, *samples = family.splitlines()
+            lines = families.setdefault(kind, [f"# HELP {help_}", kind])
+            lines += (it.replace("} ", f",{own}}} ") if "}" in it else it.replace(" ", f"{{{own}}} ") for it in samples)
+    return "".join(f"{line}\n" for lines in families.values() for line in lines)
 
 
 def _topic(name: str | None) -> str:

@@ -34,6 +34,19 @@ class Client(Protocol):
     def __len__(self) -> int: ...
 
 
+class _ClosedClient:
+    def produce(self, *_: object) -> None:
+        raise SendError("the service is closed")
+
+    def poll(self, timeout: float) -> int:
+        return 0
+
+    flush = poll
+
+    def __len__(self) -> int:
+        return 0
+
+
 class Target:
     """A topic that the service writes."""
 
@@ -141,6 +154,11 @@ class Sender:
         self.serve()
         if pending := len(self._client):
             self._process.fail(ServiceError(f"{pending} records were not acknowledged in time and may be lost"))
+
+    def close(self) -> None:
+        """Destroys the client, which in older versions has no method for that."""
+        self._client = _ClosedClient()
+        self._produce = self._client.produce
 
     def __len__(self) -> int:
         return len(self._client)

@@ -1,4 +1,4 @@
-"""Runs the handlers of all partitions on the main thread: one record at a time, or as tasks of `asyncio`."""
+"""Runs the handlers of all partitions on one thread: one record at a time, or as tasks of `asyncio`."""
 
 import asyncio
 import inspect
@@ -11,8 +11,11 @@ from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from operator import length_hint
 from typing import Any
 
+from .deadline import ThreadDeadline
 from .errors import Halted, ServiceError
 from .failure import DeadlineExceeded
+from .handler_context import entered
+from .loop_sender import LoopSender
 from .message import Record
 from .partition import Partition, Segment
 from .process import WORK_TIMEOUT, Process
@@ -20,6 +23,10 @@ from .processor import Handle, Handlers, Processor, check_result
 from .service import ConsumerService
 
 _CANCELLED = "the handler awaited something that was cancelled"
+_LOOP_ENDED = (
+    "the event loop of the handlers has ended, or has cancelled the service's task\n"
+    "  help: close the service before its loop ends, with `async with` or `aclose`"
+)
 _TURN = 0.05
 """How long a partition is processed before the next one."""
 _ACK_INTERVAL = 0.01
@@ -81,8 +88,16 @@ class SerialWorker(Worker):
         super().__init__(process, service, handlers)
         self._woken = threading.Event()
         self._is_armed = False
+        self._thread_deadline: ThreadDeadline | None = None
 
     def run(self) -> None:
+        if self._service.deadline is not None and threading.current_thread() is not threading.main_thread():
+            self._thread_deadline = ThreadDeadline(self._process, self._service.deadline)
+        with entered(self._owner):
+            # A failure is recorded first, so that `__exit__` can neither delay nor suppress it.
+            self._process.guard(self._take_turns)
+
+    def _take_turns(self) -> None:
         turns: dict[Partition, tuple[Coroutine[float, None, None], float]] = {}
         sender = self.processor.sender
         while not self._process.stopping.is_set():
@@ -126,6 +141,11 @@ class SerialWorker(Worker):
             raise RuntimeError(_CANCELLED) from error
 
     def _call_within_deadline(self, handle: Handle, arguments: tuple[Any, ...]) -> None:
+        if self._thread_deadline is not None:
+            try:
+                return check_result(self._thread_deadline.call(handle, arguments))
+            except DeadlineExceeded as error:
+                raise self._exceeded().with_traceback(error.__traceback__) from None
         if self._service.deadline is None or threading.current_thread() is not threading.main_thread():
             return check_result(handle(*arguments))
         previous = signal.signal(signal.SIGALRM, self._interrupt)
@@ -174,9 +194,51 @@ class AsyncWorker(Worker):
         self._woken = asyncio.Event()
         self._schedule: Callable[[Callable[[], None]], object] = lambda _: None
         self._owners: dict[Segment, Partition] = {}
+        self._main: asyncio.Task[None] | None = None
+        self._tasks: set[asyncio.Task[None]] = set()
+        process.cancel_handlers = self._cancel
 
     def run(self) -> None:
-        asyncio.run(self._run())
+        process = self._process
+        loop = process.loop
+        if loop is None:
+            asyncio.run(self._run())
+            return
+        with suppress(RuntimeError):
+            loop.call_soon_threadsafe(self._begin)
+        # A loop that does not run, as at the exit of the interpreter, completes no handler.
+        while not process.has_returned.wait(0.1):
+            if process.stopping.is_set() and not loop.is_running():
+                with suppress(RuntimeError):
+                    loop.call_soon_threadsafe(self._cancel)
+                return
+            if loop.is_closed():
+                raise ServiceError(_LOOP_ENDED)
+
+    def _begin(self) -> None:
+        async def main() -> None:
+            try:
+                await self._run()
+            except (asyncio.CancelledError, GeneratorExit):
+                raise
+            except BaseException as error:
+                # A `SystemExit` that leaves a task would end the application's loop.
+                self._process.fail(error)
+
+        def ended(_: object) -> None:
+            if not self._process.stopping.is_set():
+                self._process.fail(ServiceError(_LOOP_ENDED))
+            self._cancel()
+
+        if not self._process.has_returned.is_set():
+            self._main = asyncio.create_task(main())
+            self._main.add_done_callback(ended)
+
+    def _cancel(self) -> None:
+        """Cancels the running handlers of a stopping service. Their records are not committed."""
+        for task in self._tasks:
+            task.cancel()
+        self._process.has_returned.set()
 
     def wake(self) -> None:
         with suppress(RuntimeError):
@@ -189,6 +251,8 @@ class AsyncWorker(Worker):
         async with self._permits:
             if segment in self._owners:
                 self.processor.check(self._owners[segment])
+                while isinstance(sender := self.processor.sender, LoopSender) and sender.is_full():
+                    await self._tick(self._owners[segment])
             segment.since = time.monotonic()
             result = handle(*arguments)
             if not inspect.isawaitable(result):
@@ -210,7 +274,9 @@ class AsyncWorker(Worker):
     async def _run(self) -> None:
         self._schedule = asyncio.get_running_loop().call_soon_threadsafe
         feeds: dict[Partition, asyncio.Task[None]] = {}
-        sender = self.processor.sender
+        # Serving can request a token, which would block the application's loop. The thread that polls then serves.
+        may_serve = self._process.loop is None or self._process.config.tokens is None
+        sender = self.processor.sender if may_serve else None
         # Sessions and pools need a running event loop, so the user's object can open them in `__aenter__`.
         async with self._owner if isinstance(self._owner, AbstractAsyncContextManager) else nullcontext():
             while not self._process.stopping.is_set():
@@ -240,6 +306,7 @@ class AsyncWorker(Worker):
                 self._process_after(None if key is None else last.get(key), partition, segment, records)
             )
             running[task], self._owners[segment], size = segment, partition, size + length
+            self._tasks.add(task)
             if key is not None:
                 last[key] = task
 
@@ -247,6 +314,7 @@ class AsyncWorker(Worker):
                 nonlocal size
                 size, segment.since = size - length, None
                 del running[task], self._owners[segment]
+                self._tasks.discard(task)
                 if key is not None and last.get(key) is task:
                     del last[key]
 
@@ -285,9 +353,13 @@ class AsyncWorker(Worker):
             pass
         except asyncio.CancelledError:
             if not partition.is_halted and not self._process.stopping.is_set():
-                self._process.fail(ServiceError("the task of a handler was cancelled; its record was not committed"))
+                is_ending = self._main is not None and self._main.cancelling()
+                reason = "the task of a handler was cancelled; its record was not committed"
+                self._process.fail(ServiceError(_LOOP_ENDED if is_ending else reason))
         except BaseException as error:
-            self._process.fail(error)
+            # An abandoned task ends with `GeneratorExit`.
+            if not self._process.has_returned.is_set():
+                self._process.fail(error)
 
 
 def worker_for(process: Process, service: ConsumerService, handlers: Handlers) -> Worker:
