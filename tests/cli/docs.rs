@@ -3,5 +3,6 @@
 mod languages;
 pub(crate) mod manual;
 mod publishing;
+mod python_applications;
 mod tutorial;
 mod upgrading;

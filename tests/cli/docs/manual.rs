@@ -20,6 +20,8 @@ pub(crate) struct Page {
 pub(crate) struct Block {
     /// The page and the line, for messages.
     pub(crate) location: String,
+    /// The second-level heading above the block; empty before the first.
+    pub(crate) section: String,
     /// The last line of prose before the block.
     pub(crate) introduction: String,
     pub(crate) language: String,
@@ -34,8 +36,10 @@ impl Page {
         for (line, number) in text.lines().zip(1..) {
             match (&mut open, line.strip_prefix("```")) {
                 (None, Some(language)) => {
+                    let section = prose.iter().rev().find_map(|(_, line)| line.strip_prefix("## "));
                     open = Some(Block {
                         location: format!("{path}:{number}"),
+                        section: section.unwrap_or_default().to_owned(),
                         introduction: prose.last().map(|(_, line)| line.clone()).unwrap_or_default(),
                         language: language.to_owned(),
                         text: String::new(),

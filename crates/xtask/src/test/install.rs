@@ -60,7 +60,7 @@ pub(crate) fn run(tier: Tier) -> Result<(), String> {
         let steps = [python, node, java, conda_programs, promtool].map(|step| scope.spawn(step));
         steps.into_iter().try_for_each(|step| step.join().expect("an install step does not panic"))
     })?;
-    if tier == Tier::Soak { kubernetes().and_then(|()| jaeger()) } else { Ok(()) }
+    if tier == Tier::Soak { kubernetes().and_then(|()| jaeger()).and_then(|()| redis()) } else { Ok(()) }
 }
 
 fn install_path(name: &str) -> PathBuf {
@@ -149,6 +149,15 @@ fn kubernetes() -> Result<(), String> {
         &["etcd", "kubernetes-server=1.34", "kubernetes-client=1.34", "docker-compose", "openjdk>=21"],
     )?;
     shell::step("keda", pip().args(["cloudcoil.models.keda==2.16.1.0", "cloudcoil==0.6.0", "--target"]).arg(keda))
+}
+
+/// Installs Redis, the broker of Celery. Installing Debian's package would start a server.
+fn redis() -> Result<(), String> {
+    if programs::succeeds("command -v redis-server") {
+        return Ok(());
+    }
+    conda("tools/redis", &["redis-server"])?;
+    link("redis-server", "../redis/bin/redis-server")
 }
 
 fn jaeger() -> Result<(), String> {
