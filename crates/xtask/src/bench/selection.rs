@@ -8,7 +8,7 @@ const BENCHMARKS: [(&str, &[&str]); 12] = [
     ("codec", &[]),
     ("broker", &["embedded", "kafka"]),
     ("services", &["produce", "process", "consume", "batch", "send", "embedded", "kafka"]),
-    ("languages", &["python", "java"]),
+    ("languages", &["python", "java", "await"]),
     ("streams", STREAMS),
     ("nexmark", NEXMARK),
     ("schema", &["engine", "against"]),
