@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 48] = runtime_sources!(
+const SOURCES: [(&str, &str); 49] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -18,6 +18,7 @@ const SOURCES: [(&str, &str); 48] = runtime_sources!(
         "avro/model.py",
         "avro/read.py",
         "avro/write.py",
+        "batch.py",
         "cluster.py",
         "config.py",
         "consumer.py",

@@ -12,12 +12,13 @@ from typing import Any
 import confluent_kafka
 from confluent_kafka import OFFSET_BEGINNING, KafkaException, TopicPartition
 
+from .batch import Chunk
 from .cluster import Cluster, reason_of
 from .errors import Halted, ServiceError
 from .logs import log
 from .message import Record, offset_of
 from .offsets import Offsets
-from .partition import MAX_RECORDS, Chunk, Partition
+from .partition import MAX_RECORDS, Partition
 from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process, backoff
 from .progress import Progress
 from .service import ConsumerService
@@ -174,10 +175,11 @@ class Member:
         process, sender, partitions = self._process, self._worker.processor.sender, list(partitions)
         self._halt(partitions)
         while time.monotonic() < since + WORK_TIMEOUT and not process.has_returned.is_set():
-            if not any(partition.is_in_handler() for partition in partitions):
+            if not any(partition.owes_batch() or partition.is_in_handler() for partition in partitions):
                 break
             time.sleep(0.002)
             self._store(partitions)
+        self._abandon(partitions)
         if sender is not None:
             while any(partition.is_unacknowledged() for partition in partitions) and len(sender):
                 if time.monotonic() > min(since, process.stopping_since) + FLUSH_TIMEOUT:
@@ -191,6 +193,11 @@ class Member:
         for partition in partitions:
             partition.is_halted = True
         self._worker.wake()
+
+    def _abandon(self, partitions: list[Partition]) -> None:
+        for partition in partitions:
+            partition.is_abandoned = True
+        self._halt(partitions)
 
     def _on_assign(self, _: object, assigned: list[TopicPartition]) -> None:
         with suppress(Halted):
@@ -207,7 +214,7 @@ class Member:
 
     def _on_lost(self, _: object, lost: list[TopicPartition]) -> None:
         """Other members may own these partitions already, so nothing more is committed."""
-        self._halt(self._remove(lost))
+        self._abandon(self._remove(lost))
         self._process.status.waits("group", "the partitions were lost; joining the consumer group again")
         self._note_rebalance()
 
@@ -251,6 +258,7 @@ class Member:
     def _rewind(self, old: Partition) -> None:
         """Reads a partition again: a recreated topic from its beginning, and otherwise from its position."""
         topic, number, topic_id = old.topic, old.number, self._cluster.topic_ids[old.topic]
+        self._abandon([old])
         self._settle(self._remove([TopicPartition(topic, number)]), time.monotonic())
         if topic_id == old.topic_id:
             new = Partition(topic, number, old.position, topic_id)

@@ -5,10 +5,10 @@ The first appends to `chunks` and removes from `segments`; the second does the o
 
 import time
 from collections import deque
-from typing import NamedTuple
 
 from confluent_kafka import KafkaError
 
+from .batch import Chunk, OpenBatch
 from .logs import log
 from .message import HeaderList, Record, offset_of
 from .process import Process
@@ -16,12 +16,6 @@ from .sender import Outgoing, Sender
 
 MAX_RECORDS = 2000
 """The most records that are polled, or taken for processing, at once."""
-
-
-class Chunk(NamedTuple):
-    records: list[Record]
-    size: int
-    arrived: float
 
 
 class Segment:
@@ -49,6 +43,11 @@ class Segment:
         self.since: float | None = None
         """When the running handler was called, by `time.monotonic`."""
         self.sent = self.acked = 0
+
+    def begin(self) -> None:
+        """Notes the call of a handler."""
+        self.since = time.monotonic()
+        self._partition.is_batch_waiting = False
 
     def close(self, last: Record) -> None:
         self.end = offset_of(last) + 1
@@ -97,7 +96,12 @@ class Partition:
         """If so, it must be read again. A broker refuses a whole batch, so another record may be at fault."""
         self.suspect_until = 0
         """Each output of an earlier offset is sent alone, so that its failure is that of its own record."""
+        self.batch: OpenBatch | None = None
+        self.is_batch_waiting = False
+        """Whether `batch_wait` has kept records from their handler, which gets them even if the partition is halted."""
         self.is_halted = False
+        self.is_abandoned = False
+        """Whether its offset will not be stored again, so that a waiting batch is dropped."""
         self.is_paused = False
         self.stall: str | None = None
         """Why it makes no progress."""
@@ -112,6 +116,23 @@ class Partition:
             self.arrived = chunk.arrived
         self.is_busy = bool(records)
         return records
+
+    def take_batches(self, limit: int, wait: float, *, is_stopping: bool) -> list[Record]:
+        """As `take`, but keeps the records of a batch that is neither full nor due."""
+        batch = self.batch = self.batch or OpenBatch(limit, wait)
+        self.is_busy = True
+        records = batch.fill(self.chunks, may_wait=not (is_stopping or self.is_halted))
+        self.arrived = batch.arrived
+        if not records:
+            self.is_busy = self.is_batch_waiting = bool(batch.records)
+        return records
+
+    def batch_due(self) -> float | None:
+        """When the records that `take_batches` has kept are due, if there are any."""
+        return self.batch.due if self.batch and self.batch.records else None
+
+    def owes_batch(self) -> bool:
+        return self.is_batch_waiting and not self.is_abandoned
 
     def advance(self) -> bool:
         """Moves `position` over all complete records, and returns whether it has changed."""

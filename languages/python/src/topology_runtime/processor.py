@@ -47,7 +47,7 @@ class Scheduler(Protocol):
         """Lets other records be processed."""
 
     async def call(self, segment: Segment, handle: Handle, arguments: tuple[Any, ...]) -> None:
-        """Calls a handler within its deadline, and sets `segment.since` when it begins."""
+        """Calls a handler within its deadline, and `segment.begin` just before."""
 
 
 class Route(NamedTuple):
@@ -85,7 +85,8 @@ class Processor:
         return segment
 
     def check(self, partition: Partition) -> None:
-        if partition.is_halted or self._process.stopping.is_set():
+        is_ending = partition.is_halted or self._process.stopping.is_set()
+        if is_ending and (not partition.owes_batch() or self._process.error is not None):
             raise Halted
 
     def run(
@@ -263,6 +264,7 @@ class Processor:
 
     async def _sleep(self, partition: Partition, segment: Segment, seconds: float) -> None:
         segment.since = None
+        partition.is_batch_waiting = False
         self.check(partition)
         await self._scheduler.sleep(seconds)
         self.check(partition)

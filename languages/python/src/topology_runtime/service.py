@@ -59,6 +59,8 @@ class ConsumerService(Service):
     """By ascending delay. One without a delay has the dead letters that were replayed."""
     dead_letters: str | None = None
     batch: int | None = None
+    batch_wait: float | None = None
+    """How long the first record of a batch waits for more."""
     deadline: float | None = None
     concurrency: int | None = None
     """If it is set, the handlers are coroutine functions."""

@@ -60,7 +60,11 @@ class Worker(ABC):
     async def call(self, segment: Segment, handle: Handle, arguments: tuple[Any, ...]) -> None: ...
 
     def _take(self, partition: Partition) -> list[Record]:
-        records = partition.take()
+        limit, wait = self._service.batch, self._service.batch_wait
+        if limit and wait and partition.topic in self.processor.routes:
+            records = partition.take_batches(limit, wait, is_stopping=self._process.stopping.is_set())
+        else:
+            records = partition.take()
         self.has_taken.set()
         return records
 
@@ -106,7 +110,7 @@ class SerialWorker(Worker):
                 if partition.chunks and partition not in turns and not partition.is_halted:
                     turns[partition] = (self._drain(partition), 0.0)
             for partition, (turn, due) in list(turns.items()):
-                if due <= time.monotonic() or partition.is_halted:
+                if due <= time.monotonic() or partition.is_halted or (partition.is_batch_waiting and partition.chunks):
                     self._resume(turns, partition, turn)
                 if sender is not None:
                     sender.serve()
@@ -134,7 +138,7 @@ class SerialWorker(Worker):
         await _Sleep(seconds)
 
     async def call(self, segment: Segment, handle: Handle, arguments: tuple[Any, ...]) -> None:
-        segment.since = time.monotonic()
+        segment.begin()
         try:
             self._call_within_deadline(handle, arguments)
         except asyncio.CancelledError as error:
@@ -163,11 +167,17 @@ class SerialWorker(Worker):
         if self._is_armed:
             raise self._exceeded()
 
+    async def _next_records(self, partition: Partition) -> list[Record]:
+        """New records end the sleep of a waiting batch early."""
+        while not (records := self._take(partition)) and (due := partition.batch_due()) is not None:
+            await self.sleep(due - time.monotonic())
+        return records
+
     async def _drain(self, partition: Partition) -> None:
         """Processes the records of a partition, and yields after each turn."""
         processor, service = self.processor, self._service
         is_plain = partition.topic in processor.routes and not service.batch and not service.deadline
-        while records := self._take(partition):
+        while records := await self._next_records(partition):
             remaining, until = iter(records), time.monotonic() + _TURN
             while is_plain and (count := length_hint(remaining)):
                 segment = processor.open(partition, records[-count])
@@ -253,7 +263,7 @@ class AsyncWorker(Worker):
                 self.processor.check(self._owners[segment])
                 while isinstance(sender := self.processor.sender, LoopSender) and sender.is_full():
                     await self._tick(self._owners[segment])
-            segment.since = time.monotonic()
+            segment.begin()
             result = handle(*arguments)
             if not inspect.isawaitable(result):
                 raise ServiceError("the handler is not `async def`\n  help: a consumer with `concurrency` needs that")
@@ -321,14 +331,19 @@ class AsyncWorker(Worker):
             task.add_done_callback(finished)
 
         with suppress(Halted):
-            while running or partition.chunks:
+            while running or partition.chunks or partition.batch_due() is not None:
+                # A partition has one batch at a time, so the next one can grow meanwhile.
+                while running and self._service.batch_wait:
+                    await asyncio.wait([*running], timeout=_ACK_INTERVAL)
+                    self.processor.check(partition)
                 for records in self._calls(partition, self._take(partition)):
                     while len(partition.segments) > _MAX_SEGMENTS + concurrency or (
                         size > _MAX_BYTES and len(running) >= concurrency
                     ):
                         await self._tick(partition)
                     start(records)
-                await self._tick(partition)
+                if not (running and self._service.batch_wait):
+                    await self._tick(partition)
             partition.stall, partition.is_busy = None, False
         for task in [task for task, segment in running.items() if segment.since is None]:
             task.cancel()
