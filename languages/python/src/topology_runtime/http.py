@@ -29,6 +29,8 @@ class Tls:
         context = ssl.create_default_context()
         if self.ca_file:
             context.load_verify_locations(self.ca_file)
+            # Python 3.13 sets this flag, which refuses ordinary private authorities, such as one without key usage.
+            context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         if self.cert_file:
             context.load_cert_chain(self.cert_file, self.key_file, self.key_password or "")
         return context

@@ -4,6 +4,7 @@ import base64
 import importlib
 import json
 import logging
+import os
 import re
 import subprocess
 import threading
@@ -109,6 +110,10 @@ def read_msk_source(variables: Variables) -> TokenSource | None:
         remedy = "add `aws-msk-iam-sasl-signer-python` to the service's requirements.txt"
         variables.refuse("TOPOLOGY_SASL_MECHANISM", f"`AWS_MSK_IAM` needs the signer of AWS; {remedy}")
         return None
+    # The session name is part of the principal, which must not change when a connection authenticates again.
+    # The signer reads it only from the process's variables, and otherwise chooses one for each token.
+    if os.environ.get("AWS_WEB_IDENTITY_TOKEN_FILE") and not os.environ.get("AWS_ROLE_SESSION_NAME"):
+        os.environ["AWS_ROLE_SESSION_NAME"] = "topology"
 
     def fetch() -> Token:
         value, expires = signer.generate_auth_token(region)
