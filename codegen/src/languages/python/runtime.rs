@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 49] = runtime_sources!(
+const SOURCES: [(&str, &str); 52] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -25,7 +25,9 @@ const SOURCES: [(&str, &str); 49] = runtime_sources!(
         "deadline.py",
         "errors.py",
         "failure.py",
+        "fetch_watch.py",
         "forks.py",
+        "gaps.py",
         "group.py",
         "handler_context.py",
         "host.py",
@@ -47,6 +49,7 @@ const SOURCES: [(&str, &str); 49] = runtime_sources!(
         "producer.py",
         "progress.py",
         "registry.py",
+        "renewal.py",
         "running.py",
         "schema.py",
         "sender.py",

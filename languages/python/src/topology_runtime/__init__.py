@@ -9,9 +9,10 @@ In reading order:
 * `topic`: the binding of a topic, which also works with a bare client.
 * `service`, `metrics`, `status`, `listener`, `host`, `probes`: the state of services, and its HTTP routes.
 * `forks`, `signals`, `process`, `running`: a service as a process, or inside an application.
-* `cluster`, `sender`, `producer`: writing records, and the services that only do that.
+* `renewal`, `cluster`, `sender`, `producer`: writing records, and the services that only do that.
 * `partition`, `failure`, `output`, `processor`, `workers`, `progress`, `group`, `consumer`: consumers.
-* `deadline`, `handler_context`, `loop_sender`: parts of the workers.
+* `offsets`, `gaps`, `fetch_watch`: parts of the group member.
+* `batch`, `deadline`, `handler_context`, `loop_sender`: parts of the workers.
 * `testing`: services without a cluster.
 """
 

@@ -2,11 +2,14 @@
 
 import json
 import logging
+import math
 import struct
 import time
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any, TypeVar
 
+import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException, TopicCollection
 from confluent_kafka.admin import AdminClient
 
@@ -15,6 +18,8 @@ from .errors import RegistryError, ServiceError
 from .logs import KafkaLogger, log
 from .process import Process, backoff
 from .registry import NotFoundError
+from .renewal import ClientFactory, RenewingProducer
+from .sender import Client
 from .topic import REGISTRATION_TIMEOUT, Binding
 
 C = TypeVar("C")
@@ -23,6 +28,10 @@ REQUEST_TIMEOUT = 5.0
 
 _CONNECT_STEP = 0.25
 _NO_BROKER = "no broker can be reached"
+_LOGIN_ERRORS = (KafkaError._AUTHENTICATION, KafkaError._SSL)
+_NETWORK_ERRORS = (KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN, KafkaError._RESOLVE)
+_FAILURE_MEMORY = 35.0
+"""librdkafka repeats the same error of a broker only after 30 s."""
 _kafka = logging.getLogger("kafka")
 
 
@@ -33,6 +42,8 @@ class Cluster:
         self._process, self._status = process, process.status
         self._login_failure: str | None = None
         self._connected_at = time.monotonic()
+        self._failed_at = -math.inf
+        self._admins: ClientFactory[AdminClient] | None = None
         self._admin: AdminClient | None = None
         self.id: str | None = None
         self.topic_ids: dict[str, bytes] = {}
@@ -40,22 +51,46 @@ class Cluster:
         self._seen_ids: set[tuple[str, bytes]] = set()
         forks.protect(self)
 
-    def client(self, create: Callable[[dict[str, Any]], C], properties: dict[str, Any], on_statistics: Any = None) -> C:
-        """Creates a client that reports its errors and its connections to `/ready`."""
-        config = self._process.config
+    def producer(self, properties: dict[str, Any]) -> Client:
+        """Creates a producer. It follows renewed certificates as long as it is polled."""
+        factory = self.clients(confluent_kafka.Producer, properties)
+        return RenewingProducer(factory) if factory.files else factory.create()
+
+    def clients(
+        self, cls: Callable[[dict[str, Any]], C], properties: dict[str, Any], on_statistics: Any = None
+    ) -> ClientFactory[C]:
+        """The source of a client and its successors. The newest reports its errors and connections to `/ready`."""
         self._await_token()
+        newest = 0
 
-        def statistics(text: str) -> None:
-            parsed = json.loads(text)
-            self._note_brokers(parsed)
-            if on_statistics is not None:
-                on_statistics(parsed)
+        def note_statistics(generation: int, text: str) -> None:
+            if generation == newest:
+                parsed = json.loads(text)
+                self._note_brokers(parsed)
+                if on_statistics is not None:
+                    on_statistics(parsed)
 
-        own = {"statistics.interval.ms": 2000, "stats_cb": statistics, "error_cb": self.note_error}
+        def note_error(generation: int, error: KafkaError) -> None:
+            if generation >= newest:
+                self.note_error(error)
+
+        def create() -> C:
+            nonlocal newest
+            own = {"stats_cb": partial(note_statistics, newest + 1), "error_cb": partial(note_error, newest + 1)}
+            client = self._create(cls, properties | own | {"statistics.interval.ms": 2000})
+            newest += 1
+            return client
+
+        return ClientFactory(create, properties, lambda: time.monotonic() - self._failed_at < _FAILURE_MEMORY)
+
+    def _create(self, cls: Callable[[dict[str, Any]], C], properties: dict[str, Any]) -> C:
+        config = self._process.config
         client_id = f"{self._process.service.name}-{config.instance}"
         try:
-            return create({"client.id": client_id, "logger": KafkaLogger()} | properties | own)
-        except KafkaException as error:
+            if config.tokens is not None:
+                config.tokens.current()
+            return cls({"client.id": client_id, "logger": KafkaLogger()} | properties)
+        except (KafkaException, OSError) as error:
             reason = reason_of(error)
             for value in config.overrides.values():
                 reason = reason.replace(f'"{value}"', '"***"')
@@ -156,8 +191,12 @@ class Cluster:
                     raise
 
     def _admin_client(self) -> AdminClient:
+        if self._admins is None:
+            self._admins = self.clients(AdminClient, self._process.config.client())
         if self._admin is None:
-            self._admin = self.client(AdminClient, self._process.config.client())
+            self._admin = self._admins.create()
+        elif (renewed := self._admins.renewed()) is not None:
+            self._admin = renewed
         return self._admin
 
     def close_admin(self) -> None:
@@ -166,15 +205,17 @@ class Cluster:
 
     def note_error(self, error: KafkaError) -> None:
         reason, code = error.str(), error.code()
+        if code in _LOGIN_ERRORS or code in _NETWORK_ERRORS:
+            self._failed_at = time.monotonic()
         if error.fatal() or code == KafkaError._FATAL:
             self._process.fail(ServiceError(f"the Kafka client reported a fatal error: {reason}"))
-        elif code in (KafkaError._AUTHENTICATION, KafkaError._SSL) or " alert " in reason:
+        elif code in _LOGIN_ERRORS or " alert " in reason:
             # Every client repeats this every second: `ssl://host:9093/1: CAUSE (after 3ms in state UP)`.
             cause = (reason.partition(": ")[2] if "://" in reason.partition(": ")[0] else reason).split(" (after ")[0]
             if cause != self._login_failure:
                 _kafka.warning("%s", reason)
             self._login_failure, self._status.last_error = cause, reason
-        elif code in (KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN, KafkaError._RESOLVE):
+        elif code in _NETWORK_ERRORS:
             _kafka.debug("%s", reason)
         elif reason != self._status.last_error:
             _kafka.warning("%s", reason)
@@ -186,6 +227,7 @@ class Cluster:
             self._connected_at, self._login_failure = time.monotonic(), None
             self._status.met("brokers")
         elif time.monotonic() - self._connected_at > 5:
+            self._failed_at = time.monotonic()
             self._status.waits("brokers", _NO_BROKER)
 
     def _await_token(self) -> None:

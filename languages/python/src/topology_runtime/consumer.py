@@ -7,8 +7,6 @@ and all its output is acknowledged.
 from collections.abc import Callable
 from typing import NoReturn
 
-import confluent_kafka
-
 from . import forks
 from . import process as processes
 from .cluster import Cluster
@@ -91,4 +89,4 @@ class _Consumer:
         properties = config.producer(limits.values()) | own | config.overrides
         if self._process.loop is not None:
             return LoopSender(self._process, self._cluster, properties, limits)
-        return Sender(self._process, self._cluster.client(confluent_kafka.Producer, properties), limits)
+        return Sender(self._process, self._cluster.producer(properties), limits)

@@ -4,19 +4,23 @@ It has its own thread, which runs no user code, so a slow handler does not cost 
 stored offsets every second, before a revocation completes, and when the consumer closes.
 """
 
+import threading
 import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import confluent_kafka
-from confluent_kafka import OFFSET_BEGINNING, KafkaException, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, TopicPartition
 
 from .batch import Chunk
 from .cluster import Cluster, reason_of
-from .errors import Halted, ServiceError
+from .errors import Halted
+from .fetch_watch import FetchWatch
+from .gaps import Gaps
 from .logs import log
-from .message import Record, offset_of
+from .message import Record
 from .offsets import Offsets
 from .partition import MAX_RECORDS, Partition
 from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process, backoff
@@ -25,6 +29,8 @@ from .service import ConsumerService
 from .workers import Worker
 
 _POLL_TIMEOUT = 0.05
+_CHECK_INTERVAL = 0.1
+_LEAVE_TIMEOUT = 2.0
 _MAX_BUFFERED_BYTES = 4 << 20
 _FULL_TIMEOUT = 0.5
 """How long full buffers may keep the consumer from polling. Pausing a partition discards its prefetched records."""
@@ -34,28 +40,49 @@ class Member:
     def __init__(self, process: Process, service: ConsumerService, cluster: Cluster, worker: Worker) -> None:
         self._process, self._service, self._cluster, self._worker = process, service, cluster, worker
         self._progress = Progress(process)
+        self._gaps = Gaps(process)
+        self._fetch_watch = FetchWatch(process.status)
         self._topics = [*worker.processor.routes, *worker.processor.delays]
         self._offsets = Offsets(process, cluster)
         self._full_since: float | None = None
         self._statistics: dict[str, Any] | None = None
         own = {"enable.auto.commit": True, "enable.auto.offset.store": False, "on_commit": self._offsets.on_commit}
         properties = {"auto.commit.interval.ms": 1000} | process.config.consumer(service.group) | own
-        self._consumer = cluster.client(confluent_kafka.Consumer, properties, self._on_statistics)
+        self._consumers = cluster.clients(confluent_kafka.Consumer, properties, self._on_statistics)
+        self._consumer = self._consumers.create()
+        self._successor: confluent_kafka.Consumer | None = None
+        self._subscribed_ids: dict[str, bytes] = {}
+        """The ids that the topics had when the client subscribed."""
 
     def join(self, partitions: dict[str, list[int]]) -> None:
         """Starts the threads. `partitions` are those of each topic."""
         self._cluster.await_topic_ids(self._topics)
         if self._service.start == "latest":
             sources = [TopicPartition(topic, it) for topic in self._worker.processor.routes for it in partitions[topic]]
-            self._await(lambda: self._offsets.commit_ends(self._consumer, sources), "commit the initial offsets")
-        self._process.status.waits("group", "joining the consumer group", is_expected=True)
-        self._consumer.subscribe(self._topics, self._on_assign, self._on_revoke, self._on_lost)
+            self._await(lambda: self._commit_ends(sources), "commit the initial offsets")
+        self._subscribe()
         self._process.spawn("topics", self._watch_topics)
         self._process.spawn("consumer", self._run)
 
     def close_unjoined(self) -> None:
         """Releases the client after a startup that has not completed."""
         self._consumer.close()
+
+    def _commit_ends(self, sources: list[TopicPartition]) -> None:
+        self._consumer.poll(0)
+        if self._has_successor():
+            self._replace_consumer()
+        self._offsets.commit_ends(self._consumer, sources)
+
+    def _subscribe(self) -> None:
+        def unless_replaced(callback: Callable[[Any], None], consumer: object, partitions: Any) -> None:
+            if consumer is self._consumer:
+                callback(partitions)
+
+        self._process.status.waits("group", "joining the consumer group", is_expected=True)
+        self._subscribed_ids = self._cluster.topic_ids.copy()
+        callbacks = (partial(unless_replaced, it) for it in (self._on_assign, self._on_revoke, self._on_lost))
+        self._consumer.subscribe(self._topics, *callbacks)
 
     def _run(self) -> None:
         try:
@@ -72,9 +99,10 @@ class Member:
             self._process.is_closed.set()
 
     def _poll_until_stopped(self) -> None:
-        worker, has_backlog = self._worker, False
+        worker, has_backlog, checked_at = self._worker, False, 0.0
         while not self._process.stopping.is_set():
             worker.has_taken.clear()
+            is_drained = False
             if self._is_full():
                 worker.has_taken.wait(_POLL_TIMEOUT)
             else:
@@ -84,16 +112,61 @@ class Member:
                 records = self._consumer.consume(MAX_RECORDS, 0)
                 self._distribute(records)
                 has_backlog = len(records) == MAX_RECORDS
+                is_drained = not has_backlog
                 if any(partition.chunks for partition in worker.partitions.values()):
                     worker.wake()
+            if time.monotonic() - checked_at > _CHECK_INTERVAL:
+                checked_at = time.monotonic()
+                self._check(is_drained=is_drained)
             self._store(worker.partitions.values())
             for partition in worker.partitions.values():
-                if partition.topic_id != self._cluster.topic_ids[partition.topic] or partition.has_unwritten_output:
+                # Brokers that gain topic ids give one to each existing topic.
+                partition.topic_id = partition.topic_id or self._cluster.topic_ids[partition.topic]
+                if self._is_recreated(partition) or partition.has_unwritten_output:
                     self._rewind(partition)
-            self._progress.check(worker.partitions.values())
-            if self._statistics is not None:
-                self._progress.measure_lag(worker.partitions.values(), self._statistics, self._end_of)
-                self._statistics = None
+            if self._has_successor():
+                self._rejoin()
+        self._gaps.pass_markers(self._consumer, worker.partitions.values())
+
+    def _check(self, *, is_drained: bool) -> None:
+        """`is_drained` says whether the client's queue has just been emptied."""
+        consumer, partitions, statistics = self._consumer, self._worker.partitions.values(), self._statistics
+        self._gaps.pass_markers(consumer, partitions)
+        self._progress.check(partitions)
+        if statistics is None:
+            return
+        self._statistics = None
+        fetching = [it for it in partitions if is_drained and not it.is_paused]
+        self._gaps.pass_deleted(consumer, fetching, statistics)
+        stalled = self._fetch_watch.check(consumer, fetching, statistics)
+        # The client may retain the leader epoch of a deleted partition, and then ignores metadata with a lower one.
+        if any(it.topic_id != self._subscribed_ids[it.topic] for it in stalled):
+            self._successor = self._consumers.create()
+        self._offsets.renew(consumer, partitions)
+        self._progress.measure_lag(partitions, statistics, self._end_of)
+
+    def _is_recreated(self, partition: Partition) -> bool:
+        return partition.topic_id not in (b"", self._cluster.topic_ids[partition.topic])
+
+    def _has_successor(self) -> bool:
+        if self._successor is None:
+            self._successor = self._consumers.renewed()
+        return self._successor is not None
+
+    def _rejoin(self) -> None:
+        """Leaves the group as at a shutdown, and joins it with the new client."""
+        self._settle(self._worker.partitions.values(), time.monotonic())
+        self._worker.partitions = {}
+        self._replace_consumer()
+        self._subscribe()
+
+    def _replace_consumer(self) -> None:
+        """A client that cannot reach the coordinator takes up to a session timeout to close."""
+        assert self._successor is not None
+        closing = threading.Thread(target=_close, args=(self._consumer,), name="old-consumer", daemon=True)
+        self._consumer, self._successor, self._statistics = self._successor, None, None
+        closing.start()
+        closing.join(_LEAVE_TIMEOUT)
 
     def _is_full(self) -> bool:
         """Whether to wait for the worker. Pauses the partitions that stay full, and resumes those that are empty."""
@@ -121,8 +194,8 @@ class Member:
         runs: dict[tuple[str | None, int | None], list[Record]] = {}
         topic, number, run = None, None, []
         for record in records:
-            if record.error() is not None:
-                self._cluster.note_error(record.error())  # type: ignore[arg-type]
+            if (error := record.error()) is not None:
+                self._note_error(record, error)
             elif record.partition() == number and record.topic() == topic:
                 run.append(record)
             else:
@@ -131,39 +204,21 @@ class Member:
                 run.append(record)
         for key, run in runs.items():
             partition = self._worker.partitions.get(key)
-            if partition is not None and self._check_gaps(partition, run):
+            if partition is not None and self._gaps.admit(self._consumer, partition, run):
                 partition.chunks.append(Chunk(run, sum(map(len, run)), time.monotonic()))
 
-    def _check_gaps(self, partition: Partition, records: list[Record]) -> bool:
-        """Reports offsets that were deleted before they were read, and returns whether to continue.
-
-        Compaction and transactions also leave offsets without records, so a jump is a gap only if it begins before the
-        start of the log.
-        """
-        expected = offset_of(records[0]) if partition.expected is None else partition.expected
-        partition.expected = offset_of(records[-1]) + 1
-        if partition.expected - expected == len(records):
-            return True
-        topic, number = partition.topic, partition.number
-        log_start = self._consumer.get_watermark_offsets(TopicPartition(topic, number), cached=True)[0]
-        for offset in map(offset_of, records):
-            if expected >= log_start:
-                break
-            # A jump of one offset is a transaction marker between records that were deleted after their fetch.
-            if offset > expected and not expected + 1 == offset < log_start:
-                end = min(offset, log_start)
-                self._process.metrics.topics[topic].lost += end - expected
-                what = f"offsets {expected} to {end - 1} of {topic}[{number}] were deleted before they were read"
-                self._process.status.last_error = what = f"{what}, by retention or by a request"
-                if self._process.config.stops_on_gap:
-                    reset = f"topology offsets reset {self._service.name} --topic {topic} --partition {number}"
-                    help_ = f"TOPOLOGY_ON_GAP is `stop`. To continue without these records, run `{reset} --to earliest`"
-                    partition.is_halted = True
-                    self._process.fail(ServiceError(f"{what}\n  help: {help_}"))
-                    return False
-                log.warning("%s. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop to stop instead", what)
-            expected = offset + 1
-        return True
+    def _note_error(self, record: Record, error: KafkaError) -> None:
+        if (partition := self._worker.partitions.get((record.topic(), record.partition()))) is not None:
+            partition.failed_offset = record.offset()
+        if error.code() == KafkaError.INCONSISTENT_GROUP_PROTOCOL:
+            reason = (
+                f"cannot join group `{self._process.config.prefix}{self._service.group}`: its members do not offer the "
+                "assignment strategy `cooperative-sticky`; stop all of those members, and this service joins and "
+                "continues at their committed offsets"
+            )
+            self._process.status.waits("group", reason)
+        else:
+            self._cluster.note_error(error)
 
     def _store(self, partitions: Iterable[Partition]) -> None:
         if self._worker.processor.sender is not None:
@@ -199,20 +254,26 @@ class Member:
             partition.is_abandoned = True
         self._halt(partitions)
 
-    def _on_assign(self, _: object, assigned: list[TopicPartition]) -> None:
+    def _on_assign(self, assigned: list[TopicPartition]) -> None:
         with suppress(Halted):
             if assigned:
-                added = self._await(lambda: self._offsets.resume(self._consumer, assigned), "fetch the group's offsets")
+                added = self._await(lambda: self._resume(assigned), "fetch the group's offsets")
                 self._consumer.incremental_assign([_start_of(partition) for partition in added])
                 self._worker.partitions = self._worker.partitions | {(it.topic, it.number): it for it in added}
-        self._process.status.met("group")
+            self._process.status.met("group")
         self._note_rebalance()
 
-    def _on_revoke(self, _: object, revoked: list[TopicPartition]) -> None:
+    def _resume(self, assigned: list[TopicPartition]) -> list[Partition]:
+        if self._has_successor():
+            self._process.status.met("offsets")
+            raise Halted
+        return self._offsets.resume(self._consumer, assigned)
+
+    def _on_revoke(self, revoked: list[TopicPartition]) -> None:
         self._settle(self._remove(revoked), time.monotonic())
         self._note_rebalance()
 
-    def _on_lost(self, _: object, lost: list[TopicPartition]) -> None:
+    def _on_lost(self, lost: list[TopicPartition]) -> None:
         """Other members may own these partitions already, so nothing more is committed."""
         self._abandon(self._remove(lost))
         self._process.status.waits("group", "the partitions were lost; joining the consumer group again")
@@ -260,7 +321,8 @@ class Member:
         topic, number, topic_id = old.topic, old.number, self._cluster.topic_ids[old.topic]
         self._abandon([old])
         self._settle(self._remove([TopicPartition(topic, number)]), time.monotonic())
-        if topic_id == old.topic_id:
+        is_recreated = old.topic_id not in (b"", topic_id)
+        if not is_recreated:
             new = Partition(topic, number, old.position, topic_id)
             new.suspect_until = max(old.suspect_until, old.expected or 0)
         else:
@@ -269,8 +331,13 @@ class Member:
         self._worker.partitions = self._worker.partitions | {(topic, number): new}
         self._consumer.seek(_start_of(new))
         # Without an offset, `start: latest` would skip the new topic's records after a restart.
-        if topic_id != old.topic_id:
+        if is_recreated:
             self._offsets.store(self._consumer, [new])
+
+
+def _close(consumer: confluent_kafka.Consumer) -> None:
+    with suppress(KafkaException):
+        consumer.close()
 
 
 def _start_of(partition: Partition) -> TopicPartition:

@@ -4,8 +4,6 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
-import confluent_kafka
-
 from .cluster import Cluster
 from .message import HeaderList
 from .process import Process
@@ -22,7 +20,7 @@ class LoopSender(Sender):
         self, process: Process, cluster: Cluster, properties: dict[str, Any], limits: Mapping[str, int]
     ) -> None:
         unlimited = properties | {_MAX_RECORDS: 0, _MAX_KIB: 2**31 - 1}
-        super().__init__(process, cluster.client(confluent_kafka.Producer, unlimited), limits)
+        super().__init__(process, cluster.producer(unlimited), limits)
         self._max_records = int(properties[_MAX_RECORDS]) or math.inf
         self._max_bytes = int(properties[_MAX_KIB]) << 10
         self._largest = 0

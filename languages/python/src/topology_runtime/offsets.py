@@ -6,6 +6,7 @@ a hash of the cluster, the topic and the offset, which no longer matches if a to
 """
 
 import re
+import time
 from collections.abc import Iterable, Sequence
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
@@ -16,6 +17,7 @@ from .partition import Partition
 from .process import Process
 
 _GROUP_HAS_MEMBERS = (KafkaError.UNKNOWN_MEMBER_ID, KafkaError.ILLEGAL_GENERATION, KafkaError.REBALANCE_IN_PROGRESS)
+_RENEW_INTERVAL = 3600.0
 _HASHES = re.compile(r" topic1=([0-9a-f]{8}):([0-9a-f]{8})")
 
 
@@ -25,6 +27,7 @@ class Offsets:
     def __init__(self, process: Process, cluster: Cluster) -> None:
         self._process, self._cluster = process, cluster
         self._committed: dict[tuple[str, int], int] = {}
+        self._renewed_at = time.monotonic()
 
     def resume(self, consumer: Consumer, assigned: Sequence[TopicPartition]) -> list[Partition]:
         """The assigned partitions, at their committed offsets."""
@@ -32,7 +35,7 @@ class Offsets:
         for found in self._fetch(consumer, assigned):
             topic, number, topic_id = found.topic, found.partition, self._cluster.topic_ids[found.topic]
             self._committed[topic, number] = found.offset
-            hashes = _HASHES.search(found.metadata or "")
+            hashes = _HASHES.search(_metadata_of(found))
             offset = found.offset if found.offset >= 0 else None
             if hashes and topic_id and hashes[2] == self._scope(topic, found.offset) and hashes[1] != _hash(topic_id):
                 log.warning("the committed offset of %s[%d] belongs to a deleted topic, and is ignored", topic, number)
@@ -53,9 +56,15 @@ class Offsets:
         except KafkaException as error:
             log.debug("cannot store offsets, so their records will be processed again: %s", reason_of(error))
 
+    def renew(self, consumer: Consumer, partitions: Iterable[Partition]) -> None:
+        """Commits all positions again at intervals: some brokers expire an old offset even in an active group."""
+        if time.monotonic() - self._renewed_at > _RENEW_INTERVAL:
+            self._renewed_at = time.monotonic()
+            self.store(consumer, [it for it in partitions if it.position is not None])
+
     def on_commit(self, error: KafkaError | None, partitions: list[TopicPartition]) -> None:
         if error is None:
-            self._committed |= {(it.topic, it.partition): it.offset for it in partitions if _is_committed(it)}
+            self._committed |= {(it.topic, it.partition): it.offset for it in partitions if _has_offset(it)}
         error = error or next((partition.error for partition in partitions if partition.error), None)
         if error is not None and error.code() != KafkaError._NO_OFFSET:
             self._process.metrics.commits_failed += 1
@@ -105,6 +114,24 @@ class Offsets:
         return _hash(f"{self._cluster.id} {topic} {offset}".encode())
 
 
+def log_offsets(consumer: Consumer, partitions: Sequence[Partition], which: int) -> dict[Partition, int]:
+    """Requests the `OFFSET_BEGINNING` or `OFFSET_END` of partitions, and omits those without a quick answer."""
+    by_name = {(it.topic, it.number): it for it in partitions}
+    try:
+        found = consumer.offsets_for_times([TopicPartition(*it, which) for it in by_name], 1.0) if by_name else []
+    except KafkaException:
+        return {}
+    return {by_name[it.topic, it.partition]: it.offset for it in found if _has_offset(it)}
+
+
+def _metadata_of(committed: TopicPartition) -> str:
+    """Arbitrary bytes can follow the text of another client, because `confluent_kafka` reads up to a zero byte."""
+    try:
+        return committed.metadata or ""
+    except UnicodeDecodeError as error:
+        return error.object.decode(errors="replace")
+
+
 def _hash(content: bytes) -> str:
     """FNV-1a."""
     value = 0x811C_9DC5
@@ -113,7 +140,7 @@ def _hash(content: bytes) -> str:
     return f"{value:08x}"
 
 
-def _is_committed(partition: TopicPartition) -> bool:
+def _has_offset(partition: TopicPartition) -> bool:
     return partition.error is None and partition.offset >= 0
 
 

@@ -5,6 +5,7 @@ The first appends to `chunks` and removes from `segments`; the second does the o
 
 import time
 from collections import deque
+from typing import Any
 
 from confluent_kafka import KafkaError
 
@@ -85,7 +86,11 @@ class Partition:
         self.position = committed
         """All earlier records are processed and their output is acknowledged."""
         self.expected = committed
-        """The offset after the last record that was polled."""
+        """The offset after the last one that was polled or skipped."""
+        self.vacant = range(0)
+        """The offsets that were skipped last."""
+        self.failed_offset: int | None = None
+        """The offset of the last fetch error, which older versions of librdkafka count as consumed."""
         self.arrived = time.monotonic()
         """When the records that were taken last were polled."""
         self.record_time: int | None = None
@@ -148,7 +153,20 @@ class Partition:
                 break
             self.position = end
             self.segments.popleft()
+        if (self.position or 0) in self.vacant:
+            self.position = self.vacant.stop
         return self.position != before
+
+    def skip_to(self, offset: int) -> None:
+        """Notes that there is no record from `expected` up to this offset."""
+        start = self.expected or 0
+        self.vacant = range(self.vacant.start if self.vacant.stop == start else start, offset)
+        self.expected = offset
+
+    def entry_in(self, statistics: dict[str, Any]) -> dict[str, int]:
+        """Its part of librdkafka's statistics, which may be empty."""
+        entries: dict[str, dict[str, int]] = statistics["topics"].get(self.topic, {}).get("partitions", {})
+        return entries.get(str(self.number), {})
 
     def is_in_handler(self) -> bool:
         return any(segment.since is not None for segment in self.segments.copy())

@@ -150,7 +150,7 @@ def _connect(process: Process, cls: type[P]) -> P:
     config, cluster = process.config, Cluster(process)
     bindings = [topic.bind(config) for topic in process.service.writes]
     limits = {binding.name: binding.topic.max_message_bytes for binding in bindings}
-    client = cluster.client(confluent_kafka.Producer, config.producer(limits.values()))
+    client = cluster.producer(config.producer(limits.values()))
     cluster.look_up(bindings, is_required=True)
     cluster.await_topics([*limits])
     cluster.close_admin()

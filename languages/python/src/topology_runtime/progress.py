@@ -59,8 +59,8 @@ class Progress:
         """`statistics` are librdkafka's. They have no new end for a paused partition, so `end_of` requests that."""
         lags, is_reachable = {}, True
         for partition in partitions:
-            found = statistics["topics"].get(partition.topic, {}).get("partitions", {}).get(str(partition.number))
-            if found is None or found["ls_offset"] < 0:
+            found = partition.entry_in(statistics)
+            if not found or found["ls_offset"] < 0:
                 continue
             end = found["ls_offset"]
             if partition.is_paused and is_reachable:
