@@ -7,7 +7,7 @@ use topology::ir::{Payload, SchemaId, Service, ServiceKind, Side, Topic};
 
 use super::definitions::{Types, union};
 use super::surface::{Ecosystem, PACKAGE, Surface};
-use crate::languages::description::Root;
+use crate::languages::description::{Root, plain_json};
 
 pub(super) fn add(surface: &mut Surface, topology: &Topology, types: &Types<'_>) {
     let mut used = BTreeSet::new();
@@ -47,8 +47,9 @@ fn payload(topology: &Topology, topic: &Topic, side: Side, types: &Types<'_>) ->
             }
         })
     };
+    let is_text = topic.is_unframed(side) && !plain_json::is_typed(topology, topic);
     match topic.payload(side).value {
-        Payload::Schema(_) if topic.is_unframed(side) && types.ecosystem != Ecosystem::Rust => "string".to_owned(),
+        Payload::Schema(_) if is_text && types.ecosystem != Ecosystem::Rust => "string".to_owned(),
         typed @ (Payload::Schema(_) | Payload::OneOf(_)) => {
             union(topology.schemas_of(typed).into_iter().filter_map(type_name))
         }

@@ -7,12 +7,14 @@
 //! * `protobuf`: the Protobuf files, whose types the language's Protobuf library defines.
 //! * `contract`: a schema in the form in which it is registered.
 //! * `topics`: the bindings of topics.
+//! * `plain_json`: the types of topics with `framing: none`.
 //! * `services`: producers and consumers.
 
 mod types;
 mod protobuf;
 mod contract;
 mod topics;
+pub(crate) mod plain_json;
 mod services;
 
 use std::collections::BTreeMap;

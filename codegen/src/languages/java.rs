@@ -56,7 +56,7 @@ use topology::rust::internal::definition_keys;
 pub(crate) use names::default_packages;
 pub use runtime::project as runtime_project;
 
-use super::description::{Description, proto_paths};
+use super::description::{Description, plain_json, proto_paths};
 use crate::file::File;
 use packages::Packages;
 
@@ -72,11 +72,12 @@ pub(super) fn files(
 ) -> Vec<File> {
     let keys = definition_keys(topology);
     let paths = proto_paths(topology);
+    let plain_json = plain_json::schemas(topology, description);
     let declare = |packages: Packages| {
         let mut model = model::Model::new(description, type_names, keys.clone(), packages);
         let protobuf = protobuf::Protobuf::new(&description.proto_files, &paths, &mut model.packages);
         let types = schemas::SchemaType::all(topology, description, &model, &protobuf);
-        let topics = topics::Topics::new(description, key_versions, &mut model, types);
+        let topics = topics::Topics::new(description, key_versions, &plain_json, &mut model, types);
         let services = services::Services::claim(description, &mut model.packages);
         (model, protobuf, topics, services)
     };

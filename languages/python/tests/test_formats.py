@@ -50,6 +50,18 @@ class Cat:
     name: Any = ABSENT
 
 
+def test_plain_json_is_typed_without_a_registry() -> None:
+    schema = shapes.JsonSchema(Contract("Cat", "{}"), shapes.Object(Cat, {"lives": shapes.SIGNED, "name": shapes.ANY}))
+    binding = Topic[str, Any]("t", "string", schema, tombstones=True).bind(CONFIG)
+    assert (binding.encode_value(Cat(9)), binding.encode_value(None)) == (b'{"lives":9}', None)
+    assert binding.decode_value(b' {"lives": 9, "age": 2}', {"__value_schema_id": FRAME}) == Cat(9)
+    for poison in (b"", b"[]", b"null", b"[" * 100_000, FRAME + b'{"lives":9}'):
+        with pytest.raises(DecodeError, match="its value cannot be decoded"):
+            binding.decode_value(poison)
+    with pytest.raises(EncodeError, match="expected Cat, found dict"):
+        binding.encode_value({"lives": 9})
+
+
 @dataclasses.dataclass
 class Dog:
     lives: int

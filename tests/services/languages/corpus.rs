@@ -15,7 +15,7 @@ use super::{LANGUAGES, Raw, System, group, header, poison};
 use crate::admin;
 
 /// The topics of the writers, with the number of records that each writer produces.
-const WRITTEN: [(&str, usize); 8] = [
+const WRITTEN: [(&str, usize); 9] = [
     ("samples", 5),
     ("longs", 6),
     ("ints", 5),
@@ -23,6 +23,7 @@ const WRITTEN: [(&str, usize); 8] = [
     ("rows", 6),
     ("parcels", 2),
     ("clicks", 2),
+    ("notes", 2),
     ("changes", 2),
 ];
 
@@ -49,7 +50,7 @@ pub(crate) fn every_language_reads_what_every_language_writes_on_apache_kafka() 
     let mut faults: Vec<String> =
         WRITTEN.iter().flat_map(|(topic, count)| compare_writers(&system, topic, *count)).collect();
 
-    for topic in ["samples", "rows", "parcels", "clicks"] {
+    for topic in ["samples", "rows", "parcels", "clicks", "notes"] {
         system.run(&["topic", "produce", topic, "--sample", "50", "--seed", "57"]);
     }
     let (versions, extreme) = (versions::register(&system), poison::extreme(&system));

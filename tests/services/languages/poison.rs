@@ -78,12 +78,19 @@ fn json(system: &System) -> Vec<Raw> {
         click("1", r#","user-agent":"\ud800""#),
     ];
     let prefix = system.prefix("clicks-value");
-    let record = |text: String| Raw {
-        topic: "clicks",
-        value: Some([&prefix, text.as_bytes()].concat()),
+    let record = |topic: &'static str, prefix: &[u8], text: &str| Raw {
+        topic,
+        value: Some([prefix, text.as_bytes()].concat()),
         key: Some(text.into()),
     };
-    texts.map(record).into()
+    let mut records: Vec<Raw> =
+        texts.iter().flat_map(|text| [record("clicks", &prefix, text), record("notes", &[], text)]).collect();
+    // Plain JSON begins with neither a schema id nor a byte order mark.
+    records.push(record("notes", &prefix, &click("2", "")));
+    records.push(record("notes", "\u{feff}".as_bytes(), &click("3", "")));
+    records.push(Raw { topic: "notes", key: Some("empty".into()), value: Some(Vec::new()) });
+    records.push(Raw { topic: "notes", key: Some("null value".into()), value: None });
+    records
 }
 
 fn others(system: &System) -> Vec<Raw> {

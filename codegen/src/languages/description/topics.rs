@@ -1,7 +1,7 @@
 //! The binding of a topic: its name, and how its keys and values are encoded.
 
 use topology::Topology;
-use topology::ir::{Payload, SchemaKind, Side, SubjectNameStrategy, Topic};
+use topology::ir::{Payload, SchemaId, SchemaKind, Side, SubjectNameStrategy, Topic};
 
 use super::contract::Contract;
 use super::protobuf::Files;
@@ -106,6 +106,11 @@ impl<'t> Binding<'t> {
     }
 }
 
+/// Schemas without a root are omitted, so the position can be lower than the id.
+pub(super) fn position(topology: &Topology, id: SchemaId, schemas: &[Schema<'_>]) -> Option<usize> {
+    schemas.iter().take(id.index() + 1).rposition(|it| it.name == topology[id].name.as_str())
+}
+
 fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>]) -> Codec {
     match topic.payload(side).value {
         Payload::Nothing => Codec::Nothing,
@@ -113,14 +118,12 @@ fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>])
         Payload::String => Codec::String,
         Payload::Int => Codec::Int,
         Payload::Long => Codec::Long,
-        // No generated service uses such a topic, but other programs can import the package.
+        // `Codec` is released, so `plain_json` has the schema.
         Payload::Schema(_) if topic.is_unframed(side) => Codec::String,
         payload @ (Payload::Schema(_) | Payload::OneOf(_)) => {
             let mut alternatives: Vec<Alternative> = Vec::new();
             for id in topology.schemas_of(payload) {
-                // Schemas without a root are omitted, so the position can be lower than the id.
-                let mut candidates = schemas.iter().take(id.index() + 1);
-                let Some(schema) = candidates.rposition(|it| it.name == topology[id].name.as_str()) else { continue };
+                let Some(schema) = position(topology, id, schemas) else { continue };
                 if alternatives.iter().all(|known| schemas[known.schema].root != schemas[schema].root) {
                     let subject = topology.subject_name(topic, side, id).unwrap_or_default();
                     alternatives.push(Alternative { schema, subject });

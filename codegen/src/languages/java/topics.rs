@@ -1,6 +1,6 @@
 //! Generates the class `Topics`, with a constant for each topic, and the class `Schemas` behind it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Body, Branch, Class, Model, Union};
 use super::packages::Claim;
@@ -54,6 +54,7 @@ impl<'d> Topics<'d> {
     pub(super) fn new(
         description: &'d Description<'d>,
         key_versions: &[Option<u32>],
+        plain_json: &BTreeMap<String, usize>,
         model: &mut Model<'d>,
         types: Vec<SchemaType<'d>>,
     ) -> Self {
@@ -65,7 +66,10 @@ impl<'d> Topics<'d> {
             description.topics.iter().zip(key_versions).zip(constants).zip(methods)
         {
             let key = this.side(model, &binding.key, binding, &format!("{method}Key"));
-            let mut value = this.side(model, &binding.value, binding, &method);
+            let mut value = match plain_json.get(binding.name) {
+                Some(schema) => this.plain_json(model, *schema),
+                None => this.side(model, &binding.value, binding, &method),
+            };
             if binding.tombstones {
                 value = Side { java: nullable(&value.java), format: value.format + ".orNull()" };
             }
@@ -96,6 +100,17 @@ impl<'d> Topics<'d> {
             format = code!("Format.lazy(() -> {{format}})", format);
         }
         Side { format: format + if is_nullable(&java) { ".orNull()" } else { "" }, java }
+    }
+
+    fn plain_json(&mut self, model: &Model<'_>, schema: usize) -> Side {
+        self.used.insert(schema);
+        let of = &self.types[schema];
+        let format = code!(
+            "Format.plainJson({{schemas}}.{{method}}())",
+            schemas = reference(&model.packages.root, "Schemas"),
+            method = of.method,
+        );
+        Side { java: of.java().to_owned(), format }
     }
 
     fn only(&self, model: &Model<'_>, alternative: &Alternative) -> Side {

@@ -13,7 +13,7 @@ use topology::rust::internal::NameScope;
 
 use super::namespaces::NamedType;
 use super::protobuf;
-use crate::languages::description::{Binding, Description};
+use crate::languages::description::{Binding, Description, plain_json};
 
 /// The names that a stub uses beside the module of its service.
 const IN_STUBS: &str = "bytes context events int list message messages output print produce producer self str topics";
@@ -30,6 +30,8 @@ pub(super) struct Names<'d> {
     pub(super) schemas: Vec<String>,
     /// For each topic, the part of method names that follows `on_` or `send_`.
     topics: Vec<String>,
+    /// The index of the schema of each topic with typed plain JSON.
+    pub(super) plain_json: BTreeMap<String, usize>,
     /// The module of each service.
     pub(super) services: Vec<String>,
 }
@@ -51,6 +53,7 @@ impl<'d> Names<'d> {
             protobuf: declared.iter().map(protobuf::Declaration::full_name).zip(messages).collect(),
             schemas: unique(description.schemas.iter().map(|it| it.name), constant, &[]),
             topics: unique(description.topics.iter().map(|it| it.name), |name| lower(name, "topic"), &[]),
+            plain_json: plain_json::schemas(topology, description),
             services: unique(description.services.iter().map(|it| it.name), module, &[]),
         }
     }

@@ -40,7 +40,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service<'_>) -> String {
         ("_datetime", "import datetime as _datetime"),
         ("_typing", "import typing as _typing"),
     ];
-    let has_events = all_topics(service).any(|topic| topics::has_schema(names.topic(topic).0));
+    let has_events = all_topics(service).any(|topic| topics::has_schema(names, names.topic(topic).0));
     let own = [
         ("", if has_events { "from .. import events, runtime, topics" } else { "from .. import runtime, topics" }),
         ("_consumer", "from ..runtime import consumer as _consumer"),

@@ -15,7 +15,10 @@ pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String 
         let (topic, name) = names.topic(index);
         let mut arguments = vec![string(topic.name)];
         arguments.push(format!("key={}", format(names, &topic.key)));
-        arguments.push(format!("value={}", format(names, &topic.value)));
+        arguments.push(match names.plain_json.get(topic.name) {
+            Some(schema) => format!("value=_schemas.{}", names.schemas[*schema]),
+            None => format!("value={}", format(names, &topic.value)),
+        });
         arguments.extend(topic.tombstones.then(|| "tombstones=True".to_owned()));
         arguments.extend(topic.max_message_bytes.map(|bytes| format!("max_message_bytes={bytes}")));
         arguments.extend(key_version.map(|version| format!("key_version={version}")));
@@ -29,8 +32,9 @@ pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String 
     source::module(&doc, &[&imports], &body)
 }
 
-pub(super) fn has_schema(topic: &Binding<'_>) -> bool {
-    [&topic.key, &topic.value].into_iter().any(|codec| matches!(codec, Codec::Registered { .. }))
+pub(super) fn has_schema(names: &Names<'_>, topic: &Binding<'_>) -> bool {
+    names.plain_json.contains_key(topic.name)
+        || [&topic.key, &topic.value].into_iter().any(|codec| matches!(codec, Codec::Registered { .. }))
 }
 
 /// The Python types of the keys and the values of a topic, for a module that imports `events`.
@@ -44,7 +48,10 @@ pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) 
             alternatives.iter().map(|it| root_type(names, &names.description.schemas[it.schema])).collect()
         }
     };
-    let mut values = alternatives(&topic.value);
+    let mut values = match names.plain_json.get(topic.name) {
+        Some(schema) => vec![root_type(names, &names.description.schemas[*schema])],
+        None => alternatives(&topic.value),
+    };
     values.extend(topic.tombstones.then(|| "None".to_owned()));
     (union(alternatives(&topic.key)), union(values))
 }

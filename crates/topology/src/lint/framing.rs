@@ -12,7 +12,7 @@ const NEEDS_FRAMING: Rule = Rule {
     severity: Severity::Error,
     summary: "`framing: none` on a topic whose values are not those of one JSON Schema, or whose users need schema ids.",
     why: "Only JSON can be read without the writer's schema, and only the schema id tells several schemas apart. \
-          Broker-side validation, aggregates, outboxes and generated Python and Java services need the id too.",
+          Broker-side validation, aggregates and outboxes need the id too.",
     example: "\
 schemas: { order: schemas/order.avsc }
 topics: { orders: { key: string, value: order, framing: none } }
@@ -32,7 +32,7 @@ pub(super) const RULES: &[Rule] = &[NEEDS_FRAMING];
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     findings.extend(topology.topics.iter().filter_map(|topic| declaration(topology, topic)));
     for service in &topology.services {
-        let Some(what) = needs_schema_ids(topology, service) else { continue };
+        let Some(what) = needs_schema_ids(service) else { continue };
         for used in service.reads().chain(service.writes()) {
             let topic = &topology[used.value];
             let Some(framing) = topic.unframed else { continue };
@@ -59,11 +59,10 @@ fn declaration(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
 }
 
 /// The reason why a service reads or writes only values with a schema id.
-fn needs_schema_ids(topology: &Topology, service: &Service) -> Option<String> {
+fn needs_schema_ids(service: &Service) -> Option<&'static str> {
     match &service.kind {
-        ServiceKind::Producer(producer) if producer.outbox.is_some() => Some("an outbox".to_owned()),
-        _ if service.is_aggregate() => Some("an aggregate".to_owned()),
-        _ => topology.package_language(service).map(|language| format!("a generated {language} service")),
+        ServiceKind::Producer(producer) if producer.outbox.is_some() => Some("an outbox"),
+        _ => service.is_aggregate().then_some("an aggregate"),
     }
 }
 

@@ -326,10 +326,14 @@ class JsonSchema(Schema):
         return lambda value: frame + _SMALL_NUMBER.sub(_as_in_rust, _PRINT(write(value, "key")).encode())
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
+        return self.reader(FRAME_LENGTH)
+
+    def reader(self, start: int) -> Callable[[bytes], Any]:
+        """A function that reads the document which begins at this index."""
         read = self._shape.read
 
         def decode(payload: bytes) -> Any:
-            text = payload[FRAME_LENGTH:].decode()
+            text = payload[start:].decode()
             plain = _PARSE(text)
             if "\\ud" in text or "\\uD" in text:
                 # JSON can escape half of a surrogate pair, which is not a character and fails here.

@@ -1,6 +1,7 @@
 """A topic of the manifest, and its binding to a cluster: its name there, and the encoding of its keys and values.
 
-Keys and values with a schema have Confluent's wire format. The others match Kafka's built-in serializers.
+Keys and values with a schema have Confluent's wire format, except for plain JSON. The others match Kafka's built-in
+serializers.
 """
 
 import time
@@ -12,6 +13,7 @@ from typing import Any, Generic, Literal, TypeAlias, TypeVar
 from .config import MAX_MESSAGE_BYTES, Config
 from .errors import DecodeError, EncodeError, RegistryError
 from .id_header import NAMES, display_id, prefix_of
+from .json_schema import JsonSchema
 from .message import Headers, Record, header_list, headers_of
 from .registry import NotFoundError, Registry
 from .schema import FRAME_LENGTH, Schema, WriterSchema, instance_of, int32, int64, mistyped
@@ -19,8 +21,8 @@ from .schema import FRAME_LENGTH, Schema, WriterSchema, instance_of, int32, int6
 K = TypeVar("K")
 V = TypeVar("V")
 
-Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long"] | list[tuple[str, Schema]]
-"""A built-in encoding, or the allowed schemas with their subjects."""
+Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long"] | list[tuple[str, Schema]] | JsonSchema
+"""A built-in encoding, the allowed schemas with their subjects, or the schema of JSON without a schema id."""
 
 REGISTRATION_TIMEOUT = 5.0
 """How long a schema may be missing, because the followers of a registry learn of it later than its leader."""
@@ -113,7 +115,8 @@ class Codec:
     def __init__(self, side: str, format_: Format, prefix: str, registry: Registry, *, is_nullable: bool) -> None:
         self._side, self._prefix, self._registry = side, prefix, registry
         self._is_nullable = is_nullable or format_ == "nothing"
-        self.schemas = [] if isinstance(format_, str) else [(_prefixed(prefix, subject), it) for subject, it in format_]
+        registered = [] if isinstance(format_, str | JsonSchema) else format_
+        self.schemas = [(_prefixed(prefix, subject), it) for subject, it in registered]
         self._is_nullable |= any(schema.is_nullable for _, schema in self.schemas)
         self.version: int | None = None
         """The registered version whose id is written in place of the schema's own."""
@@ -125,6 +128,9 @@ class Codec:
         self.decode: Callable[[bytes | None], Any] = self._decode_framed
         if isinstance(format_, str):
             self._write, self._read = _BUILT_IN[format_]
+            self.decode = self._decode_plain
+        elif isinstance(format_, JsonSchema):
+            self._write, self._read = format_.encoder(b""), format_.reader(0)
             self.decode = self._decode_plain
 
     def encode(self, value: Any) -> bytes | None:
@@ -228,7 +234,9 @@ class Codec:
             return self._null()
         try:
             return self._read(payload)
-        except ValueError as error:
+        except MemoryError:
+            raise
+        except Exception as error:
             raise self._poison(str(error)) from None
 
     def _decode_framed(self, payload: bytes | None) -> Any:

@@ -79,12 +79,10 @@ fn plain_json_is_refused_wherever_a_schema_id_is_needed() {
         ))
     };
     assert_eq!(codes("value: note", "", "command: [cat]"), Vec::<&str>::new());
-    for (topic, producer, consumer) in [
-        ("value: string", "", ""),
-        ("value: note, validate: true", "", ""),
-        ("value: note", "outbox: sqlite", ""),
-        ("value: note", "", "language: python"),
-    ] {
+    assert_eq!(codes("value: note", "language: java", "language: python"), Vec::<&str>::new());
+    for (topic, producer, consumer) in
+        [("value: string", "", ""), ("value: note, validate: true", "", ""), ("value: note", "outbox: sqlite", "")]
+    {
         assert!(codes(topic, producer, consumer).contains(&"topic::needs-framing"), "{topic} {producer} {consumer}");
     }
 }

@@ -67,6 +67,12 @@ public final class Format<T> {
         return new Format<>(side -> new FramedCodec<>(alternatives, side), () -> alternatives, false);
     }
 
+    /** A JSON document without a schema id, which needs no registry. */
+    public static <T> Format<T> plainJson(SchemaType<T> type) {
+        byte[] noPrefix = {};
+        return plain(value -> type.write(noPrefix, value), bytes -> type.read(bytes, 0));
+    }
+
     /** A format that is created when its topic is bound, so that a failure affects no other topic. */
     public static <T> Format<T> lazy(Supplier<Format<T>> format) {
         return new Format<>(side -> format.get().bind(side), () -> format.get().alternatives.get(), false);
@@ -82,7 +88,7 @@ public final class Format<T> {
         List<Alternative<T, ?>> alternatives = this.alternatives.get();
         if (alternatives.size() != 1) {
             String reason = alternatives.isEmpty()
-                    ? "they have no schema"
+                    ? "they have no schema id"
                     : "they have several schemas\n  help: list the class in `package.java.classes` of the manifest";
             throw new IllegalArgumentException("cannot bind class `" + type.getName() + "` to " + what + ": " + reason);
         }
