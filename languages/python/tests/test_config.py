@@ -1,6 +1,7 @@
 """Tests the variables, the logins and the client of the registry."""
 
 import json
+import os
 import sys
 import time
 from datetime import timedelta
@@ -82,7 +83,11 @@ def test_a_token_comes_from_any_source(tmp_path: Path, server: MockServer, monke
 
     signer = SimpleNamespace(generate_auth_token=lambda region: (region, 4e12))
     monkeypatch.setitem(sys.modules, "aws_msk_iam_sasl_signer.MSKAuthTokenProvider", signer)
-    assert token(SASL_MECHANISM="aws-msk-iam", AWS_REGION="eu-west-1")[:2] == ("eu-west-1", 4e9)
+    monkeypatch.setenv("AWS_WEB_IDENTITY_TOKEN_FILE", "unused")
+    for given, session in (("", "topology"), ("billing", "billing")):
+        monkeypatch.setenv("AWS_ROLE_SESSION_NAME", given)
+        assert token(SASL_MECHANISM="aws-msk-iam", AWS_REGION="eu-west-1")[:2] == ("eu-west-1", 4e9)
+        assert os.environ["AWS_ROLE_SESSION_NAME"] == session
 
 
 def binding(url: str, **variables: str) -> Binding[None, str]:
