@@ -18,10 +18,26 @@ public final class {{class}} {
 
         {{methods}}
 
+        /** The sends that return a future. */
+        public AsyncProducer async() {
+            return new AsyncProducer(sender);
+        }
+
         /** Waits until all queued records are acknowledged. */
         public void flush() {
             sender.flush();
         }
+    }
+
+    /** Writes without blocking. A failure completes the future, and cancelling it does not withdraw the record. */
+    public static class AsyncProducer {
+        private final Sender sender;
+
+        private AsyncProducer(Sender sender) {
+            this.sender = sender;
+        }
+
+        {{async_methods}}
     }
 
     /** A producer inside an application. */
@@ -48,6 +64,16 @@ public final class {{class}} {
     /** Runs the service as this process, and exits when the source returns or the service is stopped. */
     public static void run(Source source) {
         declare().run((sender, context) -> source.produce(new Producer(sender), context));
+    }
+
+    /** Starts inside an application, and returns at once. A send waits up to 30 seconds for the connection. */
+    public static Connected start(Connection connection) {
+        return new Connected(declare().start(connection));
+    }
+
+    /** Starts inside an application, and returns at once. A send waits up to this time for the connection. */
+    public static Connected start(Connection connection, Duration timeout) {
+        return new Connected(declare().start(connection, timeout));
     }
 
     /** Connects inside an application, and waits up to 30 seconds for the topics and their schemas. */

@@ -1,4 +1,4 @@
-/** Queues a record for {@code {{name}}}. If it is not written, a later call fails. */
+/** Queues a record for {@code {{name}}}. If it is not written, that is logged, and a flush fails. */
 public void queue{{method}}({{parameters}}) {
     sender.queue({{arguments}}, null);
 }

@@ -12,5 +12,5 @@ public record Settings({{components}}) {
 
 /** Reads the settings of this process, or prints the problems of its variables and exits with code 1. */
 public static Settings settings() {
-    return SettingsReader.readOrExit(Settings::read);
+    return SettingsReader.readOrExit(Settings::read, List.of({{others}}));
 }

@@ -1,5 +1,6 @@
 //! Generates the class of each service, with only its own topics and settings, and its stub.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use topology::ir::{Setting, SettingKind, Start, Then};
@@ -12,7 +13,7 @@ use super::topics::{Topic, Topics};
 use crate::file::File;
 use crate::languages::description::{Codec, Consuming, Description, Service};
 
-const NESTED: [&str; 6] = ["Connected", "Handler", "Output", "Producer", "Settings", "Source"];
+const NESTED: [&str; 7] = ["AsyncProducer", "Connected", "Handler", "Output", "Producer", "Settings", "Source"];
 const CONSUMER_STUB: &str = "
     @Override
     public {{method}} {
@@ -33,6 +34,8 @@ pub(super) struct Services<'d> {
 struct Generator<'d> {
     topology: &'d str,
     service: &'d Service<'d>,
+    /// All Java services, any of which may share a process with this one.
+    services: &'d [Service<'d>],
     class: String,
     topics: &'d [Topic<'d>],
 }
@@ -50,8 +53,13 @@ impl<'d> Services<'d> {
     }
 
     pub(super) fn new(description: &'d Description<'d>, classes: Vec<String>, topics: &'d Topics<'d>) -> Self {
-        let generator =
-            |(service, class)| Generator { topology: description.name, service, class, topics: &topics.all };
+        let generator = |(service, class)| Generator {
+            topology: description.name,
+            service,
+            services: &description.services,
+            class,
+            topics: &topics.all,
+        };
         Self { all: description.services.iter().zip(classes).map(generator).collect() }
     }
 
@@ -72,6 +80,13 @@ impl Generator<'_> {
 
     fn writes(&self) -> impl Iterator<Item = &Topic<'_>> {
         self.service.writes.iter().map(|topic| &self.topics[*topic])
+    }
+
+    /// The names of the settings of the other services, as arguments.
+    fn other_settings(&self) -> String {
+        let others = self.services.iter().filter(|other| other.name != self.service.name);
+        let names: BTreeSet<&str> = others.flat_map(|other| other.settings).map(|it| it.name.as_str()).collect();
+        list(names.into_iter().map(literal))
     }
 
     /// The declaration of the method that handles a topic. `output` is the class of its output.
@@ -107,7 +122,7 @@ impl Generator<'_> {
             then,
             names = list([self.topology, self.service.name, consumer.group].map(literal)),
             calls = lines(self.calls(consumer).iter().map(|call| format!(".{call}"))),
-            settings = settings(self.service.settings),
+            settings = settings(self.service.settings, &self.other_settings()),
         )
     }
 
@@ -153,10 +168,12 @@ impl Generator<'_> {
             template!("Producer.java"),
             doc = comment(&javadoc(self.service.doc)),
             class = self.class,
-            methods = paragraphs(self.writes().map(producer_methods)),
+            methods = paragraphs(self.writes().map(|topic| producer_methods(template!("ProducerMethods.java"), topic))),
+            async_methods =
+                paragraphs(self.writes().map(|topic| producer_methods(template!("AsyncMethods.java"), topic))),
             names = list([self.topology, self.service.name].map(literal)),
             topics = list(self.writes().map(|topic| topic.constant.clone())),
-            settings = settings(self.service.settings),
+            settings = settings(self.service.settings, &self.other_settings()),
         )
     }
 
@@ -200,10 +217,10 @@ fn parameters(topic: &Topic<'_>) -> (Vec<String>, String) {
     (parameters, arguments)
 }
 
-fn producer_methods(topic: &Topic<'_>) -> String {
+fn producer_methods(template: &str, topic: &Topic<'_>) -> String {
     let (parameters, arguments) = parameters(topic);
     code!(
-        template!("ProducerMethods.java"),
+        template,
         name = topic.binding.name,
         method = topic.method,
         with_options = list(parameters.iter().cloned().chain([code!("Consumer<Outgoing> options")])),
@@ -212,7 +229,7 @@ fn producer_methods(topic: &Topic<'_>) -> String {
     )
 }
 
-fn settings(settings: &[Setting]) -> String {
+fn settings(settings: &[Setting], others: &str) -> String {
     if settings.is_empty() {
         return String::new();
     }
@@ -234,7 +251,13 @@ fn settings(settings: &[Setting]) -> String {
         components.push(format!("{} {field}", code!(java)));
         reads.push(format!("in.read{method}({}, {default})", literal(setting.name.as_str())));
     }
-    code!(template!("Settings.java"), doc = comment(&lines(tags)), components = list(components), reads = list(reads))
+    code!(
+        template!("Settings.java"),
+        doc = comment(&lines(tags)),
+        components = list(components),
+        reads = list(reads),
+        others
+    )
 }
 
 /// A duration in the largest unit that divides it.

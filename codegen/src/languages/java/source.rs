@@ -13,12 +13,13 @@ use crate::languages::template::fill;
 use crate::render::HEADER;
 
 /// The classes that a template may mention, by package.
-const KNOWN: [(&str, &str); 15] = [
+const KNOWN: [(&str, &str); 16] = [
     ("java.lang", "AutoCloseable Boolean Double Exception Float IllegalArgumentException Integer Long Object"),
     ("java.lang", "Override String Void FunctionalInterface"),
     ("java.math", "BigDecimal BigInteger"),
     ("java.time", "Duration Instant LocalDate LocalDateTime LocalTime"),
     ("java.util", "Arrays List Map Objects Set UUID"),
+    ("java.util.concurrent", "CompletableFuture"),
     ("java.util.function", "Consumer"),
     ("com.fasterxml.jackson.databind", "JsonNode"),
     ("org.apache.kafka.clients.producer", "RecordMetadata"),

@@ -82,6 +82,7 @@ final class ClusterWatch implements AutoCloseable {
 
     /** Waits until all topics exist, and then watches them until the service stops. */
     void start() {
+        stall.expect("connecting to the brokers");
         for (Backoff backoff = Backoff.startup(); !refresh(); ) {
             context.waiter().pause(backoff.next());
         }

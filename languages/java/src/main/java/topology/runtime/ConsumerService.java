@@ -114,7 +114,7 @@ public final class ConsumerService {
 
     /** Runs the service as this process, and exits when it stops. */
     public void run() {
-        ServiceProcess.run(topology, name, (connection, context) -> {
+        ServiceProcess.run(topology, name, RunningService.Role.CONSUMER, (connection, context) -> {
             Versions.requireConsumer(KafkaConsumer.class.getClassLoader());
             serve(connection, context);
         });
@@ -123,7 +123,8 @@ public final class ConsumerService {
     /** Starts the service inside an application. It has an HTTP port only if {@code TOPOLOGY_HTTP_LISTEN} is set. */
     public RunningService start(Connection connection) {
         Versions.requireConsumer(KafkaConsumer.class.getClassLoader());
-        return new RunningService(topology, name, connection, connection.httpListen, this::serve);
+        return new RunningService(new Context(topology, name, connection), RunningService.Role.CONSUMER)
+                .start(connection, this::serve);
     }
 
     /** Runs the service without a cluster. */

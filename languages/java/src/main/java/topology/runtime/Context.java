@@ -3,9 +3,10 @@
 package topology.runtime;
 
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicReference;
-import org.apache.kafka.common.KafkaException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -20,9 +21,11 @@ public final class Context {
     final Metrics metrics = new Metrics();
     final CountDownLatch stopping = new CountDownLatch(1);
     final CountDownLatch started = new CountDownLatch(1);
+    /** Completes with the first error. */
+    final CompletableFuture<ServiceException> failure = new CompletableFuture<>();
+
     final String topology;
     private final Readiness.Stall phase = readiness.stall();
-    private final AtomicReference<@Nullable ServiceException> error = new AtomicReference<>();
     private final String service;
     private final String instance;
 
@@ -31,6 +34,10 @@ public final class Context {
         this.service = service;
         this.instance = instance;
         phase.expect("starting");
+    }
+
+    Context(String topology, String service, Connection connection) {
+        this(connection.namespace.prefix() + topology, service, connection.instance);
     }
 
     /** The name of the service. */
@@ -63,25 +70,42 @@ public final class Context {
         LoggerFactory.getLogger(Context.class).info("started");
     }
 
-    void stop() {
-        readiness.stall().expect("stopping");
-        stopping.countDown();
+    boolean hasStarted() {
+        return started.getCount() == 0;
     }
 
-    /** Stops the service with an error, unless it has one. */
+    void stop() {
+        if (!isStopping()) {
+            readiness.stall().expect("stopping");
+            stopping.countDown();
+        }
+    }
+
+    /** Logs an error, and stops the service. The first error is the service's failure. */
     void fail(Throwable cause) {
-        error.compareAndSet(
-                null,
-                cause instanceof ServiceException known
-                        ? known
-                        : new ServiceException(
-                                Failure.describe(cause), cause instanceof KafkaException ? null : cause));
-        stop();
+        try {
+            ServiceException error = ServiceException.of(cause);
+            failure.complete(error);
+            LoggerFactory.getLogger(Context.class)
+                    .error("service `" + service + "` has failed: " + error.getMessage(), error.getCause());
+        } finally {
+            stop();
+        }
     }
 
     @Nullable
     ServiceException error() {
-        return error.get();
+        return failure.getNow(null);
+    }
+
+    /** Why the service is not ready. `topology up` recognizes a failure by its prefix. */
+    List<String> reasons() {
+        ServiceException error = error();
+        return error == null ? readiness.reasons() : List.of("failed: " + error.getMessage());
+    }
+
+    Map<Metric.Family, List<Metric>> measure() {
+        return metrics.measure(topology, service, reasons().isEmpty());
     }
 
     /** The waiter of the startup, which ends when the service stops. */

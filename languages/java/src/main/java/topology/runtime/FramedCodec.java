@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -71,6 +72,19 @@ final class FramedCodec<T> implements Codec<T> {
             return type.write(known != null ? known : lookUp(), own);
         }
 
+        @Nullable
+        Unframed writeUnframed(T value) {
+            B own = alternative.unwrap().apply(value);
+            if (own == null) {
+                return null;
+            }
+            byte[] body = type.write(new byte[0], own);
+            return new Unframed(body, () -> ByteBuffer.allocate(frame.length + body.length)
+                    .put(frame)
+                    .put(body)
+                    .array());
+        }
+
         byte[] lookUp() {
             int id = side.version() > 0 && locals.size() == 1
                     ? side.registry().pinnedId(subject, side.version(), contract, side.prefix())
@@ -113,6 +127,15 @@ final class FramedCodec<T> implements Codec<T> {
             }
         }
         throw new EncodeException("the value is none of " + expected());
+    }
+
+    @Override
+    public Unframed encodeUnframed(T value) {
+        return locals.stream()
+                .map(local -> local.writeUnframed(value))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElseThrow(() -> new EncodeException("the value is none of " + expected()));
     }
 
     @Override

@@ -1,10 +1,15 @@
-// The metrics of a service in Prometheus's text format, with the names and labels of Rust services.
+// The metrics of a service, with the names and labels of Rust services.
 
 package topology.runtime;
 
-import java.math.BigDecimal;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.LongAdder;
@@ -64,10 +69,15 @@ final class Metrics {
         return produced.computeIfAbsent(topic, unused -> new Produced());
     }
 
-    String text(String topology, String service, boolean isReady) {
-        Text out = new Text();
-        out.family("service_ready", "gauge", "1 if this instance is ready.");
-        out.sample("{topology=\"" + topology + "\",name=\"" + service + "\"}", isReady ? 1 : 0);
+    long unproduced() {
+        return produced.values().stream().mapToLong(it -> it.failed.sum()).sum();
+    }
+
+    /** The current series of each family. */
+    Map<Metric.Family, List<Metric>> measure(String topology, String service, boolean isReady) {
+        Snapshot out = new Snapshot();
+        out.family("service_ready", Metric.Kind.GAUGE, "1 if this instance is ready.");
+        out.sample(isReady ? 1 : 0, "topology", topology, "name", service);
         out.counters("consumed", "Records processed, including skipped records.", consumed, it -> it.consumed);
         out.counters("failed", "Failed processing attempts, including poison records.", consumed, it -> it.failed);
         out.counters("retried", "Processing attempts after the first.", consumed, it -> it.retried);
@@ -77,63 +87,61 @@ final class Metrics {
         out.counters("lost", "Offsets that were deleted before the service read them.", consumed, it -> it.lost);
         out.counters("produced", "Records acknowledged by all in-sync replicas.", produced, it -> it.delivered);
         out.counters("unproduced", "Records that Kafka rejected or did not acknowledge.", produced, it -> it.failed);
-        out.family("records_dropped_total", "counter", "Records that were dropped.");
+        out.family("records_dropped_total", Metric.Kind.COUNTER, "Records that were dropped.");
         consumed.forEach((topic, series) -> {
             if (series.skipped.sum() > 0) {
-                out.sample("{stage=\"" + topic + "\",reason=\"skipped\"}", series.skipped.sum());
+                out.sample(series.skipped.sum(), "stage", topic, "reason", "skipped");
             }
         });
-        out.family("handler_seconds", "histogram", "Duration of one attempt to process a record.");
+        out.family("handler_seconds", Metric.Kind.HISTOGRAM, "Duration of one attempt to process a record.");
         consumed.forEach(out::histogram);
         Map<TopicPartition, Lag> current = lags;
-        out.family("consumer_lag", "gauge", "Records in an assigned partition that are not yet processed.");
-        current.forEach((partition, lag) -> out.sample(labels(partition), lag.records()));
-        out.family("consumer_lag_seconds", "gauge", "Age of the records being processed; 0 without lag.");
-        current.forEach((partition, lag) -> out.sample(labels(partition), decimal(lag.millis(), 3)));
-        out.family("rebalances_total", "counter", "Partition assignments and revocations.");
-        out.sample("", rebalances.sum());
-        out.family("commits_failed_total", "counter", "Offset commits that failed.");
-        out.sample("", commitsFailed.sum());
-        return out.lines.toString();
+        out.family("consumer_lag", Metric.Kind.GAUGE, "Records in an assigned partition that are not yet processed.");
+        current.forEach((partition, lag) -> out.sample(lag.records(), labels(partition)));
+        out.family("consumer_lag_seconds", Metric.Kind.GAUGE, "Age of the records being processed; 0 without lag.");
+        current.forEach((partition, lag) -> out.sample(lag.millis() / 1e3, labels(partition)));
+        out.family("rebalances_total", Metric.Kind.COUNTER, "Partition assignments and revocations.");
+        out.sample(rebalances.sum());
+        out.family("commits_failed_total", Metric.Kind.COUNTER, "Offset commits that failed.");
+        out.sample(commitsFailed.sum());
+        return out.families;
     }
 
-    private static String labels(TopicPartition partition) {
-        return "{topic=\"" + partition.topic() + "\",partition=\"" + partition.partition() + "\"}";
+    private static String[] labels(TopicPartition partition) {
+        return new String[] {"topic", partition.topic(), "partition", Integer.toString(partition.partition())};
     }
 
-    private static String decimal(long unscaled, int scale) {
-        return BigDecimal.valueOf(unscaled, scale).stripTrailingZeros().toPlainString();
-    }
+    private static final class Snapshot {
+        final Map<Metric.Family, List<Metric>> families = new LinkedHashMap<>();
+        private Metric.@Nullable Family family;
 
-    private static final class Text {
-        final StringBuilder lines = new StringBuilder();
-        private String name = "";
-
-        void family(String family, String type, String help) {
-            name = "topology_" + family;
-            lines.append("# HELP ").append(name).append(' ').append(help).append('\n');
-            lines.append("# TYPE ").append(name).append(' ').append(type).append('\n');
+        void family(String name, Metric.Kind kind, String help) {
+            family = new Metric.Family("topology_" + name, kind, help);
+            families.put(family, new ArrayList<>());
         }
 
-        void sample(String suffix, Object value) {
-            lines.append(name).append(suffix).append(' ').append(value).append('\n');
+        /** Adds a series to the last family. The names and the values of its labels alternate. */
+        void sample(double value, String... pairs) {
+            Map<String, String> labels = new LinkedHashMap<>();
+            for (int at = 0; at < pairs.length; at += 2) {
+                labels.put(pairs[at], pairs[at + 1]);
+            }
+            families.get(family).add(new Metric(family, labels, value, Collections.emptySortedMap()));
         }
 
         <T> void counters(String event, String help, Map<String, T> topics, Function<T, LongAdder> counter) {
-            family("records_" + event + "_total", "counter", help);
-            topics.forEach((topic, series) ->
-                    sample("{topic=\"" + topic + "\"}", counter.apply(series).sum()));
+            family("records_" + event + "_total", Metric.Kind.COUNTER, help);
+            topics.forEach((topic, series) -> sample(counter.apply(series).sum(), "topic", topic));
         }
 
         void histogram(String topic, Consumed series) {
+            SortedMap<Double, Long> buckets = new TreeMap<>();
             long count = 0;
             for (int at = 0; at <= BOUNDS_MICROS.length; at++) {
-                String bound = at == BOUNDS_MICROS.length ? "+Inf" : decimal(BOUNDS_MICROS[at], 6);
                 count += series.buckets.get(at);
-                sample("_bucket{topic=\"" + topic + "\",le=\"" + bound + "\"}", count);
+                buckets.put(at == BOUNDS_MICROS.length ? Double.POSITIVE_INFINITY : BOUNDS_MICROS[at] / 1e6, count);
             }
-            sample("_sum{topic=\"" + topic + "\"}", decimal(series.nanos.sum(), 9));
-            sample("_count{topic=\"" + topic + "\"}", count);
+            families.get(family).add(new Metric(family, Map.of("topic", topic), series.nanos.sum() / 1e9, buckets));
         }
     }
 }

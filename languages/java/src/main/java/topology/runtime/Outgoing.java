@@ -32,8 +32,11 @@ public final class Outgoing {
             IdHeader.VALUE);
 
     final Destination destination;
-    private final byte @Nullable [] key;
-    private final byte @Nullable [] value;
+    private byte @Nullable [] key;
+    private byte @Nullable [] value;
+    /** Adds the schema ids to a record that was encoded before they were known. */
+    private @Nullable Runnable framing;
+
     private @Nullable Headers headers;
     private long timestamp = ConsumerRecord.NO_TIMESTAMP;
 
@@ -49,6 +52,15 @@ public final class Outgoing {
         this.destination = destination;
         this.key = key;
         this.value = value;
+    }
+
+    static Outgoing unframed(Destination destination, Codec.Unframed key, Codec.Unframed value) {
+        Outgoing record = new Outgoing(destination, key.body(), value.body());
+        record.framing = () -> {
+            record.key = key.framed().get();
+            record.value = value.framed().get();
+        };
+        return record;
     }
 
     /** Adds a header in UTF-8. */
@@ -111,14 +123,20 @@ public final class Outgoing {
         return this;
     }
 
-    /** Refuses a record above the producer's limit, before any other output of its handler is sent. */
-    void checkSize(int limit) {
+    /** About the size of a batch with only this record. */
+    long size() {
         long size = RECORD_OVERHEAD + (key == null ? 0L : key.length) + (value == null ? 0 : value.length);
         if (headers != null) {
             for (Header header : headers) {
                 size += HEADER_OVERHEAD + header.key().length() + (header.value() == null ? 0 : header.value().length);
             }
         }
+        return size;
+    }
+
+    /** Refuses a record above the producer's limit, before any other output of its handler is sent. */
+    void checkSize(int limit) {
+        long size = size();
         if (size > limit) {
             String reason = "it has about " + size + " bytes, and `max.message.bytes` is " + limit;
             throw SendException.of(destination.name(), new RecordTooLargeException(reason));
@@ -126,6 +144,9 @@ public final class Outgoing {
     }
 
     ProducerRecord<byte[], byte[]> toRecord() {
+        if (framing != null) {
+            framing.run();
+        }
         return new ProducerRecord<>(
                 destination.name(), partition, timestamp < 0 ? null : timestamp, key, value, headers);
     }

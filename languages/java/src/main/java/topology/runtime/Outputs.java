@@ -10,9 +10,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 final class Outputs {
-    private record Typed(TopicBinding<?, ?> binding, Outgoing.Destination destination) {}
+    private record Typed<K, V>(TopicBinding<K, V> binding, Outgoing.Destination destination) {}
 
-    private final Map<Topic<?, ?>, Typed> typed = new IdentityHashMap<>();
+    private final Map<Topic<?, ?>, Typed<?, ?>> typed = new IdentityHashMap<>();
     private final Map<String, Outgoing.Destination> destinations = new LinkedHashMap<>();
     private final Metrics metrics;
 
@@ -20,7 +20,7 @@ final class Outputs {
         this.metrics = metrics;
         for (Topic<?, ?> topic : topics) {
             TopicBinding<?, ?> binding = new TopicBinding<>(topic, namespace, registry);
-            typed.put(topic, new Typed(binding, add(binding.name(), topic.maxMessageBytes)));
+            typed.put(topic, new Typed<>(binding, add(binding.name(), topic.maxMessageBytes)));
         }
     }
 
@@ -45,13 +45,24 @@ final class Outputs {
     }
 
     <K, V> Outgoing encode(Topic<K, V> topic, @Nullable K key, @Nullable V value) {
-        Typed output = typed.get(topic);
+        Typed<K, V> output = find(topic);
+        TopicBinding<K, V> binding = output.binding();
+        return new Outgoing(output.destination(), binding.encodeKey(key), binding.encodeValue(value));
+    }
+
+    /** Encodes a record that is sent after {@code lookUp}. */
+    <K, V> Outgoing encodeUnframed(Topic<K, V> topic, @Nullable K key, @Nullable V value) {
+        Typed<K, V> output = find(topic);
+        return output.binding().encodeUnframed(output.destination(), key, value);
+    }
+
+    private <K, V> Typed<K, V> find(Topic<K, V> topic) {
+        // The binding was created from this very topic.
+        @SuppressWarnings("unchecked")
+        Typed<K, V> output = (Typed<K, V>) typed.get(topic);
         if (output == null) {
             throw new IllegalArgumentException("topic `" + topic + "` is not declared as an output of this service");
         }
-        // The binding was created from this very topic.
-        @SuppressWarnings("unchecked")
-        TopicBinding<K, V> binding = (TopicBinding<K, V>) output.binding();
-        return new Outgoing(output.destination(), binding.encodeKey(key), binding.encodeValue(value));
+        return output;
     }
 }

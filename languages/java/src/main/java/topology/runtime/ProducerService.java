@@ -1,4 +1,4 @@
-// The declaration of a producer, and the three ways to run it.
+// The declaration of a producer, and the ways to run it.
 
 package topology.runtime;
 
@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.Producer;
@@ -30,6 +29,23 @@ public final class ProducerService {
     /** A producer inside an application. Closing the service flushes the sender. */
     public record Connected(Sender sender, RunningService service) {}
 
+    record KafkaTransport(Producer<byte[], byte[]> producer) implements Sender.Transport {
+        @Override
+        public Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record, Callback callback) {
+            return producer.send(record, callback);
+        }
+
+        @Override
+        public void flush() {
+            producer.flush();
+        }
+
+        @Override
+        public boolean hasPartition(String topic, int partition) {
+            return partition < producer.partitionsFor(topic).size();
+        }
+    }
+
     private final String topology;
     private final String name;
     private final List<Topic<?, ?>> topics;
@@ -43,7 +59,31 @@ public final class ProducerService {
 
     /** Runs the function as this process, and exits when it returns or the service is stopped. */
     public void run(Source source) {
-        ServiceProcess.run(topology, name, (connection, context) -> serve(connection, context, source));
+        ServiceProcess.run(topology, name, RunningService.Role.PRODUCER, (connection, context) -> {
+            Sender sender = new Sender(outputs(connection, context), context, Sender.Callers.FUNCTION, Duration.ZERO);
+            sender.exit.install();
+            serve(connection, context, sender, () -> drive(source, sender, context));
+        });
+    }
+
+    /** Starts inside an application, and returns at once. A send waits up to 30 seconds for the connection. */
+    public Connected start(Connection connection) {
+        return start(connection, CONNECT_TIMEOUT);
+    }
+
+    /** Starts inside an application, and returns at once. A send waits up to this time for the connection. */
+    public Connected start(Connection connection, Duration timeout) {
+        Context context = new Context(topology, name, connection);
+        Sender sender = new Sender(outputs(connection, context), context, Sender.Callers.APPLICATION, timeout);
+        RunningService service = new RunningService(context, RunningService.Role.PRODUCER);
+        sender.exit.install();
+        try {
+            service.start(connection, (unused, same) -> serve(connection, context, sender, () -> awaitStop(context)));
+        } catch (ServiceException e) {
+            sender.close();
+            throw e;
+        }
+        return new Connected(sender, service);
     }
 
     /**
@@ -52,23 +92,16 @@ public final class ProducerService {
      * @throws ServiceException with the reason if that fails
      */
     public Connected connect(Connection connection) {
-        AtomicReference<Sender> shared = new AtomicReference<>();
-        Source share = (sender, context) -> {
-            shared.set(sender);
-            context.stopping.await();
-        };
-        RunningService service = new RunningService(
-                topology,
-                name,
-                connection,
-                connection.httpListen,
-                (unused, context) -> serve(connection, context, share));
-        Threads.await(() -> shared.get() != null || service.context.isStopping(), CONNECT_TIMEOUT);
-        if (shared.get() == null) {
-            service.context.fail(new ServiceException("cannot connect: " + String.join("; ", service.reasons())));
-            service.close();
+        Connected connected = start(connection);
+        Context context = connected.service().context;
+        Threads.await(() -> context.hasStarted() || context.isStopping(), CONNECT_TIMEOUT);
+        if (!context.hasStarted()) {
+            if (context.error() == null) {
+                context.fail(new ServiceException("cannot connect: " + String.join("; ", context.reasons())));
+            }
+            connected.service().close();
         }
-        return new Connected(shared.get(), service);
+        return connected;
     }
 
     /**
@@ -84,7 +117,11 @@ public final class ProducerService {
             context.sleep(time);
             context.stop();
         });
-        drive(source, new Sender(outputs, written.transport()), context);
+        Sender sender = new Sender(outputs, context, Sender.Callers.FUNCTION, Duration.ZERO);
+        sender.open(written.transport());
+        drive(source, sender, context);
+        sender.finish();
+        sender.close();
         ServiceException error = context.error();
         if (error != null) {
             throw error;
@@ -92,35 +129,52 @@ public final class ProducerService {
         return written;
     }
 
-    private void serve(Connection connection, Context context, Source source) {
-        Outputs outputs = new Outputs(topics, connection.namespace, connection.registry, context.metrics);
+    private Outputs outputs(Connection connection, Context context) {
+        try {
+            return new Outputs(topics, connection.namespace, connection.registry, context.metrics);
+        } catch (RuntimeException | LinkageError e) {
+            throw ServiceException.of(e);
+        }
+    }
+
+    /** Keeps the sender connected during some work. Sends that wait for the connection fail with its error. */
+    private static void serve(Connection connection, Context context, Sender sender, Runnable work) {
+        try {
+            connectFor(connection, context, sender, work);
+        } catch (Waiter.Halted e) {
+            throw e;
+        } catch (RuntimeException | Error e) {
+            context.fail(e);
+        } finally {
+            sender.close();
+        }
+    }
+
+    /** A stop ends the startup only at a failed attempt, so records that were sent just before are still written. */
+    private static void connectFor(Connection connection, Context context, Sender sender, Runnable work) {
+        Outputs outputs = sender.outputs;
         outputs.lookUp(context.waiter());
         try (ClusterWatch watch = new ClusterWatch(connection, context, outputs.names())) {
             watch.start();
             Map<String, Object> properties = connection.clients.producer(
-                    outputs.limits(), Map.of("client.id", context.clientId(), "max.block.ms", 120_000));
+                    outputs.limits(),
+                    Map.of("client.id", context.clientId(), "max.block.ms", Sender.MAX_BLOCK.toMillis()));
             Producer<byte[], byte[]> producer = ClusterWatch.connect(
                     context,
                     () -> new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer()));
             try {
-                Sender sender = new Sender(outputs, new Sender.Transport() {
-                    @Override
-                    public Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record, Callback callback) {
-                        return producer.send(record, callback);
-                    }
-
-                    @Override
-                    public void flush() {
-                        producer.flush();
-                    }
-                });
+                sender.open(new KafkaTransport(producer));
                 context.markStarted();
-                drive(source, sender, context);
+                work.run();
                 sender.finish();
             } finally {
                 producer.close(Duration.ZERO);
             }
         }
+    }
+
+    private static void awaitStop(Context context) {
+        Threads.await(context.stopping, Duration.ofSeconds(Long.MAX_VALUE));
     }
 
     /** Runs the function until it returns, or until it has had its time after the service was asked to stop. */
@@ -134,7 +188,7 @@ public final class ProducerService {
                 if (!context.isStopping()) {
                     sender.flush();
                 }
-            } catch (Exception | Error e) {
+            } catch (Throwable e) {
                 if (!isAbandoned.get()) {
                     context.fail(new ServiceException("the service's function failed: " + Failure.describe(e), e));
                 }
@@ -143,7 +197,7 @@ public final class ProducerService {
                 context.stop();
             }
         });
-        Threads.await(context.stopping, Duration.ofSeconds(Long.MAX_VALUE));
+        awaitStop(context);
         if (!Threads.await(returned, Context.WORK_TIMEOUT)) {
             LoggerFactory.getLogger(ProducerService.class).warn("the service's function did not return within 10 s");
             isAbandoned.set(true);

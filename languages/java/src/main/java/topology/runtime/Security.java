@@ -99,6 +99,10 @@ public final class Security {
                 String region = variables.require("TOPOLOGY_AWS_REGION", MECHANISM);
                 // The library takes the region from the broker's name, and otherwise from this property.
                 System.getProperties().putIfAbsent("aws.region", region);
+                // MSK refuses a re-authentication under another session name, and the default one has a timestamp.
+                if (System.getenv("AWS_ROLE_SESSION_NAME") == null) {
+                    System.getProperties().putIfAbsent("aws.roleSessionName", "topology");
+                }
                 properties.put("sasl.jaas.config", jaas(MSK + "IAMLoginModule", Map.of()));
                 properties.put("sasl.client.callback.handler.class", MSK + "IAMClientCallbackHandler");
                 if (Security.class.getResource("/" + MSK.replace('.', '/') + "IAMLoginModule.class") == null) {

@@ -20,7 +20,14 @@ public final class SendException extends KafkaException {
         this.isRefused = isRefused;
     }
 
+    static SendException of(String topic, String reason) {
+        return new SendException("cannot write to topic `" + topic + "`: " + reason, false, null);
+    }
+
     static SendException of(String topic, Throwable cause) {
+        if (cause instanceof SendException known) {
+            return known;
+        }
         boolean isRefused = cause instanceof RecordTooLargeException
                 || cause instanceof RecordBatchTooLargeException
                 || cause instanceof InvalidRecordException

@@ -1,7 +1,10 @@
-// The producer of a service, which reports every record that it could not write.
+// The producer of a service, which reports every record that it could not write. It exists before its connection does.
 
 package topology.runtime;
 
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.LongAdder;
@@ -14,115 +17,269 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes the topics of a producer. Generated code wraps it with methods for each topic. It is thread-safe. */
 public final class Sender {
+    /** How long a record may wait for Kafka's producer to accept it. */
+    static final Duration MAX_BLOCK = Duration.ofMinutes(2);
+
     /** Kafka's producer, or the memory of a test. */
     interface Transport {
         Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record, Callback callback);
 
         void flush();
+
+        default boolean hasPartition(String topic, int partition) {
+            return true;
+        }
     }
 
-    private final Outputs outputs;
-    private final Transport transport;
-    private final LongAdder unacknowledged = new LongAdder();
-    private volatile @Nullable SendException firstLost;
-    private long lost;
+    /** Who calls a sender. */
+    enum Callers {
+        /** The function of a service. Its next call fails after a loss, and it may send while the service stops. */
+        FUNCTION,
+        /** Unrelated parts of an application, of which none is to fail for the record of another. */
+        APPLICATION
+    }
 
-    Sender(Outputs outputs, Transport transport) {
+    final Outputs outputs;
+    final ExitFlush exit;
+    private final Context context;
+    private final Callers callers;
+    private final Duration connectTimeout;
+    private final Losses losses;
+    private final AsyncSends async;
+    private final LongAdder begun = new LongAdder();
+    private final LongAdder ended = new LongAdder();
+    private final CountDownLatch connectedOrClosed = new CountDownLatch(1);
+    private volatile @Nullable Transport transport;
+
+    Sender(Outputs outputs, Context context, Callers callers, Duration connectTimeout) {
         this.outputs = outputs;
-        this.transport = transport;
+        this.context = context;
+        this.callers = callers;
+        this.connectTimeout = connectTimeout;
+        losses = new Losses(context);
+        async = new AsyncSends(outputs.names());
+        exit = new ExitFlush(context.service(), this);
     }
 
     /**
-     * Queues a record, and waits while the queue is full.
+     * Queues a record, and waits while the queue is full. If it is not written, that is logged, and a flush fails.
      *
-     * @throws SendException if records that were queued earlier were not written; this record is then not queued
+     * @throws SendException if this record is not queued. Under {@code run}, the loss of an earlier one has that effect
      */
     public <K, V> void queue(
             Topic<K, V> topic, @Nullable K key, @Nullable V value, @Nullable Consumer<Outgoing> options) {
-        reportLost();
-        start(encode(topic, key, value, options), true);
+        Outgoing record = encode(topic, key, value, options);
+        Outgoing.Destination destination = record.destination;
+        Thread caller = Thread.currentThread();
+        exit.queued(start(record, (unused, error) -> {
+            if (error != null) {
+                SendException lost = SendException.of(destination.name(), error);
+                losses.add(caller, destination.name(), lost);
+                exit.lost(lost);
+            }
+            end(destination, error);
+        }));
     }
 
     /**
      * Writes a record, and waits for its acknowledgement.
      *
      * @throws SendException if the record was rejected, or not acknowledged within 2 minutes
+     * @throws InterruptException if the thread is interrupted; the record may still be written
      */
     public <K, V> RecordMetadata send(
             Topic<K, V> topic, @Nullable K key, @Nullable V value, @Nullable Consumer<Outgoing> options) {
-        reportLost();
         Outgoing record = encode(topic, key, value, options);
+        Outgoing.Destination destination = record.destination;
+        CompletableFuture<Exception> failed = new CompletableFuture<>();
+        Future<RecordMetadata> sent = start(record, (unused, error) -> {
+            if (error != null) {
+                failed.complete(error);
+            }
+            end(destination, error);
+        });
         try {
-            return start(record, false).get();
+            return sent.get();
         } catch (ExecutionException e) {
-            throw SendException.of(record.destination.name(), e.getCause());
+            throw SendException.of(destination.name(), e.getCause());
         } catch (InterruptedException e) {
-            throw new InterruptException(e);
+            failed.thenAccept(error -> losses.log(destination.name(), error));
+            throw new InterruptException(
+                    "interrupted while waiting for topic `" + destination.name() + "`; the record may be written", e);
         }
     }
 
     /**
-     * Waits until all queued records are acknowledged.
-     *
-     * @throws SendException if any was not written
+     * Encodes a record, and writes it without blocking. Any failure completes the future, and is logged. Cancelling the
+     * future does not withdraw the record.
      */
-    public void flush() {
-        transport.flush();
-        reportLost();
+    public <K, V> CompletableFuture<RecordMetadata> sendAsync(
+            Topic<K, V> topic, @Nullable K key, @Nullable V value, @Nullable Consumer<Outgoing> options) {
+        CompletableFuture<RecordMetadata> result = new CompletableFuture<>();
+        try {
+            submit(encode(topic, key, value, options), result);
+        } catch (RuntimeException e) {
+            losses.log(topic.name(), e);
+            result.completeExceptionally(e);
+        }
+        return result;
     }
 
-    /** Waits for the queued records at shutdown. */
-    void finish() {
-        if (!Threads.await(() -> unacknowledged.sum() == 0, Context.FLUSH_TIMEOUT)) {
-            throw new ServiceException(unacknowledged.sum() + " records were not acknowledged in time and may be lost");
+    /**
+     * Waits until all earlier records are acknowledged or have failed.
+     *
+     * @throws SendException if a queued record was not written
+     */
+    public void flush() {
+        outputs.names().forEach(async::awaitSubmitted);
+        Transport current = transport;
+        if (current != null) {
+            current.flush();
         }
-        reportLost();
+        if (callers == Callers.APPLICATION) {
+            losses.throwUnreportedOrOwn();
+        } else {
+            losses.throwUnreported();
+        }
+    }
+
+    void open(Transport connected) {
+        transport = connected;
+        connectedOrClosed.countDown();
+    }
+
+    /** Waits for the remaining records at shutdown. */
+    void finish() {
+        if (!Threads.await(() -> unacknowledged() == 0, Context.FLUSH_TIMEOUT)) {
+            throw new ServiceException(describeUnacknowledged());
+        }
+        losses.throwUnreported();
+    }
+
+    /** Fails the sends that wait for a connection, and all later ones. */
+    void close() {
+        transport = null;
+        connectedOrClosed.countDown();
+        async.close();
+        losses.logCounts();
+        exit.uninstall();
+    }
+
+    /** Also throws for the failed futures, because their log entries may no longer be written. */
+    void flushAtExit() {
+        long before = context.metrics.unproduced();
+        flush();
+        async.awaitCallbacks();
+        long failed = context.metrics.unproduced() - before;
+        if (failed > 0) {
+            throw new SendException(failed + " sends failed: " + context.readiness.lastError, false, null);
+        }
+    }
+
+    long unacknowledged() {
+        // In this order, a concurrent send cannot hide an earlier one.
+        long done = ended.sum();
+        return begun.sum() - done;
+    }
+
+    String describeUnacknowledged() {
+        return unacknowledged() + " records were not acknowledged in time and may be lost";
     }
 
     private <K, V> Outgoing encode(
             Topic<K, V> topic, @Nullable K key, @Nullable V value, @Nullable Consumer<Outgoing> options) {
-        Outgoing record = outputs.encode(topic, key, value);
+        Outgoing record =
+                transport != null ? outputs.encode(topic, key, value) : outputs.encodeUnframed(topic, key, value);
         if (options != null) {
             options.accept(record);
         }
         return record;
     }
 
-    private Future<RecordMetadata> start(Outgoing record, boolean isQueued) {
-        Outgoing.Destination destination = record.destination;
-        unacknowledged.increment();
+    /** Passes a record to the transport on this thread. Unless this throws, the callback must call {@code end}. */
+    private Future<RecordMetadata> start(Outgoing record, Callback callback) {
+        if (callers == Callers.FUNCTION) {
+            losses.throwUnreported();
+        }
+        String topic = record.destination.name();
         try {
-            return transport.send(record.toRecord(), (unused, error) -> {
-                destination.metrics().count(error);
-                if (error != null && isQueued) {
-                    noteLost(SendException.of(destination.name(), error));
-                }
-                unacknowledged.decrement();
-            });
+            begin(topic);
+            Transport current = transport;
+            current = current != null ? current : awaitConnection(topic, connectTimeout);
+            async.awaitSubmitted(topic);
+            return current.send(record.toRecord(), callback);
         } catch (RuntimeException e) {
-            unacknowledged.decrement();
-            throw e instanceof InterruptException ? e : SendException.of(destination.name(), e);
+            end(record.destination, e);
+            throw e instanceof InterruptException ? e : SendException.of(topic, e);
         }
     }
 
-    private synchronized void noteLost(SendException error) {
-        if (lost++ == 0) {
-            firstLost = error;
-        }
-    }
-
-    private void reportLost() {
-        if (firstLost == null) {
-            return;
-        }
-        synchronized (this) {
-            SendException first = firstLost;
-            if (first != null) {
-                String what = lost + (lost == 1 ? " queued record was" : " queued records were") + " not written";
-                firstLost = null;
-                lost = 0;
-                throw new SendException(what, false, first);
+    private void submit(Outgoing record, CompletableFuture<RecordMetadata> result) {
+        Outgoing.Destination destination = record.destination;
+        Callback callback = (metadata, error) -> {
+            if (error == null) {
+                async.complete(() -> result.complete(metadata));
+            } else {
+                losses.log(destination.name(), error);
+                async.complete(() -> result.completeExceptionally(SendException.of(destination.name(), error)));
             }
+            end(destination, error);
+        };
+        long submitted = System.nanoTime();
+        try {
+            begin(destination.name());
+            async.submit(record, () -> startLater(record, Duration.ofNanos(System.nanoTime() - submitted), callback));
+        } catch (RuntimeException e) {
+            end(destination, e);
+            throw e;
         }
+    }
+
+    private void startLater(Outgoing record, Duration waited, Callback callback) {
+        String topic = record.destination.name();
+        try {
+            Transport current = awaitConnection(topic, connectTimeout.minus(waited));
+            if (waited.minus(MAX_BLOCK).compareTo(connectTimeout) > 0) {
+                throw SendException.of(topic, "the record has been in the queue for " + waited.toSeconds() + " s");
+            }
+            // Kafka's producer would wait for the partition to be created, and delay the records of other callers.
+            if (record.partition != null && !current.hasPartition(topic, record.partition)) {
+                throw SendException.of(topic, "it has no partition " + record.partition);
+            }
+            current.send(record.toRecord(), callback);
+        } catch (RuntimeException | Error e) {
+            callback.onCompletion(null, SendException.of(topic, e));
+        }
+    }
+
+    /** Counts a record before the check, so that a shutdown either refuses it or waits for it. */
+    private void begin(String topic) {
+        begun.increment();
+        if (callers == Callers.APPLICATION && context.isStopping()) {
+            throw unavailable(topic);
+        }
+    }
+
+    private void end(Outgoing.Destination destination, @Nullable Exception error) {
+        destination.metrics().count(error);
+        ended.increment();
+    }
+
+    private Transport awaitConnection(String topic, Duration time) {
+        if (!Threads.await(connectedOrClosed, time) && Thread.currentThread().isInterrupted()) {
+            throw new InterruptException("interrupted while connecting; nothing was sent to topic `" + topic + "`");
+        }
+        Transport current = transport;
+        if (current == null) {
+            throw unavailable(topic);
+        }
+        return current;
+    }
+
+    private SendException unavailable(String topic) {
+        String state = context.isStopping() && context.error() == null
+                ? "is closed"
+                : "is not connected: " + String.join("; ", context.reasons());
+        return SendException.of(topic, "producer `" + context.service() + "` " + state);
     }
 }

@@ -2,6 +2,7 @@
 
 package topology.runtime;
 
+import org.apache.kafka.common.KafkaException;
 import org.jspecify.annotations.Nullable;
 
 /** A service cannot start or continue. The message has the cause and the remedy. */
@@ -14,5 +15,12 @@ public final class ServiceException extends RuntimeException {
 
     ServiceException(String message, @Nullable Throwable cause) {
         super(message, cause);
+    }
+
+    /** The stack trace of one of Kafka's errors adds nothing to its message. */
+    static ServiceException of(Throwable cause) {
+        return cause instanceof ServiceException known
+                ? known
+                : new ServiceException(Failure.describe(cause), cause instanceof KafkaException ? null : cause);
     }
 }

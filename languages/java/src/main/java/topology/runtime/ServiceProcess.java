@@ -5,9 +5,9 @@ package topology.runtime;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,16 +20,19 @@ final class ServiceProcess {
     private ServiceProcess() {}
 
     /** Does not return. */
-    static void run(String topology, String name, RunningService.Body body) {
+    static void run(String topology, String name, RunningService.Role role, RunningService.Body body) {
         int code = 0;
         try {
             CompletableFuture<Long> signalled = onSignals();
-            Connection connection = Connection.fromEnvironment();
+            Variables variables = new Variables(System.getenv());
+            SettingsReader.reportUnknown(variables);
+            Connection connection = Connection.read(variables);
             connection.logging.install();
-            String listen = Objects.requireNonNullElse(connection.httpListen, "127.0.0.1:0");
-            RunningService service = new RunningService(topology, name, connection, listen, body);
-            signalled.thenRun(service.context::stop);
-            service.await();
+            Context context = new Context(topology, name, connection);
+            RunningService service = new RunningService(context, role).startAsProcess(connection, body);
+            signalled.thenRun(() -> withConsumers(service).forEach(RunningService::stop));
+            context.stopping.await();
+            RunningService.closeAll(withConsumers(service));
             LOG.info("shutdown complete");
         } catch (ServiceException e) {
             code = report(e);
@@ -39,11 +42,15 @@ final class ServiceProcess {
         System.exit(code);
     }
 
+    /** The services that stop with the process. Other producers stay open for shutdown hooks, and are flushed. */
+    private static List<RunningService> withConsumers(RunningService owner) {
+        Stream<RunningService> consumers =
+                Probes.services().stream().filter(it -> it != owner && it.role == RunningService.Role.CONSUMER);
+        return Stream.concat(Stream.of(owner), consumers).toList();
+    }
+
     /** Prints a fatal error regardless of the log level, and returns the exit code. */
     static int report(ServiceException error) {
-        if (error.getCause() != null) {
-            LOG.error("the stack trace of the error below:", error.getCause());
-        }
         System.err.println("error: " + error.getMessage());
         return 1;
     }

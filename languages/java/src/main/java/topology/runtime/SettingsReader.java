@@ -7,14 +7,21 @@ import java.math.BigDecimal;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the settings that the manifest declares. Generated code calls it. */
 public final class SettingsReader {
     static final String PREFIX = "TOPOLOGY_SETTING_";
+    /** The variables of all settings that are declared in the manifests whose settings this process has read. */
+    private static final Set<String> DECLARED = ConcurrentHashMap.newKeySet();
+
+    private static volatile boolean hasReadProcess;
 
     private final Variables variables;
 
@@ -36,17 +43,35 @@ public final class SettingsReader {
 
     /** Reads the settings of this process, or prints the problems of all its variables and exits with code 1. */
     public static <S> S readOrExit(Function<SettingsReader, S> read) {
+        return readOrExit(read, List.of());
+    }
+
+    /** The same, for a process that may also have these settings of other services. */
+    public static <S> S readOrExit(Function<SettingsReader, S> read, List<String> others) {
+        others.forEach(SettingsReader::declare);
         SettingsReader reader = new SettingsReader(System.getenv());
         S settings = read.apply(reader);
-        reader.variables
-                .unread(PREFIX)
-                .forEach(name -> reader.variables.problem(name, "the service has no such setting"));
+        hasReadProcess = true;
         try {
             Connection.read(reader.variables);
         } catch (ServiceException e) {
             System.exit(ServiceProcess.report(e));
         }
         return settings;
+    }
+
+    /** Reports the settings that no service declares. Only a service that owns its process can know that. */
+    static void reportUnknown(Variables variables) {
+        variables.unread(PREFIX).stream()
+                .filter(name -> hasReadProcess && !DECLARED.contains(name))
+                .forEach(name -> variables.problem(name, "the service has no such setting"));
+    }
+
+    /** Returns the variable of a setting. */
+    private static String declare(String name) {
+        String variable = PREFIX + name.toUpperCase(Locale.ROOT);
+        DECLARED.addAll(List.of(variable, variable + "_FILE"));
+        return variable;
     }
 
     /** Reads a string. */
@@ -93,7 +118,7 @@ public final class SettingsReader {
 
     /** Returns {@code absent} after a problem. A problem does not repeat the value, which may be a secret. */
     private <T> T take(String name, @Nullable String fallback, Function<String, T> parse, String expected, T absent) {
-        String variable = PREFIX + name.toUpperCase(Locale.ROOT);
+        String variable = declare(name);
         String text = variables.take(variable);
         String file = variables.take(variable + "_FILE");
         String problem = "expected " + expected;

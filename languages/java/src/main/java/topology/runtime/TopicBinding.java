@@ -109,6 +109,14 @@ public final class TopicBinding<K, V> {
         return value == null ? null : values.encode(value);
     }
 
+    /** Encodes a record before the ids of its schemas are known. */
+    Outgoing encodeUnframed(Outgoing.Destination destination, @Nullable K key, @Nullable V value) {
+        return Outgoing.unframed(
+                destination,
+                key == null ? Codec.Unframed.of(encodeKey(null)) : keys.encodeUnframed(key),
+                value == null ? Codec.Unframed.of(encodeValue(null)) : values.encodeUnframed(value));
+    }
+
     /** Decodes a record. {@code source} is the record that was read, which differs in a retry topic. */
     Message<K, V> decode(
             ConsumerRecord<byte[], byte[]> record,

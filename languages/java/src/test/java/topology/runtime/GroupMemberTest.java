@@ -221,8 +221,8 @@ class GroupMemberTest {
         consumer.updateBeginningOffsets(Map.of(PARTITION, 40L));
         consumer.setPollException(new OffsetOutOfRangeException(Map.of(PARTITION, 0L)));
         await(() -> commits.contains(40L));
-        assertTrue(context.metrics
-                .text("shop", "billing", true)
+        assertTrue(new RunningService(context, RunningService.Role.CONSUMER)
+                .metrics()
                 .contains("topology_records_lost_total{topic=\"in\"} 40\n"));
     }
 }
