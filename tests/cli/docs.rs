@@ -4,5 +4,6 @@ mod languages;
 pub(crate) mod manual;
 mod publishing;
 mod python_applications;
+mod spring_boot;
 mod tutorial;
 mod upgrading;

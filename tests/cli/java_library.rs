@@ -62,6 +62,22 @@ fn the_manifest_sets_the_coordinates_without_changing_the_services() {
 }
 
 #[test]
+fn only_a_library_that_asks_for_spring_has_it() {
+    let version = env!("CARGO_PKG_VERSION");
+    let keys = format!("runtime: {{ version: {version} }}\npackage: {{ java: {{ spring_boot: true }} }}\n");
+    let folder = project::manifest(&format!("{SERVICES}{keys}"));
+    let root = folder.path();
+    let annotation = root.join(SOURCES).join("shop/spring/EnableTopology.java");
+    binary::run(root, &["generate"]).expect_code(0);
+    assert_contains(&pom(root, "generated/java"), &["<artifactId>spring-boot<", "<scope>provided<"]);
+    assert!(annotation.exists());
+
+    project::edit(&root.join("topology.yaml"), &keys, "");
+    binary::run(root, &["generate"]).expect_code(0);
+    assert!(!pom(root, "generated/java").contains("spring") && !annotation.exists());
+}
+
+#[test]
 fn an_unrelated_schema_renames_no_class_and_no_field() {
     let record = |name: &str, fields: Value| json!({"type": "record", "name": name, "fields": fields});
     let field = |name: &str, of: Value| json!({"name": name, "type": of});

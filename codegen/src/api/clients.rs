@@ -10,6 +10,9 @@ use super::surface::{Ecosystem, PACKAGE, Surface};
 use crate::languages::description::{Root, plain_json};
 
 pub(super) fn add(surface: &mut Surface, topology: &Topology, types: &Types<'_>) {
+    if types.ecosystem == Ecosystem::Java && topology.package().java.as_ref().is_some_and(|java| java.spring_boot) {
+        surface.add(PACKAGE, "annotation `EnableTopology`".to_owned(), "");
+    }
     let mut used = BTreeSet::new();
     for service in types.ecosystem.services(topology) {
         used.extend(service.reads_as_group().chain(service.writes()).map(|topic| topic.value));

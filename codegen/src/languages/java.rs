@@ -13,6 +13,7 @@
 //! * `protobuf`: the files for protoc.
 //! * `schemas`, `topics`: the classes `Schemas` and `Topics`.
 //! * `services`: the class and the stub of each service.
+//! * `spring`: the optional integration with Spring Boot.
 //! * `maven`: the POMs.
 //! * `runtime`: the run-time library.
 
@@ -47,6 +48,7 @@ mod protobuf;
 mod schemas;
 mod topics;
 mod services;
+mod spring;
 mod maven;
 mod runtime;
 
@@ -84,6 +86,7 @@ pub(super) fn files(
     let (draft, ..) = declare(Packages::new(topology));
     let (model, protobuf, topics, services) = declare(draft.packages.locked(topology));
     model.packages.record(topology);
+    let spring = spring::is_enabled(topology).then(|| spring::files(description, &model.packages.root, &services));
     let services = services::Services::new(description, services, &topics);
     let proto_files = protobuf.files();
     let stubs = description.stubs(topology);
@@ -95,6 +98,7 @@ pub(super) fn files(
     files.extend(classes::files(topology, &model));
     files.extend(topics.files(&model));
     files.extend(services.files(&model.packages, &stubs));
+    files.extend(spring.unwrap_or_default());
     files.extend(model.packages.infos());
     files
 }

@@ -61,7 +61,9 @@ fn every_library_passes_javac_and_the_junit_tests() {
     let list: String =
         roots.iter().flat_map(|root| sources(root)).map(|path| format!("'{}'\n", path.display())).collect();
     std::fs::write(folder.join("sources"), list).expect("files can be written");
-    let class_path = format!("classes:{}/*", jars.display());
+    let spring = jars::fetch_scope("languages/java/spring/pom.xml", "java-spring-libraries", "test");
+    let libraries = format!("{}/*:{}/*", jars.display(), spring.display());
+    let class_path = format!("classes:{libraries}");
     let mut javac = Command::new("javac");
     javac.args(JVM.map(|option| format!("-J{option}"))).args([
         "-Xlint:all",
@@ -70,7 +72,7 @@ fn every_library_passes_javac_and_the_junit_tests() {
         "-encoding",
         "UTF-8",
     ]);
-    run(javac.args(["-d", "classes", "-cp", &format!("{}/*", jars.display()), "@sources"]).current_dir(&folder));
+    run(javac.args(["-d", "classes", "-cp", &libraries, "@sources"]).current_dir(&folder));
     let mut junit = Command::new("java");
     junit.args(JVM).args(["-cp", &class_path, "org.junit.platform.console.ConsoleLauncher", "execute"]);
     run(junit.args(["--scan-classpath", "--fail-if-no-tests", "--disable-ansi-colors"]).current_dir(&folder));

@@ -91,6 +91,7 @@ pub(super) fn write_file(directory: &Path, block: &Block) {
             let path = directory.join(path);
             assert_eq!(path.exists(), *verb != "Create ", "{}: {sentence}", block.location);
             let start = if *verb == "Append to " { fs::read_to_string(&path) } else { Ok(String::new()) };
+            fs::create_dir_all(path.parent().expect("a file is in a directory")).expect("the project is writable");
             fs::write(path, start.expect("valid UTF-8") + &block.text).expect("the project is writable");
         }
         ["Add under ", key, " in ", path, ":"] => {

@@ -5,8 +5,8 @@ use topology::Topology;
 use topology::ir::SchemaKind;
 
 use super::names::{default_package, stub_package};
-use super::runtime;
 use super::syntax::lines;
+use super::{runtime, spring};
 use crate::file::File;
 use crate::languages::description::Service;
 use crate::languages::layout::JAVA_REACTOR;
@@ -69,11 +69,12 @@ pub(super) fn files(topology: &Topology, stubs: &[&Service<'_>], proto_files: &[
     let package = topology.package();
     let group = package.java.as_ref().and_then(|it| it.group.clone()).unwrap_or_else(|| default_package(name));
     let artifact = package.java.as_ref().and_then(|it| it.name.clone()).unwrap_or_else(|| format!("{name}-topology"));
+    let provided = spring::is_enabled(topology).then(spring::dependencies);
     let library = Library {
         artifact: Artifact::new(&group, &artifact, package.version().unwrap_or("0.1.0-SNAPSHOT")),
         description: &format!("The types, topics and services of the topology {name}."),
         license: package.license.as_deref(),
-        dependencies: lines(dependencies(topology).iter().map(Artifact::dependency)),
+        dependencies: lines(dependencies(topology).iter().map(Artifact::dependency).chain(provided)),
         proto_files,
     };
     let reactor = fill!(

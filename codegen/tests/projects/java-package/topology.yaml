@@ -6,6 +6,7 @@ version: 1
 package:
   java:
     package: com.acme.notes
+    spring_boot: true
     classes:
       note: topology.runtime.PackageTest.Note
       key: codegentestsprojectsjava.events.protobuf.int_.class_.Key

@@ -2,6 +2,9 @@
 topology: java
 version: 1
 
+package:
+  java: { spring_boot: true }
+
 schemas:
   clash: clash.avsc
   key: key.proto

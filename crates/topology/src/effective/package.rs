@@ -43,6 +43,9 @@ impl Builder<'_> {
             let key = format!("java.classes.{}", self.topology[*id].name);
             settings.push(self.setting(&key, class.value.as_str(), Some((Layer::Declaration, class.location))));
         }
+        if java.spring_boot {
+            settings.push(self.setting("java.spring_boot", true, Some((Layer::Declaration, java.declared))));
+        }
         if !java.dependencies.is_empty() {
             let text =
                 |JavaDependency { group, artifact, version }: &JavaDependency| format!("{group}:{artifact}:{version}");

@@ -56,6 +56,7 @@ pub(crate) const JAVA: Shape = Shape {
             "Existing `SpecificRecord` or protoc classes to use instead of generated ones, by schema.",
         ),
         key("dependencies", Type::List(&Type::Text), "The artifacts with those classes, as `GROUP:ARTIFACT:VERSION`."),
+        key("spring_boot", Type::Flag, "Adds `@EnableTopology`, which runs services in Spring Boot. Default: `false`."),
     ],
     later: &[],
 };

@@ -66,6 +66,8 @@ pub struct JavaPackage {
     pub classes: BTreeMap<SchemaId, Spanned<String>>,
     /// The artifacts that contain those classes.
     pub dependencies: Vec<JavaDependency>,
+    /// Whether the library contains the integration with Spring Boot.
+    pub spring_boot: bool,
 }
 
 /// A Maven artifact on which the Java library depends.

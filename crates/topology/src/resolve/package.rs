@@ -52,6 +52,7 @@ fn java(fields: &Fields<'_>, contracts: &Contracts<'_>, findings: &mut Findings)
         package: notation::JAVA_PACKAGE.get(fields, "package", findings),
         classes: classes.iter().filter_map(|entry| class(entry, contracts, findings)).collect(),
         dependencies: Vec::new(),
+        spring_boot: fields.get("spring_boot").and_then(|field| field.flag(findings)).unwrap_or(false),
     };
     let list = fields.get("dependencies").filter(|field| field.items("a list of artifacts", findings).is_some());
     for item in list.iter().flat_map(Field::one_or_many) {

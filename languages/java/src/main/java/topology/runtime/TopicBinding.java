@@ -43,6 +43,15 @@ public final class TopicBinding<K, V> {
         return new ProducerRecord<>(name, key, value);
     }
 
+    /**
+     * Decodes a record as a service does, and waits while the registry is down.
+     *
+     * @throws DecodeException if it is a poison record, which includes a missing key or value
+     */
+    public Message<K, V> decode(ConsumerRecord<byte[], byte[]> record) {
+        return decode(record, record, 1, Waiter.untilInterrupted(), System.nanoTime());
+    }
+
     /** The serializer of keys. */
     public Serializer<K> keySerializer() {
         return (unused, key) -> encodeKey(key);
