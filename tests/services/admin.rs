@@ -114,8 +114,13 @@ pub(crate) fn increase_partitions(cluster: &dyn Servers, topic: &str, partitions
 }
 
 pub(crate) fn set_max_message_bytes(cluster: &dyn Servers, topic: &str, bytes: &str) {
+    configure(cluster, topic, ("max.message.bytes", bytes));
+}
+
+/// Replaces the configuration of a topic with one setting.
+pub(crate) fn configure(cluster: &dyn Servers, topic: &str, (key, value): (&str, &str)) {
     administer(cluster, async |admin, options| {
-        let config = AlterConfig::new(ResourceSpecifier::Topic(topic)).set("max.message.bytes", bytes);
+        let config = AlterConfig::new(ResourceSpecifier::Topic(topic)).set(key, value);
         let altered = admin.alter_configs([&config], &options).await.expect("the cluster responds");
         assert!(altered.iter().all(Result::is_ok), "{altered:?}");
     });

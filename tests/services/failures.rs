@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use rdkafka::message::{Headers, Message, OwnedMessage};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-use serde_json::json;
 use topology_tests::poll;
 
 use crate::admin;
@@ -48,56 +47,6 @@ pub(crate) fn a_dead_letter_has_its_origin_and_error_in_headers() {
     );
     let metrics = service.get("/metrics").expect("the service responds");
     assert!(metrics.contains("topology_records_dead_total{topic=\"orders\"} 1\n"), "{metrics}");
-    assert_eq!(service.terminate(), 0);
-}
-
-pub(crate) fn a_retry_topic_does_not_block_other_records() {
-    let cluster = cluster();
-    let gate = Gate::closed();
-    let service = Service::start("fragile", &cluster, &[gate.variable()]);
-    admin::write(&cluster, "orders", 0, &["when open", "last"]);
-    service.wait_for("handled last at 0[1]", 1);
-    gate.open();
-    // After the retry topic, the record still has its original partition and offset.
-    service.wait_for("handled when open at 0[0]", 1);
-    assert!(admin::read(&cluster, DEAD_LETTERS).is_empty());
-    assert_eq!(service.terminate(), 0);
-}
-
-pub(crate) fn a_replayed_dead_letter_is_retried() {
-    let cluster = cluster();
-    let gate = Gate::closed();
-    let service = Service::start("fragile", &cluster, &[gate.variable()]);
-    admin::write(&cluster, "orders", 0, &["when open"]);
-    let dead_letters = poll::until("the record is dead-lettered", 60, || {
-        let dead_letters = admin::read(&cluster, DEAD_LETTERS);
-        if dead_letters.is_empty() { Err(service.output()) } else { Ok(dead_letters) }
-    });
-    gate.open();
-    admin::copy(&cluster, &dead_letters[..1], "fragile-retry");
-    service.wait_for("handled when open at 0[0]", 1);
-    // A record in the retry topic without origin headers is dead-lettered.
-    admin::write(&cluster, "fragile-retry", 0, &["from nowhere"]);
-    poll::until("the record is dead-lettered", 60, || {
-        let dead_letters = admin::read(&cluster, DEAD_LETTERS);
-        let errors: Vec<_> = dead_letters.iter().map(|record| header(record, "topology-error")).collect();
-        let is_reported = errors.len() == 2
-            && errors[1].is_some_and(|error| error.starts_with("it lacks valid `topology-*` failure headers"));
-        if is_reported { Ok(()) } else { Err(format!("{errors:?}")) }
-    });
-    assert_eq!(service.terminate(), 0);
-}
-
-pub(crate) fn the_circuit_breaker_trips_when_all_records_fail() {
-    let cluster = cluster();
-    admin::write(&cluster, "orders", 0, &["when open"; 100]);
-    let service = Service::start("stubborn", &cluster, &[]);
-    let ready = service.ready_until("the service reports that all records fail", |ready| {
-        ready["reasons"][0].as_str().is_some_and(|reason| reason.starts_with("all records fail: "))
-    });
-    assert_eq!(ready["ready"], json!(false));
-    let moved = admin::end_offset(&cluster, "fragile-retry-1s", 0);
-    assert!((15..25).contains(&moved), "{moved} of 100 were sent to the retry topic");
     assert_eq!(service.terminate(), 0);
 }
 

@@ -29,6 +29,8 @@ enum Program {
     Role(&'static str),
     /// The executable of a generated service.
     Generated(PathBuf),
+    /// A command line, and its variables.
+    Shell(String, Vec<(String, String)>),
 }
 
 impl Fleet {
@@ -39,6 +41,12 @@ impl Fleet {
     /// Starts instances of a generated service.
     pub(crate) fn start_program(program: &Path, count: usize, cluster: &dyn Servers) -> Self {
         Self::of(Program::Generated(program.to_owned()), count, cluster)
+    }
+
+    /// Starts instances of a command line.
+    pub(crate) fn start_shell(line: &str, variables: &[(&str, &str)], count: usize, cluster: &dyn Servers) -> Self {
+        let variables = variables.iter().map(|&(name, value)| (name.to_owned(), value.to_owned()));
+        Self::of(Program::Shell(line.to_owned(), variables.collect()), count, cluster)
     }
 
     fn of(program: Program, count: usize, cluster: &dyn Servers) -> Self {
@@ -158,6 +166,10 @@ impl Fleet {
         match &self.program {
             Program::Role(role) => Service::start(role, &self.servers, &environment),
             Program::Generated(program) => Service::start_program(program, &self.servers, &environment),
+            Program::Shell(line, variables) => {
+                let variables = variables.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+                Service::start_shell(line, &self.servers, &variables.chain(environment).collect::<Vec<_>>())
+            }
         }
     }
 }

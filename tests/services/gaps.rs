@@ -6,7 +6,6 @@ use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::exactly_once::assert_exactly_once;
-use crate::fixtures::Gate;
 use crate::process::Service;
 
 const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
@@ -56,22 +55,6 @@ pub(crate) fn deleted_records_are_reported(cluster: &dyn Servers) {
         expect_gap(&service, "5 to 14", 10);
         service.stop();
     }
-}
-
-pub(crate) fn records_deleted_under_a_running_service_are_reported() {
-    let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 1, &[]);
-    let gate = Gate::closed();
-    let reader = Service::start("reader", &cluster, &[gate.variable()]);
-    admin::write(&cluster, "orders", 0, &["wait"]);
-    // More records than the reader prefetches.
-    write(&cluster, 0, "order", 29_999);
-    reader.ready_until("the reader waits at the first record", |ready| ready["lag"] == 30_000);
-    admin::truncate(&cluster, "orders", 0, Offset::Offset(29_990));
-    gate.open();
-    reader.wait_for("at 0[29999]", 1);
-    let handled = reader.output().matches("handled ").count();
-    expect_gap(&reader, &format!("{} to 29989", handled - 10), 30_000 - handled);
 }
 
 pub(crate) fn deleted_transaction_markers_are_not_a_gap(cluster: &dyn Servers) {

@@ -1,33 +1,9 @@
 //! Handlers that hang, and a header name that is not UTF-8.
 
-use serde_json::json;
 use topology_tests::{latin1_header, poll};
 
 use crate::admin;
-use crate::fixtures::Gate;
 use crate::process::Service;
-
-pub(crate) fn a_hanging_handler_is_reported_until_it_returns() {
-    let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 2, &[]);
-    let gate = Gate::closed();
-    let environment = [gate.variable(), ("TOPOLOGY_STUCK_AFTER", "1s")];
-    let service = Service::start("reader", &cluster, &environment);
-    service.wait_ready();
-    admin::write(&cluster, "orders", 1, &["first", "wait", "last"]);
-    let ready =
-        service.ready_until("the stuck record is reported", |ready| ready["stuck"][0]["seconds"].as_u64() >= Some(2));
-    let stuck = &ready["stuck"][0];
-    assert_eq!((&stuck["topic"], &stuck["partition"], &stuck["offset"]), (&json!("orders"), &json!(1), &json!(1)));
-    assert_eq!(ready["ready"], false);
-    let reason = ready["reasons"][0].as_str().unwrap_or_default();
-    assert!(reason.starts_with("the record at orders[1] offset 1 has been in flight for "), "{ready}");
-    assert_eq!(service.output().matches("has been in flight for").count(), 1, "logged once: {}", service.output());
-    gate.open();
-    service.wait_ready();
-    service.wait_for("handled last", 1);
-    assert_eq!(service.terminate(), 0);
-}
 
 pub(crate) fn handlers_that_block_every_thread_are_reported() {
     let cluster = admin::cluster();

@@ -3,14 +3,10 @@
 //! * [`corpus`]: values, partitions and poison records.
 //! * [`versions`]: records of older and newer writers.
 //! * [`poison`]: records that cannot be deserialized.
-//! * [`contract`]: dead letters, metrics, readiness, shutdown, logins, and a registry that is down.
-//! * [`kills`]: kills and rebalances under load.
 
 pub(crate) mod corpus;
 mod versions;
 mod poison;
-pub(crate) mod contract;
-pub(crate) mod kills;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -117,15 +113,6 @@ impl System {
 
     fn dead_letters(&self, language: &str) -> Vec<OwnedMessage> {
         admin::committed_messages(self, &format!("{}-dead-letters", group(language)))
-    }
-
-    /// The values of the jobs that a language has copied, sorted.
-    fn copied_jobs(&self, language: &str) -> Vec<String> {
-        let copies = admin::committed_messages(self, "jobs-copies");
-        let copies = copies.iter().filter(|copy| header(copy, "copier") == language);
-        let mut jobs: Vec<String> = copies.map(|copy| text(copy.payload())).collect();
-        jobs.sort_unstable();
-        jobs
     }
 }
 

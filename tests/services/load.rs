@@ -24,18 +24,30 @@ pub(crate) struct Load {
     writer: JoinHandle<Vec<String>>,
 }
 
+#[derive(Clone, Copy)]
+struct Shape {
+    pause: Duration,
+    /// The number of distinct keys; 0 for records without a key.
+    keys: usize,
+}
+
 impl Load {
     /// Starts to produce `value(0)`, `value(1)` and so on, at about a thousand records a second.
     pub(crate) fn start(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String) -> Self {
-        Self::with_pause(cluster, topic, value, PAUSE)
+        Self::with_shape(cluster, topic, value, Shape { pause: PAUSE, keys: 0 })
+    }
+
+    /// Starts to produce about 300 records a second, with 16 keys in turn.
+    pub(crate) fn keyed(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String) -> Self {
+        Self::with_shape(cluster, topic, value, Shape { pause: PAUSE * 4, keys: 16 })
     }
 
     /// Starts to produce as fast as the cluster accepts records.
     pub(crate) fn flood(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String) -> Self {
-        Self::with_pause(cluster, topic, value, Duration::ZERO)
+        Self::with_shape(cluster, topic, value, Shape { pause: Duration::ZERO, keys: 0 })
     }
 
-    fn with_pause(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String, pause: Duration) -> Self {
+    fn with_shape(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String, shape: Shape) -> Self {
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", cluster.servers()).set("enable.idempotence", "true");
         config
@@ -45,7 +57,7 @@ impl Load {
         let is_stopped = Arc::new(AtomicBool::new(false));
         let writer = {
             let is_stopped = Arc::clone(&is_stopped);
-            thread::spawn(move || write(&producer, topic, value, (pause, &is_stopped)))
+            thread::spawn(move || write(&producer, topic, value, (shape, &is_stopped)))
         };
         Self { is_stopped, writer }
     }
@@ -61,19 +73,22 @@ fn write(
     producer: &ThreadedProducer<DefaultProducerContext>,
     topic: &str,
     value: fn(usize) -> String,
-    (pause, is_stopped): (Duration, &AtomicBool),
+    (shape, is_stopped): (Shape, &AtomicBool),
 ) -> Vec<String> {
     let mut written = Vec::new();
     while !is_stopped.load(Ordering::Relaxed) {
         for _ in 0..BURST {
             let value = value(written.len());
-            match producer.send(BaseRecord::<[u8], str>::to(topic).payload(&value)) {
+            let key = written.len().checked_rem(shape.keys).map(|key| key.to_string());
+            let mut record = BaseRecord::<str, str>::to(topic).payload(&value);
+            record.key = key.as_deref();
+            match producer.send(record).map_err(|(error, _)| error) {
                 Ok(()) => written.push(value),
-                Err((KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull), _)) => break,
-                Err((error, _)) => panic!("{error}"),
+                Err(KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull)) => break,
+                Err(error) => panic!("{error}"),
             }
         }
-        thread::sleep(pause);
+        thread::sleep(shape.pause);
     }
     producer.flush(DELIVERY_TIMEOUT).expect("the brokers come back");
     written

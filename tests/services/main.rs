@@ -15,6 +15,7 @@ mod budget;
 mod checkpoints;
 mod clusters;
 mod commands;
+mod conformance;
 mod counts;
 mod embedding;
 mod evolution;
@@ -63,6 +64,7 @@ mod topics;
 mod traces;
 mod watermarks;
 
+use std::panic::UnwindSafe;
 use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Failed, Trial};
@@ -219,9 +221,6 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     failures as "" {
         a_dead_letter_has_its_origin_and_error_in_headers,
-        a_retry_topic_does_not_block_other_records,
-        a_replayed_dead_letter_is_retried,
-        the_circuit_breaker_trips_when_all_records_fail,
         poison_records_and_retry_topics_do_not_trip_the_circuit_breaker,
         the_circuit_breaker_holds_back_concurrent_failures,
     }
@@ -234,7 +233,6 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_shutdown_commits_no_offset_of_a_deleted_topic,
         the_log_start_offset_of_an_expired_partition_is_committed,
         deleted_records_are_reported(&admin::cluster()),
-        records_deleted_under_a_running_service_are_reported,
         deleted_transaction_markers_are_not_a_gap(&admin::cluster()),
         a_recreated_topic_is_processed_once(&admin::cluster()),
     }
@@ -256,7 +254,6 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_cluster_without_the_protocol_stops_the_service,
     }
     handlers as "" {
-        a_hanging_handler_is_reported_until_it_returns,
         handlers_that_block_every_thread_are_reported,
         a_header_with_a_non_utf8_name_is_handled_and_forwarded,
     }
@@ -276,9 +273,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         spring_boot_3_consumes_and_produces,
         spring_boot_4_consumes_and_produces,
     }
-    languages::contract as "languages::" { failures_look_the_same_in_every_language }
     languages::corpus as "languages::" { every_language_reads_what_every_language_writes_on_apache_kafka }
-    languages::kills as "languages::" { python_and_java_survive_kills_and_rebalances_on_apache_kafka }
     late_requests as "late_requests::" {
         a_late_commit_cannot_end_a_later_transaction,
         two_hundred_late_commits_duplicate_nothing_on_apache_kafka,
@@ -404,13 +399,16 @@ fn main() -> ExitCode {
     if let Ok(role) = std::env::var(process::ROLE) {
         return fixtures::run(&role);
     }
-    let trials = TEST_CASES.iter().copied().flatten().map(|(name, test)| {
-        Trial::test(*name, move || {
-            std::panic::catch_unwind(test).map_err(|panic| {
-                let text = panic.downcast_ref::<String>().cloned();
-                Failed::from(text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string)).unwrap_or_default())
-            })
-        })
-    });
+    let trials = TEST_CASES.iter().copied().flatten().map(|(name, test)| trial(name, *test));
+    let trials = trials.chain(conformance::tests().map(|(name, test)| trial(&name, test)));
     libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
+}
+
+fn trial(name: &str, test: impl FnOnce() + Send + UnwindSafe + 'static) -> Trial {
+    Trial::test(name, move || {
+        std::panic::catch_unwind(test).map_err(|panic| {
+            let text = panic.downcast_ref::<String>().cloned();
+            Failed::from(text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string)).unwrap_or_default())
+        })
+    })
 }

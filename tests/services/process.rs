@@ -34,6 +34,11 @@ impl Service {
         Self::start_command(&mut Command::new(program), cluster, environment)
     }
 
+    /// Starts a command line, which replaces its shell and so receives the signals.
+    pub(crate) fn start_shell(line: &str, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
+        Self::start_command(Command::new("sh").arg("-c").arg(format!("exec {line}")), cluster, environment)
+    }
+
     pub(crate) fn start_command(command: &mut Command, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
         let is_setting = |name: &str| name.starts_with("TOPOLOGY_") || name.starts_with("OTEL_");
         for (name, _) in std::env::vars_os().filter(|(name, _)| is_setting(&name.to_string_lossy())) {
@@ -93,7 +98,7 @@ impl Service {
     #[track_caller]
     pub(crate) fn ready_until(&self, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
         poll::until(what, 60, || {
-            let response = self.get("/ready")?;
+            let response = self.get("/ready").map_err(|error| format!("{error}\n{}", self.output()))?;
             let ready: Value = serde_json::from_str(&response).map_err(|error| format!("{error}: {response}"))?;
             if is_expected(&ready) { Ok(ready) } else { Err(format!("{response}{}", self.output())) }
         })

@@ -9,7 +9,7 @@ use topology_tests::kafka::{Kafka, distribution};
 
 use crate::fixtures::WRITE;
 use crate::process::Service;
-use crate::{admin, languages};
+use crate::{admin, conformance};
 
 const PASSWORD: &str = "alice-secret";
 
@@ -50,7 +50,7 @@ pub(crate) fn services_work_over_tls_with_scram() {
     for service in services {
         service.stop();
     }
-    languages::contract::assert_logins_work(&kafka, &servers, &login);
+    conformance::credentials::assert_logins_work(&kafka, &servers, &login);
 }
 
 /// Creates a self-signed certificate for the loopback address.

@@ -133,15 +133,10 @@ impl Shared {
         Ok(())
     }
 
-    /// Replaces the broker's port wherever it follows its host, so that clients keep using the proxy.
     fn forward_responses(&self, broker: &TcpStream, mut client: &TcpStream) -> io::Result<()> {
-        let (host, _) = self.broker.rsplit_once(':').expect("an address has a port");
-        let advertised = [host.as_bytes(), &u32::from(broker.peer_addr()?.port()).to_be_bytes()].concat();
         loop {
             let mut frame = read_frame(broker)?;
-            while let Some(position) = frame.windows(advertised.len()).position(|bytes| bytes == advertised) {
-                frame[position + host.len()..][..4].copy_from_slice(&u32::from(self.address.port()).to_be_bytes());
-            }
+            replace_port(&mut frame, &self.broker, self.address.port());
             client.write_all(&frame)?;
         }
     }
@@ -183,8 +178,18 @@ impl Shared {
     }
 }
 
+/// Replaces the port of the address `broker` wherever it follows its host in a response, so that clients keep using a proxy.
+pub fn replace_port(frame: &mut [u8], broker: &str, proxy_port: u16) {
+    let (host, port) = broker.rsplit_once(':').expect("an address has a port");
+    let port: u32 = port.parse().expect("a port is a number");
+    let advertised = [host.as_bytes(), &port.to_be_bytes()].concat();
+    while let Some(position) = frame.windows(advertised.len()).position(|bytes| bytes == advertised) {
+        frame[position + host.len()..][..4].copy_from_slice(&u32::from(proxy_port).to_be_bytes());
+    }
+}
+
 /// A request or a response, with its length.
-fn read_frame(mut stream: &TcpStream) -> io::Result<Vec<u8>> {
+pub fn read_frame(mut stream: &TcpStream) -> io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;
     let mut frame = length.to_vec();
@@ -192,7 +197,8 @@ fn read_frame(mut stream: &TcpStream) -> io::Result<Vec<u8>> {
     stream.read_exact(&mut frame[4..]).map(|()| frame)
 }
 
-fn number_at(frame: &[u8], position: usize) -> i16 {
+/// The 16-bit number at a position of a frame.
+pub fn number_at(frame: &[u8], position: usize) -> i16 {
     i16::from_be_bytes([frame[position], frame[position + 1]])
 }
 

@@ -14,7 +14,7 @@ use std::process::Command;
 use topology_tests::{binary, jars, project, released};
 
 /// Consumers with the options that change generated signatures, beside those of the fixture `languages`.
-const CONSUMERS: &str = "  batches: { language: LANGUAGE, topics: [samples, rows], produces: [jobs], batch: 10 }
+const CONSUMERS: &str = "  batches: { language: LANGUAGE, topics: [samples, rows], produces: [changes], batch: 10 }
   concurrent:
     language: LANGUAGE
     topics: [clicks]

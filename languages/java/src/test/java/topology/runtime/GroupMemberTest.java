@@ -1,10 +1,9 @@
-// Tests which offsets are committed, with Kafka's mock clients.
+// Tests the failures that the conformance suite does not cause, with Kafka's mock clients.
 
 package topology.runtime;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -92,14 +91,12 @@ class GroupMemberTest {
                 "member", new GroupMember(pipeline, consumer, producer, new ClusterWatch.View(), connection)::run);
     }
 
-    /** Copies values, waits in those that end with `!`, and rejects those that end with `?`. */
+    /** Copies values, and waits in those that end with `!`. */
     private ConsumerService copying(OnError.Then then) {
         return HarnessTest.service(then, (message, output) -> {
             handled.add(message.value());
             if (message.value().endsWith("!")) {
                 release.await();
-            } else if (message.value().endsWith("?")) {
-                throw new RejectException("no");
             }
             output.send(HarnessTest.OUT, message.key(), message.value());
         });
@@ -122,30 +119,6 @@ class GroupMemberTest {
         release.countDown();
         context.stop();
         acknowledgeUntil(() -> !member.isAlive());
-    }
-
-    @Test
-    void commitsOnlyRecordsWhoseOutputIsAcknowledged() {
-        start(copying(OnError.Then.STOP), "a", "b");
-        await(() -> producer.history().size() == 2);
-        producer.completeNext();
-        await(() -> !commits.isEmpty());
-        assertEquals(List.of(1L), commits);
-        stop();
-        assertEquals(List.of(1L, 2L), commits);
-        assertNull(context.error());
-    }
-
-    @Test
-    void commitsTheOffsetAfterTransactionMarkersOnlyWithTheRecordsBefore() {
-        start(copying(OnError.Then.STOP), "a", "b");
-        await(() -> producer.history().size() == 2);
-        consumer.schedulePollTask(() -> consumer.seek(PARTITION, 5));
-        await(() -> consumer.position(PARTITION) == 5);
-        producer.completeNext();
-        await(() -> !commits.isEmpty());
-        stop();
-        assertEquals(List.of(1L, 5L), commits);
     }
 
     @Test
@@ -182,25 +155,6 @@ class GroupMemberTest {
     }
 
     @Test
-    void stopsAtAFailedRecordAndCommitsThoseBefore() {
-        start(copying(OnError.Then.STOP), "a", "b?", "c");
-        acknowledgeUntil(() -> !member.isAlive());
-        assertEquals(List.of("a", "b?"), handled);
-        assertEquals(1, commits.get(commits.size() - 1));
-    }
-
-    @Test
-    void keysRunConcurrentlyAndAStuckOneHoldsBackTheOffset() {
-        start(copying(OnError.Then.STOP).concurrency(2), "a", "b!", "b", "c", "c");
-        acknowledgeUntil(() -> !context.readiness.stuck.isEmpty());
-        assertEquals(1, context.readiness.stuck.get(0).offset());
-        assertEquals(List.of("a", "b!", "c", "c"), handled.stream().sorted().toList());
-        assertEquals(1, consumed());
-        release.countDown();
-        acknowledgeUntil(() -> consumed() == 5);
-    }
-
-    @Test
     void aBacklogPausesThePartitionAndALostPartitionCommitsNothing() {
         start(
                 copying(OnError.Then.SKIP),
@@ -212,17 +166,5 @@ class GroupMemberTest {
         stop();
         assertEquals(List.of(), commits);
         assertEquals(0, context.metrics.consumed("in").skipped.sum());
-    }
-
-    @Test
-    void countsRecordsThatWereDeletedBeforeTheyWereRead() {
-        start(copying(OnError.Then.STOP));
-        await(() -> context.readiness.reasons().isEmpty());
-        consumer.updateBeginningOffsets(Map.of(PARTITION, 40L));
-        consumer.setPollException(new OffsetOutOfRangeException(Map.of(PARTITION, 0L)));
-        await(() -> commits.contains(40L));
-        assertTrue(new RunningService(context, RunningService.Role.CONSUMER)
-                .metrics()
-                .contains("topology_records_lost_total{topic=\"in\"} 40\n"));
     }
 }

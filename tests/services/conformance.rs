@@ -1,0 +1,57 @@
+//! The contract of producers and consumers, as scenarios that run against every language, stand-alone and embedded.
+//!
+//! A scenario sees only what an operator sees: topics, offsets, the HTTP port, the log and the exit code. It checks several
+//! related rules, because a JVM takes seconds to start. `tests/fixtures/conformance/README.md` specifies the programs.
+
+mod subject;
+mod system;
+mod relay;
+
+mod batches;
+#[cfg(feature = "tls")]
+pub(crate) mod credentials;
+mod delivery;
+mod failures;
+mod metrics;
+mod offsets;
+mod outages;
+mod shutdown;
+
+use std::panic::UnwindSafe;
+
+use subject::Subject;
+
+type Scenario = (&'static str, fn(Subject));
+
+macro_rules! scenarios {
+    ($($(#[$condition:meta])? $module:ident::$name:ident,)+) => {
+        &[$($(#[$condition])? (stringify!($name), $module::$name)),+]
+    };
+}
+
+/// `tests/tiers.txt` selects a scenario by its first word.
+const SCENARIOS: &[Scenario] = scenarios! {
+    batches::batches_wait_until_they_are_full_or_due,
+    #[cfg(feature = "tls")]
+    credentials::credentials_rotate_without_a_restart,
+    delivery::kills_lose_and_reorder_nothing_on_apache_kafka,
+    delivery::kills_lose_and_reorder_nothing_on_the_embedded_cluster,
+    delivery::sends_are_confirmed_only_once_they_are_written,
+    failures::failures_are_retried_dead_lettered_and_counted,
+    failures::stops_name_their_record_and_a_remedy_that_works,
+    offsets::gaps_are_reported_and_an_emptied_partition_has_none,
+    offsets::groups_of_other_clients_are_taken_over,
+    offsets::markers_and_aborted_records_are_no_gap,
+    offsets::topics_are_read_again_only_if_they_are_recreated,
+    outages::outages_of_brokers_and_the_registry_lose_nothing,
+    outages::startup_errors_name_their_remedy,
+    shutdown::concurrent_handlers_keep_the_order_of_keys_and_commits,
+    shutdown::stuck_handlers_are_reported_and_do_not_block_a_shutdown,
+};
+
+/// The name and the function of a test for each scenario and subject.
+pub(crate) fn tests() -> impl Iterator<Item = (String, impl FnOnce() + Send + UnwindSafe)> {
+    Subject::all().flat_map(|subject| {
+        SCENARIOS.iter().map(move |&(name, run)| (format!("conformance::{subject}::{name}"), move || run(subject)))
+    })
+}
