@@ -18,6 +18,13 @@ pub(crate) type TopicId = (i64, i64);
 /// What brokers older than Kafka 2.8 report for every topic.
 pub(crate) const NO_TOPIC_ID: TopicId = (0, 0);
 
+/// The id that all brokers report, where `None` is a missing topic. While a cluster gains topic ids, only some brokers
+/// know them, and the others contradict no id.
+fn common_id(reported: &[Option<TopicId>]) -> Option<&Option<TopicId>> {
+    let common = reported.iter().find(|id| **id != Some(NO_TOPIC_ID)).or(reported.first())?;
+    reported.iter().all(|id| id == common || (*id == Some(NO_TOPIC_ID) && common.is_some())).then_some(common)
+}
+
 /// How long the other brokers may take to respond once a majority has.
 const MINORITY_TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -135,8 +142,8 @@ impl<'a> TopicIds<'a> {
         }
         let agreed = |topic: &&str| {
             let reported: Vec<_> = responses.iter().filter_map(|response| response.get(*topic).copied()).collect();
-            let is_agreed = 2 * reported.len() >= brokers.len().max(1) && reported.iter().all(|id| *id == reported[0]);
-            is_agreed.then(|| ((*topic).to_owned(), reported[0]))
+            let id = *common_id(&reported)?;
+            (2 * reported.len() >= brokers.len()).then(|| ((*topic).to_owned(), id))
         };
         topics.iter().filter_map(agreed).collect()
     }
@@ -164,5 +171,19 @@ impl Drop for TopicIds<'_> {
     fn drop(&mut self) {
         // SAFETY: the queue was created in `new`, is destroyed once, and the client is still alive.
         unsafe { bindings::rd_kafka_queue_destroy(self.responses) };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_broker_without_topic_ids_contradicts_only_a_missing_topic() {
+        let unknown = Some(NO_TOPIC_ID);
+        assert_eq!(common_id(&[unknown, Some((1, 2))]), Some(&Some((1, 2))));
+        assert_eq!(common_id(&[unknown, unknown]), Some(&unknown));
+        assert_eq!(common_id(&[unknown, None]), None);
+        assert_eq!(common_id(&[unknown, Some((1, 2)), Some((1, 3))]), None);
     }
 }

@@ -10,7 +10,7 @@ use topology_codec::offset_metadata::{self, RetiredChangelogs};
 use crate::client::producer::AckTracker;
 use crate::engine::offset_metadata::topic_id::{TopicIdHash, TopicIdPart, is_marked_unknown};
 use crate::engine::transactions::ProcessedOffset;
-use crate::librdkafka::TopicId;
+use crate::librdkafka::{NO_TOPIC_ID, TopicId};
 use crate::service::ServiceError;
 
 /// Stores the input offsets of a stateful processor in its changelogs, and recovers them from there.
@@ -55,6 +55,7 @@ impl GroupOffset {
 
     /// Removes and returns the offset if it belongs to a deleted topic. `current` is the id that the topic has now.
     pub(crate) fn discard_if_stale(&mut self, current: Option<TopicId>) -> Option<i64> {
+        let current = current.filter(|id| *id != NO_TOPIC_ID);
         let is_stale = self.topic_id.zip(current).is_some_and(|(own, current)| own != TopicIdHash::of(current));
         self.offset.take_if(|_| is_stale)
     }

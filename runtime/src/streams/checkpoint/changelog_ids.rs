@@ -55,9 +55,9 @@ impl ChangelogIds {
         self.0.iter().all(|entry| names.iter().any(|name| self.entry(name) == Some(*entry)))
     }
 
-    /// Whether every changelog in the list is also in `later`, with the same topic id.
+    /// Whether every changelog in the list is also in `later`, and was not recreated.
     pub(super) fn remain_in(&self, later: &Self) -> bool {
-        self.0.iter().all(|entry| later.0.contains(entry))
+        self.0.iter().all(|entry| later.0.iter().any(|other| is_same_topic(*entry, *other)))
     }
 
     /// Whether both lists have `changelog`, with the same topic id.
@@ -67,7 +67,7 @@ impl ChangelogIds {
 
     /// Whether the topic id of `changelog` differs in `later`.
     pub(super) fn is_recreated_in(&self, later: &Self, changelog: &str) -> bool {
-        self.entry(changelog).zip(later.entry(changelog)).is_some_and(|(before, after)| before != after)
+        self.entry(changelog).zip(later.entry(changelog)).is_some_and(|(before, after)| !is_same_topic(before, after))
     }
 
     /// Whether the metadata of an offset lists `changelog`, with its current topic id, as retired.
@@ -79,6 +79,12 @@ impl ChangelogIds {
         let name = u64::from(hash(changelog.as_bytes()));
         self.0.iter().copied().find(|entry| entry >> 32 == name)
     }
+}
+
+/// Whether two entries have the same name and no conflicting ids. An upgrade of the cluster gives ids to existing topics.
+fn is_same_topic(one: u64, other: u64) -> bool {
+    let is_unknown = |entry: u64| entry & 0xffff_ffff == u64::from(hash(&[0; 16]));
+    one == other || (one >> 32 == other >> 32 && (is_unknown(one) || is_unknown(other)))
 }
 
 impl Encode for ChangelogIds {
@@ -107,6 +113,15 @@ mod tests {
         let later = ChangelogIds::of([("a", (1, 3)), ("b", (1, 4))].into_iter());
         assert!(before.is_recreated_in(&later, "a") && !before.is_recreated_in(&later, "b"));
         assert!(!before.is_recreated_in(&before, "a"));
+    }
+
+    #[test]
+    fn a_changelog_that_gains_or_loses_its_id_was_not_recreated() {
+        let unknown = ChangelogIds::of([("a", (0, 0))].into_iter());
+        let known = ChangelogIds::of([("a", (1, 2))].into_iter());
+        assert!(!unknown.is_recreated_in(&known, "a") && !known.is_recreated_in(&unknown, "a"));
+        assert!(unknown.remain_in(&known) && known.remain_in(&unknown));
+        assert!(!unknown.remain_in(&ChangelogIds::of([("b", (1, 2))].into_iter())));
     }
 
     #[test]
