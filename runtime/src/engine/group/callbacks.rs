@@ -19,7 +19,7 @@ impl ClientContext for Member {
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
-        config::note_client_error(&error, reason, &self.readiness);
+        self.report_error(&error, reason);
     }
 
     fn stats(&self, statistics: Statistics) {

@@ -188,7 +188,7 @@ impl Member {
         if let Some((code, reason)) = client.client().fatal_error() {
             return Err(ServiceError::Fatal { reason: self.protocol.explain(code, reason) });
         }
-        config::note_client_error(error, &error.to_string(), &self.readiness);
+        self.report_error(error, &error.to_string());
         Ok(())
     }
 }

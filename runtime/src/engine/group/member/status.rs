@@ -1,14 +1,32 @@
-//! Reports what no client callback covers: an empty assignment, stuck handlers, and the lag of suspended partitions.
+//! Reports client errors, an empty assignment, stuck handlers, and the lag of suspended partitions.
 
 use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::Offset;
 
 use super::{Client, Member, REQUEST_TIMEOUT};
+use crate::client::config;
 use crate::librdkafka::GroupMetadata;
 use crate::service::group_protocol::GroupProtocol;
 use crate::service::readiness::{Need, Stuck};
 
 impl Member {
+    /// Reports an error that the client retries by itself.
+    pub(in crate::engine::group) fn report_error(&self, error: &KafkaError, reason: &str) {
+        let is_refused = error.rdkafka_error_code() == Some(RDKafkaErrorCode::InconsistentGroupProtocol);
+        if !is_refused || self.protocol != GroupProtocol::Classic {
+            return config::note_client_error(error, reason, &self.readiness);
+        }
+        let reason = format!(
+            "cannot join group `{}`: its members do not offer the assignment strategy `cooperative-sticky`; stop all \
+             of those members, and this service joins and continues at their committed offsets",
+            self.group
+        );
+        if self.readiness.set_waiting(Need::Group, &reason) {
+            tracing::warn!("{reason}");
+        }
+    }
+
     /// Updates the readiness of a member without partitions, which gets no rebalance under the consumer protocol.
     pub(super) fn report_empty_assignment(&self, client: &Client) {
         if self.protocol == GroupProtocol::Classic || self.assignment().iter().next().is_some() {
