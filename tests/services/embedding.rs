@@ -176,12 +176,27 @@ pub(crate) fn failures_reach_the_application() {
     admin::write(&cluster, "orders", 0, &["poison"]);
     let strict = || Consumer::new(info("strict"), "strict").topic(ORDERS, async |_, _| Err(HandlerError::reject("no")));
     assert!(strict().spawn(config.clone()).is_err_and(|error| error.to_string().contains("outside a Tokio runtime")));
-    let failed = runtime.block_on(async { strict().spawn(config) }).expect("the service starts");
+    let failed = runtime.block_on(async { strict().spawn(config.clone()) }).expect("the service starts");
     let error = runtime.block_on(failed.stopped()).expect_err("the record stops it");
     assert!(error.to_string().contains("orders"), "{error}");
     assert_eq!(runtime.block_on(failed.ready()), Err(error));
     assert!(matches!(get(&runtime, &failed, "/health"), Err(ureq::Error::StatusCode(503))));
     assert_eq!(admin::committed_offset(&cluster, "strict", "orders", 0).unwrap_or(0), 0);
+
+    let checkout = runtime.block_on(connect(config.connect_timeout(Duration::from_mins(1)))).expect("it connects");
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).expect("a port is free");
+    let address = listener.local_addr().expect("it has an address");
+    runtime.spawn(axum::serve(listener, runtime::embed::router([checkout.service(), &failed])).into_future());
+    for (path, status, text) in [
+        ("health", 503, "strict: failed: "),
+        ("ready", 503, "strict: failed: "),
+        ("metrics", 200, "service=\"checkout\""),
+    ] {
+        let request = ureq::get(format!("http://{address}/{path}")).config().http_status_as_error(false).build();
+        let mut response = request.call().expect("the router responds");
+        let body = response.body_mut().read_to_string().expect("the body is text");
+        assert!(response.status().as_u16() == status && body.contains(text), "{path}: {body}");
+    }
 }
 
 /// Mounts the router of a service, and sends it a GET request.

@@ -8,7 +8,9 @@
 
 mod config;
 mod handle;
+mod probes;
 
+use std::io::{self, Write as _};
 use std::ops::Deref;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -26,6 +28,7 @@ use handle::StopOnDrop;
 
 pub use config::Config;
 pub use handle::{Health, ServiceHandle};
+pub use probes::router;
 
 /// Why a service could not start, or has failed. The message includes the causes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -82,7 +85,13 @@ where
     let (publish, outcome) = watch::channel(None);
     let (finish, finished) = oneshot::channel();
     let handle = ServiceHandle::new(&service, routes, outcome.clone());
-    service.watch.spawn(supervise(finished, service.shutdown.clone(), Arc::clone(&service.readiness), publish));
+    service.watch.spawn(supervise(
+        info.name,
+        finished,
+        service.shutdown.clone(),
+        Arc::clone(&service.readiness),
+        publish,
+    ));
     stop_with_runtime(&runtime, &service, outcome);
     let run = move || {
         let outcome = catch_unwind(AssertUnwindSafe(|| runtime.block_on(body(service))));
@@ -114,6 +123,7 @@ where
 
 /// Publishes the outcome of a service, at the latest when its shutdown runs out of time. Runs on the watch thread.
 async fn supervise(
+    name: &'static str,
     finished: oneshot::Receiver<Result<(), ServiceError>>,
     shutdown: Shutdown,
     readiness: Arc<Readiness>,
@@ -121,6 +131,8 @@ async fn supervise(
 ) {
     let overdue = async {
         shutdown.wait().await;
+        readiness.set_waiting(Need::Stop, "stopping");
+        report_failure(name, &shutdown, &readiness);
         sleep(ShutdownDeadline::PROCESS).await;
     };
     let outcome = tokio::select! {
@@ -133,11 +145,21 @@ async fn supervise(
         Err(error) => shutdown.fail(error),
     }
     readiness.set_waiting(Need::Stop, "stopping");
-    let error = shutdown.error().map(Error::of);
-    if let Some(error) = &error {
-        readiness.set_waiting(Need::Restart, format!("failed: {error}"));
+    report_failure(name, &shutdown, &readiness);
+    publish.send_replace(Some(shutdown.error().map(Error::of).map_or(Ok(()), Err)));
+}
+
+/// Fails `/health` and logs the error once, if the service has failed. The application may never ask for the outcome.
+fn report_failure(name: &str, shutdown: &Shutdown, readiness: &Readiness) {
+    let Some(error) = shutdown.error().map(Error::of) else { return };
+    if !readiness.set_waiting(Need::Restart, format!("failed: {error}")) {
+        return;
     }
-    publish.send_replace(Some(error.map_or(Ok(()), Err)));
+    if tracing::enabled!(tracing::Level::ERROR) {
+        tracing::error!("`{name}` has failed: {error}");
+    } else {
+        writeln!(io::stderr(), "error: `{name}` has failed: {error}").ok();
+    }
 }
 
 /// Stops the service when its runtime shuts down, and makes the runtime wait until the service has stopped. Otherwise

@@ -42,14 +42,22 @@ pub(super) fn router(service: &Service, routes: Routes) -> Router {
 
 /// The liveness probe. It fails after an embedded service has failed, because such a service cannot exit.
 async fn health(State(readiness): State<Arc<Readiness>>) -> (StatusCode, String) {
-    match readiness.reason(Need::Restart) {
+    health_response(readiness.reason(Need::Restart))
+}
+
+pub(super) fn health_response(failure: Option<String>) -> (StatusCode, String) {
+    match failure {
         Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason + "\n"),
         None => (StatusCode::OK, "alive\n".to_owned()),
     }
 }
 
 async fn ready(State((readiness, metrics)): State<(Arc<Readiness>, Arc<Metrics>)>) -> Response {
-    let Report { reasons, last_error, stuck } = readiness.report();
+    ready_response(readiness.report(), &[&*metrics])
+}
+
+/// The response of `/ready` for the services of a process.
+pub(super) fn ready_response(Report { reasons, last_error, stuck }: Report, metrics: &[&Metrics]) -> Response {
     let status = if reasons.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let stuck: Vec<Value> = stuck
         .iter()
@@ -57,19 +65,28 @@ async fn ready(State((readiness, metrics)): State<(Arc<Readiness>, Arc<Metrics>)
             json!({ "topic": topic, "partition": partition, "offset": offset, "seconds": since.elapsed().as_secs() })
         })
         .collect();
-    let watermarks = metrics.watermarks.to_json();
+    let joined = |list: fn(&Metrics) -> Value| -> Vec<Value> {
+        metrics.iter().flat_map(|metrics| list(metrics).as_array().cloned().unwrap_or_default()).collect()
+    };
+    let watermarks = joined(|metrics| metrics.watermarks.to_json());
+    let waits = joined(|metrics| metrics.watermarks.waits_to_json());
+    let lag = metrics.iter().filter_map(|metrics| metrics.lag()).reduce(i64::saturating_add);
     let body = json!({
         "ready": reasons.is_empty(),
         "reasons": reasons,
         "last_error": last_error,
-        "lag": metrics.lag(),
+        "lag": lag,
         "stuck": stuck,
         "watermarks": watermarks,
-        "waits": metrics.watermarks.waits_to_json(),
+        "waits": waits,
     });
     (status, [(header::CONTENT_TYPE, "application/json")], format!("{body}\n")).into_response()
 }
 
 async fn expose(State(metrics): State<Arc<Metrics>>) -> Response {
-    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], metrics.text()).into_response()
+    metrics_response(metrics.text())
+}
+
+pub(super) fn metrics_response(text: String) -> Response {
+    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
 }

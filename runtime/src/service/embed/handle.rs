@@ -8,6 +8,7 @@ use axum::Router;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use super::probes::Probed;
 use super::{Error, Outcome};
 use crate::service::metrics::Metrics;
 use crate::service::readiness::{Readiness, Report};
@@ -60,6 +61,10 @@ impl ServiceHandle {
         }))
     }
 
+    pub(super) fn probed(&self) -> Probed {
+        Probed { name: self.0.name, readiness: Arc::clone(&self.0.readiness), metrics: Arc::clone(&self.0.metrics) }
+    }
+
     /// Waits until the service is ready, however long that takes. Cancel-safe.
     ///
     /// # Errors
@@ -86,6 +91,7 @@ impl ServiceHandle {
     }
 
     /// The routes `/health`, `/ready` and `/metrics`, and a processor's `/state` and `/commands`, for an axum 0.8 application.
+    /// For several services, use [`embed::router`](super::router).
     pub fn router(&self) -> Router {
         self.0.router.clone()
     }
