@@ -49,6 +49,14 @@ impl Consumer {
         self
     }
 
+    /// Lets a [batch](Self::batch_handler) wait for more records. It is handled when it is full, this long after its
+    /// first record became available, or at a shutdown or revocation. Default: no wait. The limit is one hour.
+    #[must_use]
+    pub fn batch_wait(mut self, wait: Duration) -> Self {
+        self.application.batch_wait = wait.min(Duration::from_hours(1));
+        self
+    }
+
     /// Sets how many records are processed concurrently. Records with the same key are still processed in order;
     /// records without a key are processed in any order. Default: one record per partition.
     #[must_use]
@@ -228,6 +236,10 @@ impl<K: Format, V: Format, H: BatchHandler<K, V>> Task for BatchTask<K, V, H> {
 
     fn batch_size(&self) -> usize {
         self.max_records
+    }
+
+    fn batch_wait(&self) -> Duration {
+        self.resources.batch_wait
     }
 
     async fn process_batch(

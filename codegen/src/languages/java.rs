@@ -87,7 +87,7 @@ pub(super) fn files(
     let (model, protobuf, topics, services) = declare(draft.packages.locked(topology));
     model.packages.record(topology);
     let spring = spring::is_enabled(topology).then(|| spring::files(description, &model.packages.root, &services));
-    let services = services::Services::new(description, services, &topics);
+    let services = services::Services::new(topology, description, services, &topics);
     let proto_files = protobuf.files();
     let stubs = description.stubs(topology);
     let mut files = maven::files(topology, &stubs, &proto_files);

@@ -68,7 +68,7 @@ pub(super) fn files(
     files.extend(workspace::files(topology));
     let stubs = description.stubs(topology);
     for (service, module) in description.services.iter().zip(&names.services) {
-        modules.push((format!("services/{module}.py"), service::module(names, service)));
+        modules.push((format!("services/{module}.py"), service::module(topology, names, service)));
         if stubs.iter().any(|stub| stub.name == service.name) {
             files.extend(stub::files(names, service, module));
         }

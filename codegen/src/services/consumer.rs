@@ -55,6 +55,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
         let deadline = preamble::duration(deadline);
         quote!(.deadline(#deadline))
     });
+    let batch_wait = names.topology.batch_wait(service).map(preamble::duration).map(|wait| quote!(.batch_wait(#wait)));
     let concurrency = consumer.concurrency.map(|records| {
         let records = record_limit(records);
         quote!(.concurrency(#records))
@@ -115,6 +116,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
                 #failure_topics
                 #deadline
                 #concurrency
+                #batch_wait
                 #(#routes)*
                 #(.sink(topics::#sinks))*
         }

@@ -42,6 +42,8 @@ pub(crate) struct TaskResources {
     pub(crate) producer: Option<Producer>,
     /// How long one attempt at a record may take.
     pub(crate) deadline: Option<Duration>,
+    /// How long a batch may wait for records. Zero without a cluster, where no more records would arrive.
+    pub(crate) batch_wait: Duration,
     pub(crate) metrics: Arc<Metrics>,
     /// The names of the stages whose records are counted.
     pub(crate) stages: &'static [&'static str],
@@ -121,6 +123,7 @@ pub(crate) struct Application<R = TaskResources> {
     pub(crate) on_error: OnError,
     pub(crate) failure_topics: FailureTopics,
     pub(crate) deadline: Option<Duration>,
+    pub(crate) batch_wait: Duration,
     pub(crate) concurrency: Option<NonZeroUsize>,
     pub(crate) exactly_once: bool,
     /// The declaration of the results that a processor holds back. `None` for a consumer.
@@ -160,6 +163,7 @@ impl<R: Clone> Application<R> {
             on_error: OnError::default(),
             failure_topics: FailureTopics::default(),
             deadline: None,
+            batch_wait: Duration::ZERO,
             concurrency: None,
             exactly_once: false,
             pending: None,
@@ -270,6 +274,7 @@ impl<R: Clone> Application<R> {
         TaskResources {
             producer,
             deadline: self.deadline,
+            batch_wait: Duration::ZERO,
             metrics,
             stages: self.stages,
             enrich_config,
@@ -319,6 +324,7 @@ impl Application {
         service.look_up_optional(&self.inputs).await?;
         let membership = self.membership(producer.as_ref(), "", service)?;
         let resources = self.take_resources(producer.clone(), Arc::clone(service.metrics()));
+        let resources = TaskResources { batch_wait: self.batch_wait, ..resources };
         let outcome = group::run(service, membership, self.take_routes(&resources)).await;
         outcome.and(flush(producer))
     }

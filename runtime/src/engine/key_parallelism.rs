@@ -91,8 +91,10 @@ impl<H: EngineTask> KeyParallelism<H> {
 
     /// Runs until the partition is halted, then waits for the records in flight.
     pub(super) async fn run(mut self) {
+        // Batches that wait must be able to fill, or a backlog would advance only at their deadlines.
+        let held = if self.task.batch_wait().is_zero() { 0 } else { self.workers.len() * self.task.batch_size() };
         while !self.partition_state.is_halted() {
-            let has_room = self.advance() < MAX_WAITING;
+            let has_room = self.advance() < MAX_WAITING + held;
             let records = if has_room { self.record_queue.take(MAX_POLL_RECORDS) } else { Records::none() };
             if self.partition_state.topic.is_outdated() {
                 self.restart_workers().await;
@@ -177,6 +179,9 @@ impl<H: EngineTask> KeyParallelism<H> {
     /// Waits for the workers to finish their current records.
     async fn finish(&mut self) {
         for key_worker in &self.workers {
+            if self.partition_state.is_lost() {
+                key_worker.partition_state.lose();
+            }
             key_worker.partition_state.halt();
         }
         for index in 0..self.workers.len() {

@@ -233,6 +233,11 @@ impl Records {
         Self { from: RecordSource::Given(Vec::new()), arrived: Instant::now() }
     }
 
+    /// Joins records that were taken at different times.
+    pub(crate) fn joined(shares: Vec<Share>) -> Self {
+        Self { from: RecordSource::Shared(shares), arrived: Instant::now() }
+    }
+
     pub(crate) fn len(&self) -> usize {
         match &self.from {
             RecordSource::Fetched(batch) => batch.len(),

@@ -50,6 +50,11 @@ pub(crate) trait Task: Send + Sync + 'static {
         1
     }
 
+    /// How long the first record of a batch may wait for further records.
+    fn batch_wait(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Processes a batch of records. Called if [`batch_size`](Self::batch_size) is above 1.
     fn process_batch(
         &self,

@@ -17,6 +17,7 @@
 //! * [`idle`]: advancing time while the input is idle.
 //! * [`rollback`]: a restart from the last commit.
 //! * [`batch_handler`]: calling batch handlers.
+//! * [`batch_wait`]: holding records until their batch is full or due.
 //! * `spans`: the OpenTelemetry spans of records.
 
 mod context;
@@ -30,6 +31,7 @@ mod backpressure;
 mod backlog;
 mod batch;
 mod batch_handler;
+mod batch_wait;
 #[cfg(feature = "opentelemetry")]
 mod spans;
 
@@ -53,6 +55,7 @@ use crate::service::context::Context;
 use crate::service::readiness::Stall;
 use backlog::Backlog;
 use batch::PendingBatch;
+use batch_wait::HeldRecords;
 use idle::IdleTimer;
 
 /// The maximum number of records that are taken from the queue at once. During a backlog, it is `MAX_RECORDS`.
@@ -81,6 +84,7 @@ pub(crate) struct Worker<H: EngineTask> {
     /// One queue per input, until the state is restored and they are combined into `record_queue`.
     inputs: Vec<RecordQueue>,
     record_queue: RecordQueue,
+    held: HeldRecords,
     /// For each input, the last offset that was submitted for committing.
     sent: Vec<Option<i64>>,
     /// The context of the first input, and the contexts of all inputs. They differ only in their metrics.
@@ -144,6 +148,7 @@ impl<H: EngineTask> Worker<H> {
             open: None,
             inputs,
             record_queue: RecordQueue::closed(),
+            held: HeldRecords::default(),
             task_context,
             topics,
             context,
@@ -179,6 +184,9 @@ impl<H: EngineTask> Worker<H> {
                     tokio::task::yield_now().await;
                 }
             }
+            if self.waits_for_batches() {
+                Box::pin(self.finish_held()).await.ok();
+            }
             if let Some(batch) = self.open.take() {
                 self.close(batch).await.ok();
             }
@@ -208,9 +216,15 @@ impl<H: EngineTask> Worker<H> {
         let awaits_readers = !self.backlog.reads_repartition()
             && self.task_context.transactions.as_ref().is_some_and(|transactions| transactions.awaits_readers());
         let has_room = !awaits_readers && self.has_room();
-        if has_room {
+        if has_room && self.waits_for_batches() {
+            if let Some(records) = self.take_due_batch()? {
+                return self.process_records(records).await;
+            }
+            self.outage = None;
+        } else if has_room {
             self.backlog.update(!self.task.may_wait() && self.record_queue.is_behind());
-            let records = self.record_queue.take(if self.backlog.exists() { MAX_RECORDS } else { MAX_POLL_RECORDS });
+            let limit = if self.backlog.exists() { MAX_RECORDS } else { MAX_POLL_RECORDS.max(self.task.batch_size()) };
+            let records = self.record_queue.take(limit);
             self.check_topic_ids()?;
             self.check_sequencer()?;
             if records.len() > 0 {
@@ -227,8 +241,11 @@ impl<H: EngineTask> Worker<H> {
         // A stateful processor's task commits once even without records, to checkpoint offsets that were reset,
         // recovered, or committed by an earlier release.
         let needs_checkpoint = self.partition_state().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
+        // The position of the queue is past the held records, so it must not be committed before them.
+        let batch_due = self.held.due().filter(|_| has_room);
         if has_room
             && lingers.is_none()
+            && batch_due.is_none()
             && (needs_checkpoint || self.has_moved_without_records() || self.task.needs_commit(&mut self.task_state))
         {
             Box::pin(self.commit_without_records()).await?;
@@ -240,7 +257,7 @@ impl<H: EngineTask> Worker<H> {
         // Nothing wakes the task when a backlog that it shares has ended.
         let lingers = lingers.map(|until| until.min(Instant::now() + LINGER));
         let poll = awaits_readers.then(|| Instant::now() + READERS_POLL_INTERVAL);
-        let wake = lingers.or(tick).or(poll).into_iter().chain(self.report_overdue()).min();
+        let wake = lingers.or(tick).or(poll).or(batch_due).into_iter().chain(self.report_overdue()).min();
         tokio::select! {
             biased;
             () = idle::until(wake) => Ok(()),

@@ -3,6 +3,7 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use topology::Topology;
 use topology::ir::{self, FailureRole, Guarantee, OnError, ServiceKind, Setting, Start};
 
 use crate::languages::layout;
@@ -50,6 +51,11 @@ pub struct Consuming<'t> {
 }
 
 impl<'t> Service<'t> {
+    /// How long a batch waits for more records. [`Consuming`] is released, and has no field for it.
+    pub(crate) fn batch_wait(&self, topology: &Topology) -> Option<Duration> {
+        topology.batch_wait(topology.services.iter().find(|service| service.name.as_str() == self.name)?)
+    }
+
     pub(super) fn new(service: &'t ir::Service) -> Self {
         let consumer = match &service.kind {
             ServiceKind::Consumer(consumer) => Some(Consuming::new(consumer)),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use topology::Topology;
 use topology::ir::{Setting, SettingKind, Start, Then};
 
 use super::names;
@@ -36,6 +37,7 @@ struct Generator<'d> {
     service: &'d Service<'d>,
     /// All Java services, any of which may share a process with this one.
     services: &'d [Service<'d>],
+    batch_wait: Option<Duration>,
     class: String,
     topics: &'d [Topic<'d>],
 }
@@ -52,11 +54,17 @@ impl<'d> Services<'d> {
         classes.collect()
     }
 
-    pub(super) fn new(description: &'d Description<'d>, classes: Vec<String>, topics: &'d Topics<'d>) -> Self {
-        let generator = |(service, class)| Generator {
+    pub(super) fn new(
+        topology: &Topology,
+        description: &'d Description<'d>,
+        classes: Vec<String>,
+        topics: &'d Topics<'d>,
+    ) -> Self {
+        let generator = |(service, class): (&'d Service<'d>, String)| Generator {
             topology: description.name,
             service,
             services: &description.services,
+            batch_wait: service.batch_wait(topology),
             class,
             topics: &topics.all,
         };
@@ -142,6 +150,7 @@ impl Generator<'_> {
         let retry_topics = consumer.retry_topics.iter();
         calls.extend(retry_topics.map(|(name, delay)| format!("retryTopic({}, {})", literal(name), duration(*delay))));
         calls.extend(consumer.dead_letters.as_ref().map(|name| format!("deadLetters({})", literal(name))));
+        calls.extend(self.batch_wait.map(|time| format!("batchWait({})", duration(time))));
         calls.extend(consumer.deadline.map(|time| format!("deadline({})", duration(time))));
         calls.extend(consumer.concurrency.map(|records| format!("concurrency({records})")));
         calls.extend((consumer.start == Start::Latest).then(|| "startAtLatest()".to_owned()));

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use topology::Topology;
 use topology::ir::{Start, Then};
 
 use super::names::Names;
@@ -10,8 +11,8 @@ use super::{settings, topics};
 use crate::languages::description::{Codec, Consuming, Service};
 use crate::languages::template::fill;
 
-pub(super) fn module(names: &Names<'_>, service: &Service<'_>) -> String {
-    let constant = constant(names, service);
+pub(super) fn module(topology: &Topology, names: &Names<'_>, service: &Service<'_>) -> String {
+    let constant = constant(topology, names, service);
     let settings = settings::class(service).unwrap_or_default();
     let body = if let Some(consumer) = &service.consumer {
         let has_output = !service.writes.is_empty();
@@ -66,7 +67,7 @@ fn all_topics(service: &Service<'_>) -> impl Iterator<Item = usize> {
     service.consumer.iter().flat_map(|consumer| &consumer.reads).chain(&service.writes).copied()
 }
 
-fn constant(names: &Names<'_>, service: &Service<'_>) -> String {
+fn constant(topology: &Topology, names: &Names<'_>, service: &Service<'_>) -> String {
     let topics = |key: &str, topics: &[usize]| {
         let constants: Vec<String> = topics.iter().map(|topic| topic_constant(names, *topic)).collect();
         (!topics.is_empty()).then(|| list(&format!("{key}=["), &constants, "]", 1))
@@ -77,6 +78,7 @@ fn constant(names: &Names<'_>, service: &Service<'_>) -> String {
     arguments.extend(topics("writes", &service.writes));
     arguments.extend(settings::declarations(service));
     arguments.extend(service.consumer.iter().flat_map(policy));
+    arguments.extend(service.batch_wait(topology).map(|wait| format!("batch_wait={:?}", wait.as_secs_f64())));
     let class = if service.consumer.is_some() { "ConsumerService" } else { "Service" };
     list(&format!("_SERVICE = _service.{class}("), &arguments, ")", 0)
 }

@@ -95,6 +95,11 @@ pub(crate) const CONSUMER: Shape = Shape {
         ONLY_IN,
         key("concurrency", Type::Integer, "The number of records that an instance handles at once, in order per key."),
         key("batch", Type::Integer, "The maximum number of records of one partition in a handler call."),
+        key(
+            "batch_wait",
+            Type::Duration,
+            "How long a batch that is not full waits for more records. Default: no wait.",
+        ),
         key("deadline", Type::Duration, "The handler timeout for one record."),
         GUARANTEE,
         SETTINGS,

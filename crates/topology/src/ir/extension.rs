@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use super::{
     DeclaredSubject, Environment, EnvironmentAccess, InternalKind, InternalRetention, KeyVersions, Library, Package,
@@ -42,6 +43,7 @@ pub(crate) struct ServiceExtension {
     pub(crate) internal_retention: InternalRetention,
     /// Its explicit `language`, which the released implementations `Command` and `External` cannot express.
     pub(crate) library: Option<Library>,
+    pub(crate) batch_wait: Option<Duration>,
 }
 
 /// Extends an [`Environment`] and its overrides.
@@ -87,6 +89,11 @@ impl EnvironmentExtension {
 }
 
 impl Topology {
+    /// How long a consumer's batch that is not full waits for more records. Default: no wait.
+    pub fn batch_wait(&self, service: &Service) -> Option<Duration> {
+        self.extensions.services.get(&service.name)?.batch_wait
+    }
+
     /// The extension that a service declares, followed by its override in the selected environment.
     pub(crate) fn service_extensions(&self, service: &Service) -> impl DoubleEndedIterator<Item = &ServiceExtension> {
         let overridden = self.selected_extension().and_then(|environment| environment.services.get(&service.name));

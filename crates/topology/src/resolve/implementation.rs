@@ -7,7 +7,7 @@ use crate::ir::{Command, Implementation, Library};
 use crate::source::{Location, Sources, Spanned};
 
 /// The keys that need generated code, because the runtime implements them.
-const RUNTIME_KEYS: [&str; 5] = ["outbox", "concurrency", "batch", "deadline", "on_error"];
+const RUNTIME_KEYS: [&str; 6] = ["outbox", "concurrency", "batch", "batch_wait", "deadline", "on_error"];
 
 /// Reads how a producer or consumer is implemented. `library` is its explicit `language`.
 pub(super) fn resolve(

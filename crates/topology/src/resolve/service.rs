@@ -157,7 +157,8 @@ fn service<'t>(
         None => Some(language::of_flow(&fields, findings)),
     };
     let own = own_settings(&fields, findings);
-    let extension = ServiceExtension { library, ..extension(&fields, findings) };
+    let batch_wait = shape.key("batch_wait").and_then(|_| batch_wait(&fields, findings));
+    let extension = ServiceExtension { library, batch_wait, ..extension(&fields, findings) };
     workload::check(&own.workload, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
@@ -193,7 +194,7 @@ pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> Serv
 
 /// Like [`own_settings`], for the values that [`ServiceSettings`] has no field for.
 pub(super) fn extension(fields: &Fields<'_>, findings: &mut Findings) -> ServiceExtension {
-    ServiceExtension { internal_retention: internal::retention(fields, findings), library: None }
+    ServiceExtension { internal_retention: internal::retention(fields, findings), library: None, batch_wait: None }
 }
 
 fn producer<'t>(
@@ -279,6 +280,21 @@ pub(super) fn list<'t>(
         findings.push(no_topics(field));
     }
     Some(found)
+}
+
+/// Reads `batch_wait`. Zero is the default.
+fn batch_wait(fields: &Fields<'_>, findings: &mut Findings) -> Option<Duration> {
+    let field = fields.get("batch_wait")?;
+    if fields.get("batch").is_none() {
+        findings.push(
+            Diagnostic::error("service::misplaced-key", format!("`batch_wait` of {} needs `batch`", field.subject))
+                .label(field.key.location(), "this key")
+                .note("Without `batch`, the handler receives each record at once.")
+                .help("add a size such as `batch: 500`, or remove `batch_wait`"),
+        );
+    }
+    time::length(&field, findings).filter(|wait| !wait.is_zero())?;
+    time::at_most(&field, "1h", "Records that wait are not committed, and count as lag.", findings)
 }
 
 /// Reads the handler timeout for one record.

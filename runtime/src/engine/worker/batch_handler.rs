@@ -1,5 +1,6 @@
 //! Calls batch handlers.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::{Halted, Worker};
@@ -14,67 +15,74 @@ impl<H: EngineTask> Worker<H> {
     /// Passes up to `count` records per call. If a call fails, its records are processed one at a time, so that one bad
     /// record does not fail the others.
     pub(super) async fn process_batches(&mut self, records: &Arc<Records>, count: usize) -> Result<(), Halted> {
-        let mut start = 0;
-        while start < records.len() {
+        for start in (0..records.len()).step_by(count) {
             if self.partition_state().is_halted() {
                 return Err(Halted);
             }
-            self.settle().await?;
-            let end = records.len().min(start + count);
-            let (mut indexes, mut raws) = (Vec::with_capacity(end - start), Vec::with_capacity(end - start));
-            for index in start..end {
-                match records.get(index) {
-                    Some(Ok(raw)) => {
-                        indexes.push(index);
-                        raws.push(raw);
-                    }
-                    Some(Err(code)) => self.task_context.report(self.task.topic(records.input(index)), code),
-                    None => {}
-                }
-            }
-            start = end;
-            if raws.is_empty() {
-                continue;
-            }
-            raws.iter().for_each(|raw| self.partition_states[raw.input].take(raw.offset));
-            let mut batch = self.new_batch(records);
-            raws.iter().for_each(|raw| batch.add(raw));
-            batch.batch_indexes.clone_from(&indexes);
-            batch.acks.at(indexes[0]);
-            if let Err(failure) = self.try_batch(&raws, records, &mut batch.acks).await? {
-                if raws.len() > 1 {
-                    tracing::info!(
-                        topic = self.task.topic(0),
-                        "a batch of {} records failed; retrying them one at a time: {failure}",
-                        raws.len()
-                    );
-                }
-                // For a single record, the failed call counts as its first attempt.
-                let mut first = Some(failure).filter(|_| raws.len() == 1);
-                batch = self.new_batch(records);
-                for (index, raw) in indexes.iter().zip(&raws) {
-                    batch.acks.at(*index);
-                    let outcome = match first.take() {
-                        Some(failure) => {
-                            traced!(
-                                self.process_span(raw),
-                                Box::pin(self.retry_record(raw, failure, records.arrived, &mut batch.acks))
-                            )
-                        }
-                        None => traced!(self.process_span(raw), self.handle(raw, records.arrived, &mut batch.acks)),
-                    };
-                    if outcome.is_err() {
-                        return self.close(batch).await.and(outcome);
-                    }
-                    batch.add(raw);
-                }
-            } else {
-                self.succeeded();
-            }
-            self.latency.time_individually(&self.task_context.metrics);
-            self.close(batch).await?;
+            self.call_batch_handler(records, start..records.len().min(start + count)).await?;
         }
         self.settle().await
+    }
+
+    /// Passes these records in one call.
+    pub(super) async fn call_batch_handler(
+        &mut self,
+        records: &Arc<Records>,
+        range: Range<usize>,
+    ) -> Result<(), Halted> {
+        self.settle().await?;
+        let mut indexes = Vec::with_capacity(range.len());
+        let mut raws = Vec::with_capacity(range.len());
+        for index in range {
+            match records.get(index) {
+                Some(Ok(raw)) => {
+                    indexes.push(index);
+                    raws.push(raw);
+                }
+                Some(Err(code)) => self.task_context.report(self.task.topic(records.input(index)), code),
+                None => {}
+            }
+        }
+        if raws.is_empty() {
+            return Ok(());
+        }
+        raws.iter().for_each(|raw| self.partition_states[raw.input].take(raw.offset));
+        let mut batch = self.new_batch(records);
+        raws.iter().for_each(|raw| batch.add(raw));
+        batch.batch_indexes.clone_from(&indexes);
+        batch.acks.at(indexes[0]);
+        if let Err(failure) = self.try_batch(&raws, records, &mut batch.acks).await? {
+            if raws.len() > 1 {
+                tracing::info!(
+                    topic = self.task.topic(0),
+                    "a batch of {} records failed; retrying them one at a time: {failure}",
+                    raws.len()
+                );
+            }
+            // For a single record, the failed call counts as its first attempt.
+            let mut first = Some(failure).filter(|_| raws.len() == 1);
+            batch = self.new_batch(records);
+            for (index, raw) in indexes.iter().zip(&raws) {
+                batch.acks.at(*index);
+                let outcome = match first.take() {
+                    Some(failure) => {
+                        traced!(
+                            self.process_span(raw),
+                            Box::pin(self.retry_record(raw, failure, records.arrived, &mut batch.acks))
+                        )
+                    }
+                    None => traced!(self.process_span(raw), self.handle(raw, records.arrived, &mut batch.acks)),
+                };
+                if outcome.is_err() {
+                    return self.close(batch).await.and(outcome);
+                }
+                batch.add(raw);
+            }
+        } else {
+            self.succeeded();
+        }
+        self.latency.time_individually(&self.task_context.metrics);
+        self.close(batch).await
     }
 
     /// Makes one attempt at a batch, after fetching any unknown schemas from the registry.

@@ -40,6 +40,7 @@ struct Script {
     ack_registry: Arc<AckRegistry>,
     receipts: Mutex<Vec<usize>>,
     batch_size: usize,
+    batch_wait: Mutex<Duration>,
 }
 
 impl SimpleTask for Script {}
@@ -55,6 +56,10 @@ impl Task for Script {
 
     fn batch_size(&self) -> usize {
         self.batch_size
+    }
+
+    fn batch_wait(&self) -> Duration {
+        *self.batch_wait.lock().unwrap()
     }
 
     async fn process(
@@ -116,6 +121,13 @@ impl Fixture {
         })
     }
 
+    /// A worker whose batches of up to four records wait this long.
+    fn waiting(wait: Duration) -> Self {
+        let fixture = Self::batched(vec![]);
+        *fixture.script.batch_wait.lock().unwrap() = wait;
+        fixture
+    }
+
     fn with_context(batch_size: usize, results: Vec<Attempt>, set: impl FnOnce(&mut TaskContext)) -> Self {
         let script = Arc::new(Script {
             schemas: TopicSchemas::of(Topic::<Nothing, Bytes>::new("source")),
@@ -124,6 +136,7 @@ impl Fixture {
             ack_registry: Arc::default(),
             receipts: Mutex::default(),
             batch_size,
+            batch_wait: Mutex::default(),
         });
         let shutdown = Shutdown::new();
         let metrics = Metrics::new();
@@ -386,4 +399,33 @@ async fn is_unready_while_it_waits_for_the_registry() {
     fixture.partition_state.halt();
     assert_eq!(fixture.finish().await.0, None);
     assert_eq!(readiness.report().reasons, [""; 0], "the partition is another instance's now");
+}
+
+#[tokio::test]
+async fn a_partial_batch_is_handled_after_its_wait() {
+    let wait = Duration::from_millis(30);
+    let fixture = Fixture::waiting(wait);
+    let began = Instant::now();
+    fixture.send(0);
+    fixture.attempts(1).await;
+    assert!(began.elapsed() >= wait);
+    assert_eq!(fixture.finish().await.0, Some(1));
+}
+
+#[tokio::test]
+async fn a_waiting_batch_is_handled_when_it_is_full_or_revoked_but_not_when_it_is_lost() {
+    for (is_lost, committed) in [(false, 6), (true, 4)] {
+        let fixture = Fixture::waiting(Duration::from_hours(1));
+        for offset in 0..6 {
+            fixture.send(offset);
+            tokio::task::yield_now().await;
+        }
+        fixture.attempts(4).await;
+        assert_eq!(fixture.partition_state.next(), Some(4));
+        if is_lost {
+            fixture.partition_state.lose();
+        }
+        fixture.partition_state.halt();
+        assert_eq!(fixture.finish().await.0, Some(committed));
+    }
 }
