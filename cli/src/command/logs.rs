@@ -24,7 +24,9 @@ pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let project = scope.global.project()?;
     running::check_links(&project)?;
     let logs = Logs::find(&project, scope)?;
-    let shown = logs.wanted(&args.names)?;
+    let requested: Vec<String> =
+        args.names.iter().map(|name| names::host(&project, name).unwrap_or(name).to_owned()).collect();
+    let shown = logs.wanted(&requested)?;
     let terminal = scope.terminal;
     for name in &shown {
         let lines = tail(&logs.folder, name, args.tail).map_err(|error| failed("the log could not be read", &error))?;
@@ -35,7 +37,7 @@ pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     if !args.follow {
         return Ok(ExitStatus::Clean);
     }
-    match interrupt::block_on(follow(&logs, &args.names, &shown, terminal)) {
+    match interrupt::block_on(follow(&logs, &requested, &shown, terminal)) {
         // Ctrl-C is the normal way to stop.
         Err(failure) if failure.is_interrupt() => Ok(ExitStatus::Clean),
         other => other,

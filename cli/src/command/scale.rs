@@ -7,7 +7,7 @@ use std::time::Duration;
 use launch::ProcessSpec;
 use launch::control::{self, Client};
 use launch::supervisor::{Changes, Others};
-use operate::internal::local::{running, scale};
+use operate::internal::local::{names, running, scale};
 use operate::local::failed;
 use topology::Topology;
 use topology::ir::Service;
@@ -34,6 +34,7 @@ pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure
         let specs = client.specs().await.map_err(cannot)?;
         let mut wanted = Vec::new();
         for (name, count) in &args.services {
+            names::require_own_process(&project, &state, name)?;
             warn_of_idle(topology.as_deref(), name, *count, scope.terminal);
             wanted.extend(scale::instances(&project, &state, &specs, name, *count)?);
         }

@@ -26,6 +26,7 @@ pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<
     let processes = names::running(&state);
     let mut wanted = Vec::new();
     for name in &args.names {
+        names::require_own_process(&project, &state, name)?;
         let mut selected = names::resolve(&processes, name);
         if selected.is_empty() {
             return Err(Failure::usage(format!("the running environment has no service `{name}`")).help(format!(

@@ -1,7 +1,7 @@
 //! `status`: the state of each process, the lag and status of each consumer group, and the status of each connector.
 
 use group_status::AssessedGroup;
-use launch::state::State;
+use launch::state::{ProcessRecord, State};
 use launch::status::{ProcessStatus, Status};
 use operate::connectors::{self, ConnectorSummary};
 use operate::internal::local::{Endpoints, running};
@@ -48,13 +48,18 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
     group_status::add_history(&status, groups.as_deref_mut().unwrap_or_default());
     let connectors = observe_connectors(&project, &status.environment);
+    let guests = guests(&project, &status);
     match args.format {
         Format::Human => {
             let connectors = connectors.map(|connectors| connectors_text(&connectors, &groups)).unwrap_or_default();
-            scope.terminal.result(&(text(&status, &groups) + &connectors + &failed_brokers(&brokers)));
+            scope.terminal.result(&(text(&status, &guests, &groups) + &connectors + &failed_brokers(&brokers)));
         }
         Format::Json => {
             let mut document = document(&status, &groups)?;
+            if !guests.is_empty() {
+                let entry = |(service, host): &Guest<'_>| json!({ "service": service, "process": host.name, "phase": host.phase });
+                document["guests"] = guests.iter().map(entry).collect();
+            }
             match &brokers {
                 Ok(liveness) => document["brokers"] = json!(liveness.brokers),
                 Err(reason) => document["brokers_problem"] = json!(reason),
@@ -78,6 +83,22 @@ type Brokers = Result<ClusterLiveness, String>;
 
 /// The status of the connectors, or why it is unavailable.
 type Connectors = Result<Vec<ConnectorSummary>, String>;
+
+/// A service with `runs_in`, and one process of its host.
+type Guest<'s> = (String, &'s ProcessRecord);
+
+fn guests<'s>(project: &Project, status: &'s Status) -> Vec<Guest<'s>> {
+    let Some(topology) = &project.topology else { return Vec::new() };
+    let topology = topology.with_environment(Some(&status.environment));
+    let mut guests = Vec::new();
+    for service in &topology.services {
+        let Some(host) = topology.host(service) else { continue };
+        let records = status.processes.iter().map(|process| &process.record);
+        let hosts = records.filter(|record| record.service.as_deref() == Some(host.name.as_str()));
+        guests.extend(hosts.map(|record| (service.name.to_string(), record)));
+    }
+    guests
+}
 
 /// Observes the processes, the groups and the brokers. The processes are shown even if the manifest has errors, although groups may
 /// then be missing.
@@ -141,7 +162,7 @@ fn failed_brokers(brokers: &Brokers) -> String {
     }
 }
 
-fn text(status: &Status, groups: &Groups) -> String {
+fn text(status: &Status, guests: &[Guest<'_>], groups: &Groups) -> String {
     let mut text = format!(
         "environment {} · up {} · supervisor {}\n",
         status.environment,
@@ -155,6 +176,12 @@ fn text(status: &Status, groups: &Groups) -> String {
     let mut processes = Table::new(&header);
     for process in &status.processes {
         processes.row(row(process));
+    }
+    for (service, host) in guests {
+        let mut cells = vec![service.clone(), host.role().to_owned(), host.phase.to_string()];
+        cells.resize(header.len() - 1, "-".to_owned());
+        cells.push(format!("runs in {}", host.name));
+        processes.row(cells);
     }
     text += &format!("\n{processes}\n");
     match groups {

@@ -12,7 +12,7 @@ use topology::Topology;
 use topology::ir::{Consumer, Database, Payload, Processor, Producer, Service, ServiceKind, SettingKind, TopicId};
 
 use super::example::Examples;
-use crate::crates::{ServiceCrates, rust_name, service_crates};
+use crate::crates::{ServiceCrates, library_crates, rust_name, service_crates};
 use crate::file::File;
 use crate::languages::layout::non_rust_folders;
 use crate::package::{Dependency, Package, is_vendored};
@@ -54,13 +54,14 @@ pub(super) const GITIGNORE: &str = "/target\n/.topology\n/dist\n/.venv\n__pycach
 pub fn files(topology: &Topology) -> Vec<File> {
     let names = Names::new(topology);
     let crates = service_crates(topology);
+    let libraries = library_crates(topology);
     let mut files = vec![File::scaffold(".gitignore", GITIGNORE)];
     let profile = if is_vendored(topology) { VENDORED_PROFILE } else { "" };
     // Cargo rejects a workspace with a member pattern that matches no package.
     let workspace = super::workspace::with_exclusions(WORKSPACE, &non_rust_folders(topology), &[]) + profile;
     files.extend((!crates.is_empty()).then(|| File::scaffold("Cargo.toml", workspace)));
     for (service, crates) in topology.generated_services().zip(&crates) {
-        let (dependencies, main) = match &service.kind {
+        let (mut dependencies, main) = match &service.kind {
             ServiceKind::Producer(node) => {
                 (vec![Dependency::version("tokio", "1", &["time"])], producer(&names, crates, node))
             }
@@ -69,17 +70,22 @@ pub fn files(topology: &Topology) -> Vec<File> {
                 (vec![Dependency::version("tracing", "0.1", &[])], consumer(&names, crates, service, node))
             }
         };
+        let guests = topology.guests(service).filter_map(|guest| libraries.iter().find(|it| it.service == guest.name));
+        dependencies.extend(guests.map(library));
         files.extend(binary(crates, service.doc.as_deref(), dependencies, main));
     }
     files
 }
 
+fn library(crates: &ServiceCrates) -> Dependency {
+    Dependency::path(&crates.library, format!("../../{}", crates.library_folder))
+}
+
 fn binary(crates: &ServiceCrates, doc: Option<&str>, others: Vec<Dependency>, main: syn::File) -> [File; 2] {
-    let library = Dependency::path(&crates.library, format!("../../{}", crates.library_folder));
     let package = Package {
         name: crates.binary.clone(),
         description: doc.unwrap_or("A service of the topology."),
-        dependencies: [library].into_iter().chain(others).collect(),
+        dependencies: [library(crates)].into_iter().chain(others).collect(),
     };
     let folder = &crates.binary_folder;
     [

@@ -30,7 +30,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
     );
     let events = names.events_export();
     let constant = names.service_constant(&service.name);
-    let settings = settings::of(service);
+    let settings = settings::of(names.topology, service);
     let topics: Vec<TopicId> = consumer.topics.iter().map(|topic| topic.value).collect();
     let output = (!consumer.produces.is_empty()).then(|| preamble::output_type(&service.name));
     let methods = topics.iter().map(|topic| method(names, *topic, consumer.batch, output.as_ref()));

@@ -38,7 +38,7 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
     );
     let events = names.events_export();
     let constant = names.service_constant(&service.name);
-    let settings = settings::of(service);
+    let settings = settings::of(names.topology, service);
     let [kind, connection, pool] = types(database);
     let topics: Vec<TopicId> = producer.topics.iter().map(|topic| topic.value).collect();
     let topic = topics.iter().any(|topic| names.topology[*topic].tombstones).then(|| quote!(Topic, format));

@@ -56,7 +56,7 @@ fn library(
     let enrichments = flow.enrichments();
     let events = names.events_export();
     let constant = names.service_constant(&service.name);
-    let settings = settings::of(service);
+    let settings = settings::of(names.topology, service);
     let reads_settings = settings::registration(service);
     let group = reading.group.as_str();
     let start = preamble::start(reading.start);

@@ -30,7 +30,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
     );
     let events = names.events_export();
     let constant = names.service_constant(&service.name);
-    let settings = settings::of(service);
+    let settings = settings::of(names.topology, service);
     let topics: Vec<TopicId> = producer.topics.iter().map(|topic| topic.value).collect();
     let topic = topics.iter().any(|topic| names.topology[*topic].tombstones).then(|| quote!(Topic,));
     let methods = topics.iter().map(|topic| methods(names, *topic));

@@ -2,6 +2,7 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
+use topology::Topology;
 use topology::ir::{Service, SettingKind};
 
 use super::names::ident;
@@ -9,7 +10,7 @@ use super::preamble::service_type;
 use crate::events::doc;
 
 /// The struct `Settings`, with one field per setting; `None` if the service has no settings.
-pub(super) fn of(service: &Service) -> Option<TokenStream> {
+pub(super) fn of(topology: &Topology, service: &Service) -> Option<TokenStream> {
     if service.settings.is_empty() {
         return None;
     }
@@ -28,6 +29,7 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
         let default = setting.default.as_ref().map_or_else(|| quote!(None), |default| quote!(Some(#default)));
         quote!(#field: own.take(#name, #default))
     });
+    let reader = process_reader(topology, service);
     Some(quote! {
         #[doc = #title]
         #[derive(Clone, Debug)]
@@ -39,7 +41,7 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
             /// Reads the settings and passes them to `run`. If any setting is missing or cannot be parsed, reports all
             /// problems at once and returns exit code 1.
             pub fn with(run: impl FnOnce(Self) -> ExitCode) -> ExitCode {
-                topology_runtime::own_settings::read(Self::read, run)
+                topology_runtime::own_settings::read(#reader, run)
             }
 
             /// Reads the settings of a service inside an application.
@@ -57,6 +59,21 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
                 Self { #(#reads),* }
             }
         }
+    })
+}
+
+/// The function that reads the settings of a whole process. It takes those of the guests too, which would otherwise be
+/// refused as unknown.
+fn process_reader(topology: &Topology, service: &Service) -> TokenStream {
+    let settings = topology.guests(service).flat_map(|guest| &guest.settings);
+    let names: Vec<&str> = settings.map(|setting| setting.name.as_str()).collect();
+    if names.is_empty() {
+        return quote!(Self::read);
+    }
+    quote!(|own| {
+        let settings = Self::read(own);
+        #(own.take::<String>(#names, Some(""));)*
+        settings
     })
 }
 

@@ -45,7 +45,7 @@ impl LiveGraph {
                 node.mark = health::topic(entry, name, polled);
                 topics.insert(node.id.clone(), name.to_owned());
             } else if let Some(service) = services.get(name) {
-                node.mark = health::service(entry, service, polled);
+                node.mark = health::service(entry, topology, service, polled);
                 groups.extend(service.group().map(|group| (node.id.clone(), group.clone())));
             } else if let Some(connector) = connectors.get(name) {
                 node.mark = health::connector(entry, connector, polled);

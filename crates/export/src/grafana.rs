@@ -109,7 +109,8 @@ pub fn files(topology: &Topology) -> [File; 2] {
     let rule = |service: &Service| {
         SERVICE_DOWN.replace("SERVICE", service.name.as_str()).replace("TOPOLOGY", &topology.prefixed_name())
     };
-    let down = topology.services.iter().filter(|service| topology.serves_metrics(service)).map(rule);
+    let scraped = topology.services.iter().filter(|service| topology.serves_metrics(service));
+    let down = scraped.flat_map(|host| topology.with_guests(host)).map(rule);
     [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS.to_owned() + &down.collect::<String>())]
 }
 

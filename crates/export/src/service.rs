@@ -110,7 +110,12 @@ pub(crate) fn variables(
     }
     let naming = topology.prefix_variables().into_iter().chain(topology.key_versions_variable());
     variables.extend(naming.map(|(name, text)| Variable { name: name.to_owned(), value: Value::Literal(text) }));
-    variables.extend(settings(environment, service));
+    for variable in topology.with_guests(service).flat_map(|member| settings(environment, member)) {
+        // Services of one process may share a setting.
+        if variables.iter().all(|known| known.name != variable.name) {
+            variables.push(variable);
+        }
+    }
     if !service.is_generated() {
         let described = client::service_variables(topology, service).into_iter();
         variables.extend(described.map(|(name, text)| Variable { name, value: Value::Literal(text) }));
@@ -122,7 +127,7 @@ impl Credentials {
     /// The token variable of a service that serves `/state` and `/commands`, or sends commands.
     pub(crate) fn http_token(self, topology: &Topology, service: &Service) -> Option<Variable> {
         let asks =
-            matches!(&service.kind, ServiceKind::Producer(producer) if topology.asked(producer).next().is_some());
+            topology.with_guests(service).any(|member| matches!(&member.kind, ServiceKind::Producer(producer) if topology.asked(producer).next().is_some()));
         let is_needed =
             !self.no_http_token && topology.package_language(service).is_none() && (asks || has_state(service));
         is_needed.then(|| Variable::external("HTTP_TOKEN", SecretScope::Http, "token"))
@@ -159,7 +164,7 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
 /// Warnings about required non-secret settings without a value. A service treats an empty value as unset.
 pub(crate) fn missing_settings(topology: &Topology, environment: &Environment) -> Vec<String> {
     let mut warnings = Vec::new();
-    for service in topology.deployed_services() {
+    for service in topology.deployed_services().flat_map(|host| topology.with_guests(host)) {
         let required = service.settings.iter().filter(|setting| setting.default.is_none());
         for setting in required.filter(|setting| setting.kind != SettingKind::Secret) {
             let (owner, name) = (service.name.as_str(), setting.name.as_str());

@@ -18,6 +18,7 @@ mod subjects;
 mod fields;
 mod process;
 mod instances;
+mod shared_page;
 mod scrape;
 mod entity;
 

@@ -116,7 +116,10 @@ fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<ProcessReco
     let state = context.folder.as_ref().map(local::state).transpose()?.flatten();
     let state = state.filter(|state| has_same_groups(context, state));
     let processes = state.into_iter().flat_map(|state| state.processes.into_values());
-    let is_instance = |process: &ProcessRecord| process.service.is_some() && process.service == group.owner.service;
+    let owner = group.owner.service.as_deref();
+    let host = context.topology().and_then(|topology| topology.host_by_name(owner?)).map(|host| host.name.as_str());
+    let is_instance =
+        |process: &ProcessRecord| process.service.is_some() && process.service.as_deref() == host.or(owner);
     Ok(processes.filter(|process| is_instance(process) && process.phase != Phase::Stopped).collect())
 }
 
@@ -132,7 +135,7 @@ fn has_same_groups(context: &ClusterContext, state: &State) -> bool {
 
 /// The members of a group that are not among the supervised processes.
 fn external(group: &Group, supervised: &[ProcessRecord]) -> Vec<GroupMember> {
-    let client_ids: Vec<String> = supervised.iter().filter_map(client_id).collect();
+    let client_ids: Vec<String> = supervised.iter().filter_map(|process| client_id(group, process)).collect();
     let is_supervised = |member: &GroupMember| {
         let is_local = member.host.parse::<IpAddr>().is_ok_and(|host| host.to_canonical().is_loopback());
         is_local && client_ids.contains(&member.client_id)
@@ -141,9 +144,9 @@ fn external(group: &Group, supervised: &[ProcessRecord]) -> Vec<GroupMember> {
 }
 
 /// The client id of an instance: the service name and the instance number, starting at 0.
-fn client_id(process: &ProcessRecord) -> Option<String> {
+fn client_id(group: &Group, process: &ProcessRecord) -> Option<String> {
     let service = process.service.as_ref()?;
-    Some(format!("{service}-{}", local::number_of(&process.name, service)? - 1))
+    Some(format!("{}-{}", group.name(), local::number_of(&process.name, service)? - 1))
 }
 
 fn wait_until_empty(context: &ClusterContext, group: &Group) -> Result<(), Failure> {

@@ -327,10 +327,12 @@ impl Builder<'_> {
             overridden.iter().chain(&own).find_map(|(layer, settings)| Some((*layer, location(settings)?)))
         };
         let principal = self.topology.principal(service).to_string();
-        let mut values = vec![
-            self.setting("instances", service.instances.get(), origin(&|own| location(own.instances.as_ref()))),
-            self.setting("principal", principal, origin(&|own| location(own.principal.as_ref()))),
-        ];
+        let process = match self.topology.host(service).zip(self.topology.runs_in(service)) {
+            Some((host, at)) => self.setting("runs_in", host.name.as_str(), Some((Layer::Declaration, at))),
+            None => self.setting("instances", service.instances.get(), origin(&|own| location(own.instances.as_ref()))),
+        };
+        let mut values =
+            vec![process, self.setting("principal", principal, origin(&|own| location(own.principal.as_ref())))];
         if let Some(reading) = service.reading() {
             let origin = reading.group_named.map(|at| (Layer::Declaration, at));
             values.push(self.setting("group", reading.group.as_str(), origin));

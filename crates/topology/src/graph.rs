@@ -274,6 +274,7 @@ fn services(topology: &Topology) -> Vec<Node> {
     let ids = service_ids(topology);
     let node = |(service, id): (&Service, String)| {
         let about = match service.instances.get() {
+            _ if let Some(host) = topology.host(service) => format!("{} in {}", service.noun(), host.name),
             _ if service.is_external() => format!("external {}", service.noun()),
             1 => service.noun().to_owned(),
             instances => format!("{}, {instances} instances", service.noun()),

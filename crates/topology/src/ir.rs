@@ -31,6 +31,7 @@ mod connect;
 mod source_topics;
 mod sink;
 mod language;
+mod hosting;
 mod package;
 mod version;
 mod setting;

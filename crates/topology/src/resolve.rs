@@ -15,6 +15,7 @@
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
 //! * [`implementation`]: services without a stub; [`overrides`]: values that differ by environment.
+//! * [`hosting`]: services that run in the process of another.
 //! * [`presence`]: topics and services that exist only in some environments.
 //! * [`internal`]: the retention of internal topics.
 //! * [`policy`]: policies and their exemptions; [`delegation`]: what included files may do to the declarations of others.
@@ -42,6 +43,7 @@ mod flow;
 mod connector;
 mod implementation;
 mod language;
+mod hosting;
 mod overrides;
 mod internal;
 mod presence;
@@ -203,6 +205,7 @@ fn resolve_with(
         name_lock: Arc::default(),
     };
     language::check_names(&topology, findings);
+    hosting::check(&topology, findings);
     internal::explain_references(&topology, findings);
     let damage = Arc::new(damage::assess((tree, included), &topology, project.sources, findings));
     Some(Topology { damage, ..topology })

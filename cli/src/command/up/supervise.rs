@@ -182,6 +182,11 @@ fn announce(
             terminal.info(&format!("{:>12} http://127.0.0.1:{}{path}", service.name, port.number));
         }
     }
+    for host in job.topology.deployed_services() {
+        for guest in job.topology.guests(host) {
+            terminal.info(&format!("{:>12} runs in {}", guest.name.as_str(), host.name));
+        }
+    }
     if job.is_detached {
         terminal.info("             `topology status` shows more; `topology down` stops");
     } else {

@@ -7,6 +7,7 @@ use launch::state::{Phase, ProcessRecord};
 use monitoring::connectors::ConnectorHealth;
 use provision::GroupStatus;
 use provision::connect::ConnectorState;
+use topology::Topology;
 use topology::graph::{Health, Mark, NodeOverlay};
 use topology::ir::{Connector, Service};
 
@@ -38,13 +39,19 @@ pub(super) fn topic(entry: &mut NodeOverlay, name: &str, polled: &PolledState) -
     None
 }
 
-pub(super) fn service(entry: &mut NodeOverlay, service: &Service, polled: &PolledState) -> Option<Mark> {
+pub(super) fn service(
+    entry: &mut NodeOverlay,
+    topology: &Topology,
+    service: &Service,
+    polled: &PolledState,
+) -> Option<Mark> {
     entry.link = Some(ui::path("/services", service.name.as_str()));
     let group = service.group().and_then(|group| polled.status(group.as_str()));
+    let host = topology.host(service).unwrap_or(service);
     // An external service has no local process; only its group shows whether it runs.
-    let is_down = if let Some(status) = polled.sample.processes.as_ref().filter(|_| !service.is_external()) {
+    let is_down = if let Some(status) = polled.sample.processes.as_ref().filter(|_| !host.is_external()) {
         let records = status.processes.iter().map(|process| &process.record);
-        let own: Vec<_> = records.filter(|record| record.service.as_deref() == Some(service.name.as_str())).collect();
+        let own: Vec<_> = records.filter(|record| record.service.as_deref() == Some(host.name.as_str())).collect();
         processes(entry, service, &own);
         own.iter().all(|record| record.identity.is_none())
     } else if let Some(group) = group.filter(|group| group.problem.is_none()) {

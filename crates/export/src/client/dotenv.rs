@@ -46,7 +46,8 @@ impl ClientSettings<'_> {
 
     fn is_required_setting(&self, value: &Value) -> bool {
         let Value::External(SecretScope::Service, key) = value else { return false };
-        self.service.settings.iter().any(|setting| setting.name.as_str() == key && setting.default.is_none())
+        let mut settings = self.topology.with_guests(self.service).flat_map(|service| &service.settings);
+        settings.any(|setting| setting.name.as_str() == key && setting.default.is_none())
     }
 
     /// The manifest's template for an external value: a username, a password or a service setting.
@@ -60,8 +61,10 @@ impl ClientSettings<'_> {
             }
             (SecretScope::Registry | SecretScope::Connect | SecretScope::Http, _) => return None,
             (SecretScope::Service, _) => {
+                let is_in_process =
+                    |name: &str| self.topology.with_guests(self.service).any(|it| it.name.as_str() == name);
                 let mut settings = self.environment.settings.iter();
-                let found = settings.find(|known| known.service == self.service.name.as_str() && known.setting == key);
+                let found = settings.find(|known| is_in_process(&known.service) && known.setting == key);
                 return found.map(|known| &known.value);
             }
         };

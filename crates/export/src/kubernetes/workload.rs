@@ -183,9 +183,16 @@ impl System<'_> {
         if let Some(path) = service::ready_path(service) {
             container["readinessProbe"] = json!({ "httpGet": { "path": path, "port": "http" } });
         }
-        if service.is_generated() {
+        if self.topology.serves_metrics(service) {
             container["livenessProbe"] =
                 json!({ "httpGet": { "path": "/health", "port": "http" }, "initialDelaySeconds": 10 });
+            let has_spring = service.language() == Some(Language::Java)
+                && self.topology.package().java.as_ref().is_some_and(|java| java.spring_boot);
+            if has_spring || !service.is_generated() || self.topology.guests(service).next().is_some() {
+                // A framework can take minutes before it starts its first service, which opens the port.
+                container["startupProbe"] =
+                    json!({ "httpGet": { "path": "/health", "port": "http" }, "failureThreshold": 30 });
+            }
         }
         if service::has_sqlite(service) {
             container["workingDir"] = STATE.into();

@@ -77,6 +77,8 @@ pub(super) struct Target {
     pub(super) address: String,
     pub(super) started_at: Option<u64>,
     pub(super) problem: Option<String>,
+    /// Whether the instance is that of the service's host.
+    pub(super) is_guest: bool,
 }
 
 impl Directory<'_> {
@@ -89,9 +91,18 @@ impl Directory<'_> {
             is_selected(&target.service) && configured.iter().all(|address| address.service != target.service)
         });
         targets.extend(resolve_all(&configured));
+        let guests: Vec<Target> = targets.iter().flat_map(|host| self.guests(host)).collect();
+        targets.extend(guests.into_iter().filter(|guest| is_selected(&guest.service)));
         let mut known = BTreeSet::new();
         targets.retain(|target| known.insert((target.service.clone(), target.address.clone())));
         targets
+    }
+
+    /// The services that share the process, and so the address, of an instance.
+    fn guests(&self, instance: &Target) -> Vec<Target> {
+        let host = self.topology.services.iter().find(|service| service.name.as_str() == instance.service);
+        let guests = host.into_iter().flat_map(|host| self.topology.guests(host));
+        guests.map(|guest| Target { service: guest.name.to_string(), is_guest: true, ..instance.clone() }).collect()
     }
 
     /// The target for a running process of a service that serves the runtime's metrics.
@@ -108,6 +119,7 @@ impl Directory<'_> {
             address: format!("127.0.0.1:{}", port.number),
             started_at: process.started_at,
             problem: None,
+            is_guest: false,
         })
     }
 }
@@ -129,6 +141,7 @@ fn resolve_all(addresses: &[&ServiceAddress]) -> Vec<Target> {
             address,
             started_at: None,
             problem,
+            is_guest: false,
         };
         let found = lookup.recv_timeout(deadline.saturating_duration_since(Instant::now()));
         match found.unwrap_or_else(|_| Err("the lookup timed out".to_owned())) {

@@ -9,6 +9,7 @@ use serde_json::Value;
 use ureq::Agent;
 
 use super::instances::{Directory, Target};
+use super::shared_page;
 use crate::instance::{self, StateQuery};
 
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -70,11 +71,12 @@ fn scrape(agent: &Agent, target: Target) -> InstanceScrape {
         let body = get(agent, &target.address, "ready").ok().and_then(|(_, body)| serde_json::from_str(&body).ok());
         let body: Value = body.unwrap_or_default();
         let reasons = body["reasons"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned);
-        InstanceReport {
+        let report = InstanceReport {
             metrics,
             reasons: reasons.collect(),
             last_error: body["last_error"].as_str().map(str::to_owned),
-        }
+        };
+        shared_page::part_of(report, &target.service)
     });
     let Target { service, instance, address, started_at, .. } = target;
     let at_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
@@ -90,10 +92,11 @@ fn metrics(agent: &Agent, target: &Target) -> Result<String, String> {
     if status != 200 {
         return Err(format!("/metrics returned status {status}"));
     }
-    let labels = text.lines().find_map(|line| line.strip_prefix("topology_service_ready{"));
-    match labels.and_then(|labels| labels.split_once("name=\"")?.1.split_once('"')) {
-        Some((name, _)) if name == target.service => Ok(text),
-        Some((name, _)) => Err(format!("the address belongs to `{name}`, not `{}`", target.service)),
+    let services = shared_page::services(&text);
+    match services.first() {
+        _ if services.contains(&target.service.as_str()) => Ok(text),
+        _ if target.is_guest => Err(format!("its host has not started `{}`", target.service)),
+        Some(name) => Err(format!("the address belongs to `{name}`, not `{}`", target.service)),
         None => Err("/metrics does not have the metrics of a generated service".to_owned()),
     }
 }

@@ -108,7 +108,7 @@ topics: { traces: { value: string, environments: [dev] } }
         summary: "A key that does not apply to the way in which a service is implemented.",
         why: "Retries, batches and outboxes are features of generated code, which a service with `command` or \
               `external` has only with `language`. `image` and `ready` describe a service with `command`. \
-              Anywhere else they would have no effect.",
+              Anywhere else they would have no effect. A service with `runs_in` has no keys that describe a process.",
         example: "\
 topics: { clicks: { value: string } }
 consumers: { log: { topics: [clicks], command: [python3, log.py], batch: 100 } }
@@ -116,6 +116,39 @@ consumers: { log: { topics: [clicks], command: [python3, log.py], batch: 100 } }
         fix: "\
 topics: { clicks: { value: string } }
 consumers: { log: { topics: [clicks], command: [python3, log.py] } }
+",
+    },
+    Rule {
+        code: "service::unsuitable-host",
+        severity: Severity::Error,
+        summary: "A `runs_in` that names a service whose process cannot run this one.",
+        why: "The host starts the generated code of the service. So it must be a producer or consumer in the same \
+              language, have a process of its own, and exist in every environment that has the service.",
+        example: "\
+topics: { clicks: { value: string } }
+producers: { web: { topics: [clicks], language: python } }
+consumers: { log: { topics: [clicks], runs_in: web, language: java } }
+",
+        fix: "\
+topics: { clicks: { value: string } }
+producers: { web: { topics: [clicks], language: python } }
+consumers: { log: { topics: [clicks], runs_in: web } }
+",
+    },
+    Rule {
+        code: "service::conflicting-setting",
+        severity: Severity::Error,
+        summary: "Services of one process that need different values in one environment variable.",
+        why: "Every service reads its setting `rate` from `TOPOLOGY_SETTING_RATE`, so one would get the other's value.",
+        example: "\
+topics: { clicks: { value: string } }
+producers: { web: { topics: [clicks], settings: { rate: 5 } } }
+consumers: { log: { topics: [clicks], runs_in: web, settings: { rate: 9 } } }
+",
+        fix: "\
+topics: { clicks: { value: string } }
+producers: { web: { topics: [clicks], settings: { rate: 5 } } }
+consumers: { log: { topics: [clicks], runs_in: web, settings: { log_rate: 9 } } }
 ",
     },
     Rule {

@@ -42,6 +42,11 @@ const READY: Key = key(
 );
 const EXTERNAL: Key =
     key("external", Type::Flag, "Whether the service runs elsewhere. It is then not built, launched or exported.");
+const RUNS_IN: Key = key(
+    "runs_in",
+    Type::Reference(Symbol::Service),
+    "The producer or consumer whose process starts this service. It then has no stub and no process of its own.",
+);
 const GROUP: Key = key("group", Type::Text, "The consumer group (`group.id`). Default: `<topology>-<service>`.");
 const START: Key =
     key("start", word::<Start>(), "Where a group without committed offsets starts. Default: `earliest`.");
@@ -74,6 +79,7 @@ pub(crate) const PRODUCER: Shape = Shape {
         IMAGE,
         READY,
         EXTERNAL,
+        RUNS_IN,
         ALLOW,
     ],
     later: &["guarantee", "config"],
@@ -113,6 +119,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         IMAGE,
         READY,
         EXTERNAL,
+        RUNS_IN,
         ALLOW,
     ],
     later: &["config"],

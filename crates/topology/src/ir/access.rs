@@ -51,6 +51,8 @@ impl Topology {
     ///
     /// Never: the names of a topology and a service always form a valid principal.
     pub fn principal(&self, service: &Service) -> PrincipalName {
+        // A process logs in once for all of its services.
+        let service = self.host(service).unwrap_or(service);
         let by_default = || format!("User:{}-{}", self.name.value, service.name).parse();
         let named = service.principal.as_ref().map(|principal| principal.value.clone());
         named.unwrap_or_else(|| by_default().expect("letters, digits and `-` are allowed"))

@@ -44,6 +44,10 @@ pub(crate) struct ServiceExtension {
     /// Its explicit `language`, which the released implementations `Command` and `External` cannot express.
     pub(crate) library: Option<Library>,
     pub(crate) batch_wait: Option<Duration>,
+    /// Its valid `runs_in`. The released implementation of such a service is `External`.
+    pub(crate) host: Option<Spanned<ServiceName>>,
+    /// The services that have it as their host.
+    pub(crate) guests: Vec<ServiceName>,
 }
 
 /// Extends an [`Environment`] and its overrides.

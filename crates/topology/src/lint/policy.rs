@@ -197,7 +197,9 @@ pub(super) fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Decl
         selected.extend(topics.map(|(id, _)| (Declaration::Topic(id), rules)));
     }
     if let Some(rules) = &policy.services {
-        let services = topology.services().filter(|(id, service)| !service.is_external() && topology.has_service(*id));
+        let services = topology.services().filter(|(id, service)| {
+            !topology.host(service).unwrap_or(service).is_external() && topology.has_service(*id)
+        });
         selected.extend(services.map(|(id, _)| (Declaration::Service(id), rules)));
     }
     if let Some(rules) = &policy.connectors {

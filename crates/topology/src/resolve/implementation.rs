@@ -16,6 +16,9 @@ pub(super) fn resolve(
     sources: &Sources,
     findings: &mut Findings,
 ) -> Option<Implementation> {
+    if fields.get("runs_in").is_some() {
+        return Some(Implementation::External);
+    }
     let external = fields.get("external").filter(|field| field.flag(findings).unwrap_or(false));
     let command = fields.get("command");
     let Some(cause) = external.or(command) else {

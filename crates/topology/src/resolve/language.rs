@@ -4,6 +4,7 @@ use super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{Implementation, Language, Library, Topology};
+use crate::source::Location;
 
 const UNSUPPORTED: &str = "service::unsupported-in-language";
 
@@ -33,6 +34,12 @@ pub(super) fn of_handlers(fields: &Fields<'_>, findings: &mut Findings) -> Optio
     let Some((declared, language)) = declared(fields, findings) else {
         return fields.get("language").map(|_| Library::Crate);
     };
+    refuse_rust_only(fields, language, declared.location(), findings);
+    Some(Library::Package(language))
+}
+
+/// Reports the keys that a language does not implement.
+pub(super) fn refuse_rust_only(fields: &Fields<'_>, language: Language, declared: Location, findings: &mut Findings) {
     for RustOnly { key, value, alternative } in RUST_ONLY {
         let Some(field) = fields.get(key).filter(|field| value.is_none_or(|value| field.value.text() == value)) else {
             continue;
@@ -41,11 +48,10 @@ pub(super) fn of_handlers(fields: &Fields<'_>, findings: &mut Findings) -> Optio
         findings.push(
             Diagnostic::error(UNSUPPORTED, format!("`{what}` of {} is not available in {language}", fields.subject))
                 .label(field.key.location(), "only Rust services implement this")
-                .label(declared.location(), "the language is declared here")
+                .label(declared, "the language is declared here")
                 .help(format!("{alternative}; or write this service in Rust")),
         );
     }
-    Some(Library::Package(language))
 }
 
 /// Reads the language of a processor or an aggregate, which must be Rust.

@@ -9,7 +9,7 @@ use super::fields::{Field, Fields};
 use super::implementation::{needs_command, not_exported};
 use super::section::{Section, declared_twice};
 use super::service::{self, Services};
-use super::{internal, topic, workload};
+use super::{hosting, internal, topic, workload};
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR_OVERRIDE;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
@@ -61,12 +61,17 @@ pub(super) fn resolve<'t>(
         let fields = Fields::of_named(&SERVICE_OVERRIDE, entry.key, entry.value, findings);
         let Some((id, fields)) = id.zip(fields) else { continue };
         let service = &targets.services.list[id.value.index()];
-        if let Some(image) = fields.get("image").filter(|_| service.command().is_none()) {
+        let host = targets.services.extensions.get(&service.name).and_then(|own| own.host.as_ref());
+        if let Some(host) = host {
+            hosting::refuse_process_keys(&fields, host, findings);
+        } else if let Some(image) = fields.get("image").filter(|_| service.command().is_none()) {
             findings.push(needs_command(&image, service.declared));
         }
         values.extend(fields.get("settings").map(|field| (entry.key_name(), field)));
         let exported = ["ports", "resources", "kubernetes"];
-        for field in exported.iter().filter_map(|key| fields.get(key)).filter(|_| service.is_external()) {
+        for field in
+            exported.iter().filter_map(|key| fields.get(key)).filter(|_| service.is_external() && host.is_none())
+        {
             findings.push(not_exported(&field, service.declared));
         }
         let own = service::own_settings(&fields, findings);

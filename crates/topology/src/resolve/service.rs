@@ -14,7 +14,7 @@ use super::presence::OnlyIn;
 use super::section::Roots;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
-use super::{implementation, internal, language, time, unit, workload};
+use super::{hosting, implementation, internal, language, time, unit, workload};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
@@ -129,15 +129,21 @@ impl<'t> Services<'t> {
         let declared = Declared::new("service", "producers`, `consumers` or `processors");
         let mut found =
             Self { list: Vec::new(), settings: Vec::new(), extensions: BTreeMap::new(), declared, only_in: Vec::new() };
+        let mut guests = Vec::new();
         for (key, service) in [producers, aggregates, processors, consumers].into_iter().flatten() {
             found.declared.declare(key, service.is_some().then_some(ServiceId(found.list.len())));
-            if let Some((service, own, extension, only_in)) = service {
+            if let Some((service, own, extension, fields)) = service {
+                if service.is_external() && fields.get("runs_in").is_some() {
+                    guests.push((ServiceId(found.list.len()), fields));
+                }
+                let only_in = fields.get("environments");
                 found.extensions.insert(service.name.clone(), extension);
                 found.only_in.extend(only_in.map(|field| (ServiceId(found.list.len()), field)));
                 found.list.push(service);
                 found.settings.push(own);
             }
         }
+        hosting::resolve(&mut found, &guests, findings);
         found
     }
 }
@@ -147,7 +153,7 @@ fn service<'t>(
     (shape, read): (&Shape, ReadKind<'t>),
     (scope, project): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Option<(Service, ServiceSettings, ServiceExtension, Option<Field<'t>>)> {
+) -> Option<(Service, ServiceSettings, ServiceExtension, Fields<'t>)> {
     let fields = Fields::of_named(shape, entry.key, entry.value, findings)?;
     let was = fields.get("was").and_then(|field| field.name("service", findings));
     let kind = read(&fields, was.as_ref().map(|was| &was.value).or(name.as_ref()), (scope, project), findings);
@@ -179,7 +185,7 @@ fn service<'t>(
         kind: kind?,
     };
     service.configure(&[&own]);
-    Some((service, own, extension, fields.get("environments")))
+    Some((service, own, extension, fields))
 }
 
 /// Reads the values that can differ by environment, from a service or from its override.
@@ -194,7 +200,13 @@ pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> Serv
 
 /// Like [`own_settings`], for the values that [`ServiceSettings`] has no field for.
 pub(super) fn extension(fields: &Fields<'_>, findings: &mut Findings) -> ServiceExtension {
-    ServiceExtension { internal_retention: internal::retention(fields, findings), library: None, batch_wait: None }
+    ServiceExtension {
+        internal_retention: internal::retention(fields, findings),
+        library: None,
+        batch_wait: None,
+        host: None,
+        guests: Vec::new(),
+    }
 }
 
 fn producer<'t>(

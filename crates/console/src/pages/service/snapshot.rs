@@ -32,6 +32,7 @@ pub(crate) struct Snapshot<'a> {
 impl<'a> Snapshot<'a> {
     pub(crate) fn new(topology: &'a Topology, service: &'a Service, polled: &'a PolledState) -> Self {
         let name = service.name.as_str();
+        let host = topology.host(service).unwrap_or(service).name.as_str();
         let (instances, processes) =
             (polled.instances.of(name), polled.sample.processes.iter().flat_map(|it| &it.processes));
         Self {
@@ -39,7 +40,7 @@ impl<'a> Snapshot<'a> {
             service,
             polled,
             group: service.group().and_then(|group| polled.status(group.as_str())),
-            processes: processes.filter(|process| process.record.service.as_deref() == Some(name)).collect(),
+            processes: processes.filter(|process| process.record.service.as_deref() == Some(host)).collect(),
             instances,
             summary: Summary::of(topology, service, instances, Period::LastMinute),
         }

@@ -2,7 +2,9 @@
 
 use launch::state::State;
 
+use crate::failure::Failure;
 use crate::internal::local::services::Instance;
+use crate::internal::project::Project;
 
 /// A process of an environment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +36,19 @@ pub fn resolve(processes: &[Process], name: &str) -> Vec<String> {
     };
     let instances = names(&|process| process.service.as_deref() == Some(name));
     if instances.is_empty() { names(&|process| process.name == name) } else { instances }
+}
+
+/// The service whose processes run `name`, if that has `runs_in`.
+pub fn host<'p>(project: &'p Project, name: &str) -> Option<&'p str> {
+    Some(project.topology.as_ref()?.host_by_name(name)?.name.as_str())
+}
+
+/// Fails for a service with `runs_in`, because acting on its process would affect other services too.
+pub fn require_own_process(project: &Project, state: &State, name: &str) -> Result<(), Failure> {
+    // The manifest may have changed since the processes were started.
+    let Some(host) = host(project, name).filter(|_| resolve(&running(state), name).is_empty()) else { return Ok(()) };
+    Err(Failure::usage(format!("`{name}` has no process of its own: it runs in `{host}`"))
+        .help(format!("name `{host}` instead, which affects all of its services")))
 }
 
 /// All valid names, for an error message.

@@ -27,11 +27,32 @@ pub struct Instance {
     pub service: ServiceName,
     program: Program,
     number: u32,
-    is_producer: bool,
+    role: Role,
     has_metrics: bool,
     /// A digest of the schemas of the service's topics. It makes a schema change restart a `command`, whose executable,
     /// unlike a generated one, stays the same.
     schemas: u64,
+}
+
+/// What the services of a process do. A process starts after those of the earlier roles, so that a new group with
+/// `start: latest` misses no record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    Reader,
+    Both,
+    Producer,
+}
+
+impl Role {
+    fn of(topology: &Topology, host: &Service) -> Self {
+        if topology.with_guests(host).all(|service| service.reading().is_some()) {
+            Self::Reader
+        } else if topology.with_guests(host).any(|service| service.reading().is_some()) {
+            Self::Both
+        } else {
+            Self::Producer
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -91,7 +112,10 @@ pub fn instances(topology: &Topology, binaries: Vec<String>) -> Vec<Instance> {
     let digests = SchemaDigests::new(topology);
     services
         .into_iter()
-        .flat_map(|(service, program)| of_service(topology, service, program, digests.of(service)))
+        .flat_map(|(service, program)| {
+            let schemas = topology.with_guests(service).map(|member| digests.of(member)).fold(0, u64::wrapping_add);
+            of_service(topology, service, program, schemas)
+        })
         .collect()
 }
 
@@ -107,7 +131,7 @@ fn of_service(
         service: name.clone(),
         program: program.clone(),
         number,
-        is_producer: service.reading().is_none(),
+        role: Role::of(topology, service),
         has_metrics: topology.serves_metrics(service),
         schemas,
     })
@@ -140,14 +164,15 @@ pub fn settings(
     let mut settings: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
     let mut unset = Vec::new();
     for EnvironmentSetting { service, setting, value, .. } in &environment.settings {
-        if !topology.deployed_services().any(|launched| launched.name.as_str() == service) {
+        let host = topology.host_by_name(service).map_or(service.as_str(), |host| host.name.as_str());
+        if !topology.deployed_services().any(|launched| launched.name.as_str() == host) {
             continue;
         }
         let missing = value.variables().filter(|name| variable(name).is_none());
         unset.extend(missing.map(|name| format!("`{name}` (`{setting}` of `{service}`)")));
         if let Ok(filled) = value.fill(variable) {
             let name = format!("TOPOLOGY_SETTING_{}", setting.to_uppercase());
-            settings.entry(service.clone()).or_default().insert(name, filled);
+            settings.entry(host.to_owned()).or_default().insert(name, filled);
         }
     }
     if unset.is_empty() {
@@ -191,7 +216,8 @@ pub fn shared_variables(
 /// Fails if the settings of a generated service would prevent it from starting. Variables are looked up in the running
 /// supervisor, if any, because services inherit its environment.
 pub fn require_settings(project: &Project, topology: &Topology, environment: &Environment) -> Result<(), Failure> {
-    let generated = topology.services.iter().filter(|service| service.is_generated());
+    let guests = topology.deployed_services().flat_map(|host| topology.guests(host));
+    let generated = topology.services.iter().filter(|service| service.is_generated()).chain(guests);
     let Some(state) = running::state(project)? else {
         return require_values(generated, environment, &connect::lookup);
     };
@@ -209,28 +235,24 @@ pub fn specs(
     shared: &SharedInputs<'_>,
     port: impl Fn(&str) -> Option<u16>,
 ) -> Result<Vec<ProcessSpec>, Failure> {
-    let readers: Vec<String> =
-        instances.iter().filter(|instance| !instance.is_producer).map(|instance| instance.name.clone()).collect();
-    instances.iter().map(|instance| spec(instance, shared, &readers, port(&instance.name))).collect()
+    instances.iter().map(|instance| spec(instance, shared, instances, port(&instance.name))).collect()
 }
 
 fn spec(
     instance: &Instance,
     shared: &SharedInputs<'_>,
-    readers: &[String],
+    all: &[Instance],
     port: Option<u16>,
 ) -> Result<ProcessSpec, Failure> {
     let mut spec = invocation(instance, shared)?;
     spec.service = Some(instance.service.to_string());
     // Only a producer can finish; a service that consumes runs indefinitely.
-    spec.restart = if instance.is_producer { Restart::OnFailure } else { Restart::UnlessStopped };
+    spec.restart = if instance.role == Role::Producer { Restart::OnFailure } else { Restart::UnlessStopped };
     spec.env.extend(shared.environment.clone());
     spec.env.extend(shared.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
     set_identity(&mut spec, instance.number, port.zip(instance.ready_path()));
     spec.depends_on.clone_from(&shared.infrastructure);
-    if instance.is_producer {
-        spec.depends_on.extend_from_slice(readers);
-    }
+    spec.depends_on.extend(all.iter().filter(|other| other.role < instance.role).map(|other| other.name.clone()));
     spec.fingerprint = fingerprint(&spec)?;
     if matches!(instance.program, Program::Command(_)) {
         spec.fingerprint += &format!("-{:016x}", instance.schemas);

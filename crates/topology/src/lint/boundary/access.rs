@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Checker, Effect, Target, written_topics};
 use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
 use crate::ir::{
-    Access, Action, Cluster, Connector, ConnectorId, Declaration, Environment, FailureRole, Reading, ServiceId,
-    ServiceKind, TopicId, Topology, Trait,
+    Access, Action, Cluster, Connector, ConnectorId, Declaration, Environment, FailureRole, Reading, Service,
+    ServiceId, ServiceKind, TopicId, Topology, Trait,
 };
 use crate::name::PrincipalName;
 use crate::source::{Location, Spanned};
@@ -29,6 +29,7 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     renames(checker, &resources);
     prefixed_topics(checker, &resources);
     groups(checker, &resources);
+    hosts(checker);
     let Some(access) = &topology.access else { return };
     for need in &needs {
         if need.is_grant() {
@@ -193,6 +194,18 @@ fn groups(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
+/// Checks for a service that runs in the process of another file's service, and so shares its principal and its settings.
+fn hosts(checker: &mut Checker<'_>) {
+    let topology = checker.topology;
+    for (id, host) in topology.services() {
+        for guest in topology.guests(host) {
+            let verb = format!("runs {} `{}` in", guest.noun(), guest.name);
+            let location = topology.runs_in(guest).unwrap_or(guest.declared);
+            checker.check(Effect::new(Action::Override, &verb, location), &Target::service(topology, id));
+        }
+    }
+}
+
 /// Checks for a service whose prefixed ACL for transactional ids also covers the ids of another service, which it could
 /// then fence.
 fn transactional_ids(checker: &mut Checker<'_>, resources: &Resources, need: &Need) {
@@ -243,7 +256,7 @@ fn external_readers(checker: &mut Checker<'_>) {
             continue;
         }
         let verb = format!("lets the principal of external {} `{}` read", service.noun(), service.name);
-        for topic in service.reads() {
+        for topic in topology.with_guests(service).flat_map(Service::reads) {
             checker.check(Effect::new(Action::Grant, &verb, topic.location), &granted_topic(topology, topic.value));
         }
     }
@@ -290,7 +303,7 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
         users.iter().map(|(principal, user)| (principal.clone(), vec![user.clone()])).collect();
     for (index, environment) in topology.environments.iter().enumerate() {
         let mut services: BTreeMap<String, Vec<Target>> = BTreeMap::new();
-        for (id, service) in topology.services() {
+        for (id, service) in topology.services().filter(|(_, service)| topology.host(service).is_none()) {
             let written = written_principal(topology, id, environment);
             let principal = written.map_or_else(|| topology.principal(service).to_string(), ToString::to_string);
             let target = Target::service(topology, id).part(&format!("principal `{principal}`"));

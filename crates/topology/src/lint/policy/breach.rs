@@ -89,12 +89,14 @@ impl Breach {
             (Constraint::Config(key, bounds), Declaration::Topic(id)) => {
                 bounded(key, config(&topology[id], key), *bounds, number)
             }
-            (Constraint::Instances(bounds), Declaration::Service(id)) => bounded(
-                "instances",
-                Some((topology[id].instances.get().into(), topology[id].instances_location)),
-                *bounds,
-                number,
-            ),
+            (Constraint::Instances(bounds), Declaration::Service(id)) if topology.host(&topology[id]).is_none() => {
+                bounded(
+                    "instances",
+                    Some((topology[id].instances.get().into(), topology[id].instances_location)),
+                    *bounds,
+                    number,
+                )
+            }
             (Constraint::Compatibility(allowed), Declaration::Schema(id)) => {
                 // The level belongs to the subject's owner, and to its current version.
                 if topology.declared_subject(id).is_some_and(|it| it.is_external || it.version.is_some()) {
