@@ -109,6 +109,7 @@ impl EventPrinter {
             Phase::Waiting if old != Phase::Waiting => {
                 self.terminal.info(&format!("{name} will be restarted{detail}"));
             }
+            Phase::Unready if old == Phase::Starting => self.terminal.info(&format!("{name} is not ready{detail}")),
             Phase::Unready => self.terminal.info(&format!("{name} is no longer ready{detail}")),
             Phase::Exited | Phase::Stopped if old != Phase::Stopping => {
                 self.terminal.info(&format!("{name} exited{detail}"));

@@ -142,6 +142,41 @@ fn up_wait_fails_with_the_cause() {
     assert_has(&late.stderr, &["not ready after 5.0 s"]);
 }
 
+/// Answers probes like an application whose guest fails if its setting is 0.
+const HOST: &str = r#"
+import http.server, os
+
+class Probes(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        self.send_response(503 if os.environ["TOPOLOGY_SETTING_LIMIT"] == "0" else 200)
+        self.end_headers()
+        self.wfile.write(b'{"reasons": ["fraud: failed: no limit"]}')
+
+host, port = os.environ["TOPOLOGY_HTTP_LISTEN"].split(":")
+http.server.HTTPServer((host, int(port)), Probes).serve_forever()
+"#;
+
+#[test]
+fn up_shows_a_guest_with_its_host_and_reports_its_failure() {
+    let desk = Detached(project::manifest(
+        "topology: desk\nversion: 1\n\
+         environments: { local: { cluster: { brokers: 1, ephemeral: true }, settings: { fraud: { limit: 5 } } } }\n\
+         topics: { notes: { value: string, replication_factor: 1 } }\n\
+         producers: { web: { language: java, topics: [notes], command: [python3, host.py] } }\n\
+         consumers: { fraud: { runs_in: web, topics: [notes], settings: { limit: { type: int } } } }\n",
+    ));
+    fs::write(desk.0.path().join("host.py"), HOST).expect("the directory is writable");
+    desk.stdout(&UP);
+    let guest = serde_json::json!({ "service": "fraud", "process": "web", "phase": "ready" });
+    assert_eq!(desk.json(&["status"])["guests"][0], guest);
+    assert_has(&desk.stdout(&["logs", "fraud"]), &["GET /ready"]);
+    assert_has(&desk.run(&["stop", "fraud"]).expect_code(2).stderr, &["it runs in `web`"]);
+
+    project::edit(&desk.0.path().join("topology.yaml"), "limit: 5", "limit: 0");
+    assert_has(&desk.run(&UP).expect_code(3).stderr, &["fraud: failed: no limit", "`topology restart web`"]);
+    assert_has(&desk.stdout(&["status"]), &["fraud: failed: no limit", "runs in web"]);
+}
+
 #[test]
 fn status_counts_the_lag_of_partitions_without_a_committed_offset() {
     let desk = Detached(project::manifest(

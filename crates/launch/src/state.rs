@@ -100,6 +100,14 @@ pub struct ProcessRecord {
 
 const CONNECT: &str = "connect";
 
+/// Whether the reasons of a readiness probe include `failed: ERROR` or `SERVICE: failed: ERROR`.
+pub(crate) fn reports_failure(reasons: &str) -> bool {
+    reasons.split("; ").any(|reason| {
+        let is_named = |(service, _): (&str, &str)| !service.contains(' ');
+        reason.starts_with("failed: ") || reason.split_once(": failed: ").is_some_and(is_named)
+    })
+}
+
 impl ProcessRecord {
     /// Whether the process exited on its own with status 0, which means that its work is complete.
     pub fn has_finished(&self) -> bool {
@@ -121,9 +129,15 @@ impl ProcessRecord {
         self.phase == Phase::Ready || self.has_finished() || self.kind == Kind::Console
     }
 
-    /// Whether the process is in a terminal phase without having finished or been stopped. Never true of the console.
+    /// Whether the process is in a terminal phase without having finished or been stopped, or has a failed service.
+    /// Never true of the console.
     pub(crate) fn has_failed(&self) -> bool {
-        self.phase.is_over() && self.phase != Phase::Stopped && !self.is_settled()
+        ((self.phase.is_over() && self.phase != Phase::Stopped) || self.has_failed_service()) && !self.is_settled()
+    }
+
+    /// Whether the process is still running although a service in it has failed, which only a restart repairs.
+    pub(crate) fn has_failed_service(&self) -> bool {
+        self.phase == Phase::Unready && self.detail.as_deref().is_some_and(reports_failure)
     }
 
     /// The record of a process that has not been started yet.

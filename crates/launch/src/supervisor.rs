@@ -352,6 +352,10 @@ impl Supervisor {
     fn why_not_ready(&self, name: &str, record: Option<&ProcessRecord>, limit: Duration) -> NotReady {
         let reason = match record {
             None => "it was never started".to_owned(),
+            Some(record) if record.has_failed_service() => {
+                let detail = record.detail.as_deref().unwrap_or_default();
+                format!("{detail}; `topology restart {name}` starts its services again")
+            }
             Some(record) if record.phase.is_over() => {
                 record.detail.clone().or_else(|| record.last_exit.clone()).unwrap_or_else(|| record.phase.to_string())
             }

@@ -114,9 +114,12 @@ async fn http(url: &str) -> Result<(), String> {
 
 /// Extracts the `reasons` from the JSON response of a service that is not ready.
 fn reasons(body: &str) -> Option<String> {
-    let response: serde_json::Value = serde_json::from_str(body.trim()).ok()?;
+    // The server of an application may send the document as a chunk, between two lines with lengths.
+    let document = body.get(body.find('{')?..=body.rfind('}')?)?;
+    let response: serde_json::Value = serde_json::from_str(document).ok()?;
     let reasons: Vec<&str> = response["reasons"].as_array()?.iter().filter_map(serde_json::Value::as_str).collect();
-    (!reasons.is_empty()).then(|| reasons.join("; "))
+    (!reasons.is_empty())
+        .then(|| reasons.iter().flat_map(|reason| reason.lines()).map(str::trim).collect::<Vec<_>>().join("; "))
 }
 
 fn split_url(url: &str) -> Option<(&str, &str)> {
@@ -175,6 +178,8 @@ mod tests {
         assert_eq!(run(unready).await, Err("status 503: no partition is assigned yet".to_owned()));
         let json = "HTTP/1.1 503 Service Unavailable\r\n\r\n{\"ready\": false, \"reasons\": [\"one\", \"two\"]}";
         assert_eq!(run(json).await, Err("one; two".to_owned()));
+        let chunked = "HTTP/1.1 503 \r\n\r\n1a\r\n{\"reasons\":[\"one\\n  two\"]}\r\n0\r\n\r\n";
+        assert_eq!(run(chunked).await, Err("one; two".to_owned()));
         assert_eq!(run("nonsense").await, Err("the response is not HTTP".to_owned()));
     }
 

@@ -17,11 +17,15 @@ use super::{Event, ProcessSpec, Restart, Shared};
 use crate::logs::{Pumps, Sink};
 use crate::proc::group::Group;
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, PROJECT_VARIABLE, RUN_VARIABLE, random};
-use crate::state::{Phase, ProcessRecord, State, now_millis};
+use crate::state::{Phase, ProcessRecord, State, now_millis, reports_failure};
 
 /// How often to check for [`ProcessSpec::saved_file`], and how long the process may run after that file appears.
 const SAVED_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const SAVED_GRACE: Duration = Duration::from_millis(500);
+
+/// How long a process may report a failed service before it counts as failed. A stand-alone service exits meanwhile, and
+/// is restarted.
+const EXIT_GRACE: Duration = Duration::from_secs(5);
 
 /// The supervisor's instruction to a runner. It only ever escalates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -224,12 +228,19 @@ impl Runner {
     async fn monitor(&self, ready_since: &OnceLock<Instant>) {
         let settings = &self.shared.settings;
         let mut failures = 0;
+        let mut failed_since: Option<Instant> = None;
         loop {
-            match self.spec.probe.run().await {
+            let outcome = self.spec.probe.run().await;
+            let has_failed = outcome.as_ref().is_err_and(|reasons| reports_failure(reasons));
+            failed_since = has_failed.then(|| failed_since.unwrap_or_else(Instant::now));
+            match outcome {
                 Ok(()) => {
                     failures = 0;
                     ready_since.get_or_init(Instant::now);
                     self.set(Phase::Ready, None);
+                }
+                Err(reason) if failed_since.is_some_and(|since| since.elapsed() >= EXIT_GRACE) => {
+                    self.set(Phase::Unready, Some(reason));
                 }
                 Err(reason) if ready_since.get().is_none() => self.set(Phase::Starting, Some(reason)),
                 Err(reason) => {
