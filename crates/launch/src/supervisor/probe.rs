@@ -16,6 +16,9 @@ pub enum Probe {
     /// Ready as soon as the process has started.
     None,
     /// Ready once the process has run for a second. For programs without a readiness endpoint.
+    ///
+    /// A process whose specification has `TOPOLOGY_HTTP_LISTEN` may open one there. `/ready` then decides while it
+    /// listens, and otherwise it is ready after ten seconds.
     Alive,
     /// Ready when a GET request returns a 2xx status.
     Http {
@@ -60,6 +63,9 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a process with [`Probe::Alive`] must run.
 const MIN_UPTIME: Duration = Duration::from_secs(1);
 
+/// How long a process that may have a readiness endpoint gets to open it.
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The maximum number of response bytes that a probe reads.
 const MAX_RESPONSE_BYTES: u64 = 10_000;
 
@@ -90,6 +96,19 @@ impl Probe {
             Ok(response) => response,
             Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
         }
+    }
+}
+
+/// Probes `/ready` of a process that does not have to listen at `address`.
+pub(super) async fn if_listening(address: &str, uptime: Duration) -> Result<(), String> {
+    let probe = Probe::Http { url: format!("http://{address}/ready") };
+    let Err(reason) = probe.run().await else { return Ok(()) };
+    if uptime < LISTEN_TIMEOUT {
+        return Err(reason);
+    }
+    match tokio::time::timeout(TIMEOUT, TcpStream::connect(address)).await {
+        Ok(Err(_)) => Ok(()),
+        _ => Err(reason),
     }
 }
 
@@ -181,6 +200,16 @@ mod tests {
         let chunked = "HTTP/1.1 503 \r\n\r\n1a\r\n{\"reasons\":[\"one\\n  two\"]}\r\n0\r\n\r\n";
         assert_eq!(run(chunked).await, Err("one; two".to_owned()));
         assert_eq!(run("nonsense").await, Err("the response is not HTTP".to_owned()));
+    }
+
+    #[tokio::test]
+    async fn a_process_that_need_not_listen_is_ready_after_the_timeout() {
+        let unused = tokio::net::TcpSocket::new_v4().unwrap();
+        unused.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = unused.local_addr().unwrap().to_string();
+        drop(unused);
+        assert!(if_listening(&address, Duration::ZERO).await.is_err());
+        assert_eq!(if_listening(&address, LISTEN_TIMEOUT).await, Ok(()));
     }
 
     #[tokio::test]

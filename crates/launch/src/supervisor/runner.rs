@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::backoff::{ExitHistory, RestartDecision};
+use super::probe::{Probe, if_listening};
 use super::{Event, ProcessSpec, Restart, Shared};
 use crate::logs::{Pumps, Sink};
 use crate::proc::group::Group;
@@ -227,10 +228,14 @@ impl Runner {
     /// Probes the process in a loop. Never returns.
     async fn monitor(&self, ready_since: &OnceLock<Instant>) {
         let settings = &self.shared.settings;
+        let started = Instant::now();
         let mut failures = 0;
         let mut failed_since: Option<Instant> = None;
         loop {
-            let outcome = self.spec.probe.run().await;
+            let outcome = match (&self.spec.probe, self.spec.env.get("TOPOLOGY_HTTP_LISTEN")) {
+                (Probe::Alive, Some(address)) => if_listening(address, started.elapsed()).await,
+                (probe, _) => probe.run().await,
+            };
             let has_failed = outcome.as_ref().is_err_and(|reasons| reports_failure(reasons));
             failed_since = has_failed.then(|| failed_since.unwrap_or_else(Instant::now));
             match outcome {

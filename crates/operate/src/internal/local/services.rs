@@ -29,6 +29,8 @@ pub struct Instance {
     number: u32,
     role: Role,
     has_metrics: bool,
+    /// Whether its runtime serves the probes by itself, once the program starts a service.
+    may_listen: bool,
     /// A digest of the schemas of the service's topics. It makes a schema change restart a `command`, whose executable,
     /// unlike a generated one, stays the same.
     schemas: u64,
@@ -81,6 +83,11 @@ pub struct PackageProgram {
 impl Instance {
     /// The path of its readiness endpoint; `None` if it has no HTTP port.
     pub fn ready_path(&self) -> Option<&str> {
+        self.required_path().or(self.may_listen.then_some("/ready"))
+    }
+
+    /// The path that must respond before it is ready.
+    fn required_path(&self) -> Option<&str> {
         match &self.program {
             Program::Built(_) | Program::Package => Some("/ready"),
             Program::Command(command) => command.ready.as_deref(),
@@ -133,6 +140,7 @@ fn of_service(
         number,
         role: Role::of(topology, service),
         has_metrics: topology.serves_metrics(service),
+        may_listen: topology.package_language(service).is_some(),
         schemas,
     })
 }
@@ -250,7 +258,12 @@ fn spec(
     spec.restart = if instance.role == Role::Producer { Restart::OnFailure } else { Restart::UnlessStopped };
     spec.env.extend(shared.environment.clone());
     spec.env.extend(shared.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
-    set_identity(&mut spec, instance.number, port.zip(instance.ready_path()));
+    set_identity(
+        &mut spec,
+        instance.number,
+        port.filter(|_| instance.ready_path().is_some()),
+        instance.required_path(),
+    );
     spec.depends_on.clone_from(&shared.infrastructure);
     spec.depends_on.extend(all.iter().filter(|other| other.role < instance.role).map(|other| other.name.clone()));
     spec.fingerprint = fingerprint(&spec)?;
@@ -293,11 +306,13 @@ fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessS
 
 /// Sets the values that differ between the instances of a service: the instance `number` (starting at 1), the port and
 /// the readiness probe.
-fn set_identity(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
+fn set_identity(spec: &mut ProcessSpec, number: u32, port: Option<u16>, path: Option<&str>) {
     spec.env.insert("TOPOLOGY_INSTANCE".to_owned(), (number - 1).to_string());
-    if let Some((port, path)) = http {
+    if let Some(port) = port {
         spec.env.insert("TOPOLOGY_HTTP_LISTEN".to_owned(), format!("127.0.0.1:{port}"));
-        spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}{path}") };
+        if let Some(path) = path {
+            spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}{path}") };
+        }
         spec.ports = vec![Port { label: "http".to_owned(), number: port }];
     }
 }
@@ -305,7 +320,7 @@ fn set_identity(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) 
 /// Copies the specification of a running instance for another instance of the same service.
 pub(super) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<u16>) -> Result<ProcessSpec, Failure> {
     let mut spec = ProcessSpec { name, ..of.clone() };
-    set_identity(&mut spec, number, port.zip(probed_path(of)));
+    set_identity(&mut spec, number, port.filter(|_| !of.ports.is_empty()), probed_path(of));
     let digest = of.fingerprint.find('-').map_or("", |start| &of.fingerprint[start..]);
     spec.fingerprint = fingerprint(&spec)? + digest;
     Ok(spec)
