@@ -52,6 +52,7 @@ public final class ConsumerService {
 
     boolean startsAtLatest;
     int batch = 1;
+    Duration batchWait = Duration.ZERO;
     /** 0 for one record of each partition. */
     int concurrency;
 
@@ -73,6 +74,12 @@ public final class ConsumerService {
     public <K, V> ConsumerService handleBatches(Topic<K, V> topic, int size, BatchHandler<K, V> handler) {
         subscriptions.add(new Subscription<>(topic, null, handler));
         batch = size;
+        return this;
+    }
+
+    /** Sets how long a batch that is not full waits for more records, from the arrival of its first. */
+    public ConsumerService batchWait(Duration time) {
+        batchWait = time;
         return this;
     }
 

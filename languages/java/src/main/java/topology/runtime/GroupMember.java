@@ -1,5 +1,4 @@
-// The thread that polls the consumer, answers rebalances and commits. It never runs a handler, so a slow handler does
-// not cost the group membership.
+// Polls the consumer, answers rebalances and commits. `PollLoop` keeps that going however long a handler takes.
 
 package topology.runtime;
 
@@ -32,6 +31,8 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.InconsistentGroupProtocolException;
+import org.apache.kafka.common.errors.InterruptException;
 import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.TimeoutException;
@@ -52,6 +53,10 @@ final class GroupMember implements ConsumerRebalanceListener {
     /** The processors that the polling thread leaves to handlers. */
     private static final int HANDLER_CPUS = Runtime.getRuntime().availableProcessors() - 1;
 
+    /** Asking for the position of every partition after each poll would cost as much as a small poll. */
+    private static final long MARKER_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    private static final Duration JOIN_BACKOFF = Duration.ofSeconds(2);
     private static final long COMMIT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(2);
 
@@ -59,11 +64,13 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final Context context;
     private final Consumer<byte[], byte[]> consumer;
     private final ClusterWatch.View cluster;
+    private final String group;
     private final boolean stopsAtGap;
     private final Positions positions;
     private final Progress progress;
     private final ExecutorService inOrder = Executors.newCachedThreadPool(Threads.named("partition"));
     private final @Nullable ThreadPoolExecutor byKey;
+    private final PollLoop loop;
     private final PartitionTask.Resources resources;
     private final Map<TopicPartition, PartitionTask> tasks = new HashMap<>();
     /** The assigned partitions that are paused until their offsets are known. */
@@ -72,6 +79,7 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final Readiness.Stall joining;
     private final Readiness.Stall refused;
     private long tickAt = System.nanoTime();
+    private long markersAt = System.nanoTime();
     private long refusedAt;
     /** The last segment of the previous poll of a backlog. */
     private @Nullable Segment paced;
@@ -86,6 +94,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         this.consumer = consumer;
         this.cluster = cluster;
         context = pipeline.context;
+        group = connection.namespace.prefix() + pipeline.service.group;
         stopsAtGap = connection.stopsAtGap;
         positions = new Positions(consumer, cluster);
         progress = new Progress(pipeline, cluster, connection.stuckAfter);
@@ -94,7 +103,8 @@ final class GroupMember implements ConsumerRebalanceListener {
                 ? null
                 : new ThreadPoolExecutor(
                         threads, threads, 1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(), Threads.named("handler"));
-        resources = new PartitionTask.Resources(pipeline, producer, inOrder, byKey);
+        loop = new PollLoop(context, inOrder);
+        resources = new PartitionTask.Resources(pipeline, producer, loop, inOrder, byKey);
         joining = context.readiness.stall();
         refused = context.readiness.stall();
     }
@@ -112,11 +122,7 @@ final class GroupMember implements ConsumerRebalanceListener {
             }
             consumer.subscribe(pipeline.inputs.keySet(), this);
             context.markStarted();
-            while (!context.isStopping()) {
-                tolerate(this::step);
-            }
-        } catch (KafkaException e) {
-            context.fail(new ServiceException("the Kafka client reported a fatal error: " + Failure.describe(e)));
+            loop.run(() -> tolerate(this::step));
         } finally {
             int unacknowledged = release(Set.copyOf(tasks.keySet()));
             if (unacknowledged > 0) {
@@ -140,29 +146,42 @@ final class GroupMember implements ConsumerRebalanceListener {
         try {
             requests.run();
             return true;
+        } catch (InterruptException e) {
+            // The interrupt was meant for a handler that has run on this thread.
+            Thread.interrupted();
+            return false;
+        } catch (InconsistentGroupProtocolException e) {
+            joining.report("cannot join group `" + group + "`: its members do not offer the assignment strategy "
+                    + "`cooperative-sticky`; stop all of those members, and this service joins and continues at their "
+                    + "committed offsets");
+            context.sleep(JOIN_BACKOFF);
+            return false;
         } catch (RetriableException | AuthenticationException | AuthorizationException e) {
             context.readiness.lastError = Failure.describe(e);
             refused.report("waiting for the cluster: " + Failure.describe(e));
             refusedAt = System.nanoTime();
             context.sleep(Duration.ofMillis(500));
             return false;
+        } catch (KafkaException e) {
+            throw new ServiceException("the Kafka client reported a fatal error: " + Failure.describe(e));
         }
     }
 
     private void step() {
         position();
+        long now = System.nanoTime();
         boolean isAnyPaused = false;
         for (PartitionTask task : List.copyOf(tasks.values())) {
-            task.settle();
+            task.settle(now);
             if (task.hasFailed() && !context.isStopping()) {
                 trace(task);
-            } else if (task.isFull(tasks.size()) != task.isPaused) {
+            } else if (task.isFull() != task.isPaused) {
                 setPaused(task, !task.isPaused);
             }
             isAnyPaused |= task.isPaused;
         }
-        if (System.nanoTime() - tickAt >= COMMIT_INTERVAL_NANOS) {
-            tickAt = System.nanoTime();
+        if (now - tickAt >= COMMIT_INTERVAL_NANOS) {
+            tickAt = now;
             tick();
         }
         try {
@@ -184,7 +203,10 @@ final class GroupMember implements ConsumerRebalanceListener {
                 last = task.add(records, records.get(records.size() - 1).offset() + 1);
             }
         }
-        tasks.values().forEach(this::skipMarkers);
+        if (System.nanoTime() - markersAt >= MARKER_INTERVAL_NANOS || context.isStopping()) {
+            markersAt = System.nanoTime();
+            tasks.values().forEach(this::skipMarkers);
+        }
         if (polled.count() >= BACKLOG_RECORDS) {
             pace(last);
         }
@@ -208,7 +230,7 @@ final class GroupMember implements ConsumerRebalanceListener {
      */
     private void pace(@Nullable Segment latest) {
         if (paced != null
-                && tasks.values().stream().filter(PartitionTask::hasWork).count() >= HANDLER_CPUS) {
+                && tasks.values().stream().filter(task -> task.queues.hasWork()).count() >= HANDLER_CPUS) {
             paced.awaitHandled(MAX_PACING);
         }
         paced = latest;
@@ -219,18 +241,26 @@ final class GroupMember implements ConsumerRebalanceListener {
             return;
         }
         Map<TopicPartition, Long> offsets = positions.committed(unpositioned);
-        offsets.putAll(positions.beginnings(
-                unpositioned.stream().filter(it -> !offsets.containsKey(it)).toList()));
+        Map<TopicPartition, Long> beginnings = positions.beginnings(
+                unpositioned.stream().filter(it -> !offsets.containsKey(it)).toList());
+        offsets.putAll(beginnings);
         offsets.forEach((partition, offset) -> begin(partition, cluster.topicIds.get(partition.topic()), offset, 0));
+        // Tools such as KEDA take a missing offset for 0, and expired records for lag. So a later start is committed.
+        beginnings.keySet().forEach(partition -> tasks.get(partition).committed = 0);
         unpositioned.removeAll(offsets.keySet());
+        shareMemory();
         joining.close();
+    }
+
+    private void shareMemory() {
+        tasks.values().forEach(task -> task.shareMemoryAmong(tasks.size()));
     }
 
     private PartitionTask begin(TopicPartition partition, @Nullable Uuid topicId, long offset, long traceBefore) {
         PartitionTask task = new PartitionTask(resources, partition, topicId, offset, traceBefore);
         PartitionTask old = tasks.put(partition, task);
         if (old != null) {
-            old.cancel();
+            old.queues.cancel();
             task.committed = -1;
         }
         consumer.seek(partition, offset);
@@ -249,9 +279,9 @@ final class GroupMember implements ConsumerRebalanceListener {
 
     /** Reads the records whose output may have failed again, once the task has come to rest. */
     private void trace(PartitionTask task) {
-        task.halt();
+        task.queues.halt();
         setPaused(task, true);
-        if (task.isIdle() && task.unacknowledged() == 0) {
+        if (task.queues.isIdle() && task.unacknowledged() == 0) {
             LOG.warn("an output was not written, so {} is processed again from offset {}", task.partition, task.next);
             begin(task.partition, task.topicId, task.next, task.end());
         }
@@ -300,7 +330,10 @@ final class GroupMember implements ConsumerRebalanceListener {
     private void tick() {
         for (PartitionTask task : List.copyOf(tasks.values())) {
             Uuid id = cluster.topicIds.get(task.partition.topic());
-            if (task.topicId != null && !task.topicId.equals(id)) {
+            if (task.topicId == null) {
+                // An upgrade of the cluster gives ids to existing topics.
+                task.topicId = id;
+            } else if (!task.topicId.equals(id)) {
                 warn("the topic of " + task.partition + " was deleted and recreated, and is read from its beginning");
                 begin(task.partition, id, 0, 0);
             }
@@ -316,6 +349,7 @@ final class GroupMember implements ConsumerRebalanceListener {
                 }
             });
         }
+        shareMemory();
         progress.update(tasks.values());
         if (System.nanoTime() - refusedAt > 3 * COMMIT_INTERVAL_NANOS) {
             refused.close();
@@ -339,16 +373,16 @@ final class GroupMember implements ConsumerRebalanceListener {
     /** Lets the tasks finish their current records, commits, and returns the number of unacknowledged outputs. */
     private int release(Collection<TopicPartition> partitions) {
         List<PartitionTask> released = remove(partitions);
-        released.forEach(PartitionTask::halt);
-        if (!Threads.await(() -> released.stream().allMatch(PartitionTask::isIdle), Context.WORK_TIMEOUT)) {
+        released.forEach(task -> task.queues.halt());
+        if (!Threads.await(() -> released.stream().allMatch(task -> task.queues.isIdle()), Context.WORK_TIMEOUT)) {
             LOG.warn("a handler did not return within 10 s, and is interrupted; its record is not committed");
         }
         int waiting = released.stream().mapToInt(PartitionTask::unacknowledged).sum();
-        released.forEach(PartitionTask::cancel);
+        released.forEach(task -> task.queues.cancel());
         if (waiting > 0) {
             Threads.await(() -> released.stream().allMatch(task -> task.unacknowledged() == 0), Context.FLUSH_TIMEOUT);
         }
-        released.forEach(PartitionTask::settle);
+        released.forEach(task -> task.settle(System.nanoTime()));
         List<PartitionTask> advanced =
                 released.stream().filter(task -> task.next != task.committed).toList();
         try {
@@ -390,7 +424,7 @@ final class GroupMember implements ConsumerRebalanceListener {
     @Override
     public void onPartitionsLost(Collection<TopicPartition> partitions) {
         context.metrics.rebalances.increment();
-        remove(partitions).forEach(PartitionTask::cancel);
+        remove(partitions).forEach(task -> task.queues.cancel());
         joining.expect("joining the consumer group");
     }
 }

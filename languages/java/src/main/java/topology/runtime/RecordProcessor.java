@@ -35,6 +35,8 @@ final class RecordProcessor implements AutoCloseable {
     private final Host host;
     private final OnError onError;
     private final HandlerClock clock;
+    /** The buffer of all calls, if the service has no topic that a handler could write. */
+    private final @Nullable OutputBuffer noOutput;
     /** The message in the handler, or the first of a batch. */
     final AtomicReference<@Nullable Message<?, ?>> current = new AtomicReference<>();
     /** Set while the circuit breaker holds back records of this processor. */
@@ -46,6 +48,7 @@ final class RecordProcessor implements AutoCloseable {
         this.host = host;
         onError = pipeline.service.onError;
         clock = new HandlerClock(input.metrics());
+        noOutput = pipeline.service.outputs.isEmpty() ? new OutputBuffer(pipeline.outputs, null) : null;
         pipeline.active.add(this);
     }
 
@@ -116,7 +119,8 @@ final class RecordProcessor implements AutoCloseable {
     /** Calls the handler with the batch, or else with the message, and writes its output. */
     private <K, V> @Nullable Failure call(
             Pipeline.Route<K, V> route, Message<K, V> message, @Nullable List<Message<K, V>> batch) {
-        OutputBuffer output = new OutputBuffer(pipeline.outputs, batch == null ? message : null);
+        OutputBuffer output =
+                noOutput != null ? noOutput : new OutputBuffer(pipeline.outputs, batch == null ? message : null);
         Failure failure = null;
         acquirePermit();
         Deadline deadline = pipeline.service.deadline == null ? null : new Deadline(pipeline.service.deadline);
@@ -127,7 +131,7 @@ final class RecordProcessor implements AutoCloseable {
             } else {
                 route.subscription().many().handle(batch, output);
             }
-        } catch (Exception | Error e) {
+        } catch (Throwable e) {
             failure = Failure.of(e);
         }
         current.lazySet(null);
@@ -143,7 +147,10 @@ final class RecordProcessor implements AutoCloseable {
         if (host.isCancelled()) {
             throw new Waiter.Halted();
         }
-        List<Outgoing> records = pipeline.service.outputs.isEmpty() ? List.of() : output.close();
+        if (noOutput != null) {
+            return failure;
+        }
+        List<Outgoing> records = output.close();
         return failure != null || records.isEmpty() ? failure : write(records);
     }
 
@@ -262,12 +269,14 @@ final class RecordProcessor implements AutoCloseable {
 
     private ServiceException stopError(ConsumerRecord<byte[], byte[]> record, Failure failure) {
         String key = record.key() == null ? "" : " with key " + display(record.key());
+        String policy = failure.isRecordsFault()
+                ? "; to dead-letter all such records, set `on_error: { then: dead_letter }`"
+                : "";
         return new ServiceException(
                 "record at " + position(record) + key + ": " + failure.message()
                         + "\n  help: fix the cause and restart: the record was not committed and will be redelivered. "
                         + "To skip it, run `topology offsets skip " + pipeline.service.name + " " + record.topic() + ":"
-                        + record.partition() + ":" + record.offset()
-                        + "`; to dead-letter all such records, set `on_error: { then: dead_letter }`",
+                        + record.partition() + ":" + record.offset() + "`" + policy,
                 failure.cause());
     }
 

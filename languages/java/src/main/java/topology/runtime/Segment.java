@@ -1,5 +1,5 @@
-// The progress of the records of one partition from one poll, and of their output. It does not refer to the records, so
-// the garbage collector need not copy them while their output waits for the brokers.
+// The progress of the records of one partition from one poll, and of their output. It forgets the records once they are
+// handled, so the garbage collector need not copy them while their output waits for the brokers.
 
 package topology.runtime;
 
@@ -15,15 +15,13 @@ final class Segment {
     /** About the memory of a record without its key, value and headers. */
     private static final int RECORD_OVERHEAD = 200;
 
-    private final long[] offsets;
-    private final long[] timestamps;
+    private final int size;
+    private volatile @Nullable List<ConsumerRecord<byte[], byte[]>> unhandled;
     /** The offset after the segment, which may be beyond transaction markers and aborted records. */
     final long end;
 
     final long arrived = System.nanoTime();
     final long bytes;
-    /** The number of leading records that may be committed. Only the polling thread uses it. */
-    int settled;
     /** The number of leading records whose handlers have returned and whose output has been sent. */
     private final AtomicInteger handled = new AtomicInteger();
 
@@ -32,31 +30,38 @@ final class Segment {
     private volatile boolean hasFailed;
     private boolean @Nullable [] finished;
 
+    // The state of the polling thread.
+    /** The number of leading records that may be committed. */
+    private int settled;
+
+    private long nextOffset;
+    private long nextTimestamp;
+
     Segment(List<ConsumerRecord<byte[], byte[]>> records, long end) {
-        offsets = new long[records.size()];
-        timestamps = new long[records.size()];
+        size = records.size();
+        unhandled = records;
         this.end = end;
         long sum = RECORD_OVERHEAD;
-        for (int at = 0; at < offsets.length; at++) {
+        for (int at = 0; at < size; at++) {
             ConsumerRecord<byte[], byte[]> record = records.get(at);
-            offsets[at] = record.offset();
-            timestamps[at] = record.timestamp();
             sum += RECORD_OVERHEAD + record.serializedKeySize() + record.serializedValueSize();
             for (Header header : record.headers().toArray()) {
                 sum += RECORD_OVERHEAD + (header.value() == null ? 0 : header.value().length);
             }
         }
         bytes = sum;
+        settleBefore(0, records);
     }
 
     int size() {
-        return offsets.length;
+        return size;
     }
 
     /** Marks all records before an index as handled. */
     void handledBefore(int index) {
         handled.lazySet(index);
         if (index == size()) {
+            unhandled = null;
             allHandled.countDown();
         }
     }
@@ -98,20 +103,36 @@ final class Segment {
         return hasFailed;
     }
 
-    /** The number of leading records that are handled, and whose output is acknowledged. */
-    int complete() {
-        // In this order, the count covers every output of those records, and the flag every acknowledgement.
+    /** Advances over the leading records that are handled and whose output is acknowledged, and counts them. */
+    int settle() {
+        // In this order, the list exists unless all records are handled, the unacknowledged outputs include those of
+        // the handled records, and the flag covers every acknowledgement.
+        List<ConsumerRecord<byte[], byte[]>> records = unhandled;
         int count = handled.get();
-        return unacknowledged.get() == 0 && !hasFailed ? count : settled;
+        int before = settled;
+        if (unacknowledged.get() == 0 && !hasFailed) {
+            settleBefore(count, records);
+        }
+        return settled - before;
+    }
+
+    private void settleBefore(int index, @Nullable List<ConsumerRecord<byte[], byte[]>> records) {
+        settled = index;
+        nextOffset = isSettled() ? end : records.get(index).offset();
+        nextTimestamp = isSettled() ? -1 : records.get(index).timestamp();
+    }
+
+    boolean isSettled() {
+        return settled == size;
     }
 
     /** The offset of the first record that is not settled. */
     long nextOffset() {
-        return settled < size() ? offsets[settled] : end;
+        return nextOffset;
     }
 
     /** The timestamp of the first record that is not settled, or -1. */
     long nextTimestamp() {
-        return settled < size() ? timestamps[settled] : -1;
+        return nextTimestamp;
     }
 }

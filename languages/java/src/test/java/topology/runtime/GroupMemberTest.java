@@ -15,11 +15,11 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.MockConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
-import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
 import org.apache.kafka.clients.producer.MockProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
@@ -78,6 +78,7 @@ class GroupMemberTest {
     private final Context context = new Context("shop", "billing", "0");
     private final CountDownLatch release = new CountDownLatch(1);
     private final List<String> handled = new CopyOnWriteArrayList<>();
+    private long logStart;
     private Thread member = new Thread();
 
     private void start(ConsumerService service, String... values) {
@@ -85,7 +86,7 @@ class GroupMemberTest {
         Connection connection =
                 Connection.of(Map.of("TOPOLOGY_BOOTSTRAP_SERVERS", "unused:1", "TOPOLOGY_STUCK_AFTER", "1ms"));
         Pipeline pipeline = new Pipeline(service, context, Connection.Namespace.NONE, connection.registry);
-        consumer.updateBeginningOffsets(Map.of(PARTITION, 0L));
+        consumer.updateBeginningOffsets(Map.of(PARTITION, logStart));
         consumer.schedulePollTask(() -> consumer.rebalance(List.of(PARTITION)));
         member = Threads.start(
                 "member", new GroupMember(pipeline, consumer, producer, new ClusterWatch.View(), connection)::run);
@@ -102,7 +103,20 @@ class GroupMemberTest {
         });
     }
 
-    private static void await(BooleanSupplier condition) {
+    /** Writes each batch as one record. */
+    private ConsumerService batching(int size, Duration wait) {
+        OnError onError = new OnError(0, Duration.ZERO, Duration.ZERO, OnError.Then.STOP);
+        return new ConsumerService("shop", "billing", "group", onError)
+                .handleBatches(HarnessTest.IN, size, (messages, output) -> {
+                    String keys = messages.stream().map(Message::key).collect(Collectors.joining());
+                    handled.add(keys);
+                    output.send(HarnessTest.OUT, "k", keys);
+                })
+                .batchWait(wait)
+                .produces(HarnessTest.OUT);
+    }
+
+    static void await(BooleanSupplier condition) {
         assertTrue(Threads.await(condition, Duration.ofSeconds(30)));
     }
 
@@ -119,6 +133,55 @@ class GroupMemberTest {
         release.countDown();
         context.stop();
         acknowledgeUntil(() -> !member.isAlive());
+    }
+
+    @Test
+    void aBatchSpansPollsAndIsCommittedWithItsOutput() {
+        start(batching(3, Duration.ofHours(1)), "a", "b", "c", "d");
+        await(() -> producer.history().size() == 1 && consumer.position(PARTITION) == 4);
+        assertEquals(0, consumed());
+        acknowledgeUntil(() -> commits.contains(3L));
+        assertEquals(List.of("abc"), handled);
+        stop();
+        assertEquals(List.of("abc", "d"), handled);
+        assertEquals(List.of(3L, 4L), commits);
+    }
+
+    @Test
+    void anIncompleteBatchIsPassedOnAfterItsWait() {
+        long start = System.nanoTime();
+        start(batching(3, Duration.ofMillis(200)), "a");
+        await(() -> handled.contains("a"));
+        assertTrue(System.nanoTime() - start >= Duration.ofMillis(200).toNanos());
+    }
+
+    @Test
+    void largeRecordsFillABatchUpToTheMemoryOfTheService() {
+        start(
+                batching(100, Duration.ofHours(1)),
+                Collections.nCopies(8, "x".repeat(4 << 20)).toArray(new String[0]));
+        await(() -> !handled.isEmpty());
+        assertEquals(List.of("x".repeat(8)), handled);
+    }
+
+    @Test
+    void commitsTheStartOfAPartitionWhoseRecordsHaveExpired() {
+        logStart = 40;
+        start(copying(OnError.Then.STOP));
+        await(() -> context.reasons().isEmpty());
+        stop();
+        assertEquals(List.of(40L), commits);
+    }
+
+    @Test
+    void anErrorOfTheJvmFailsTheServiceAndSkipsNothing() {
+        ConsumerService.Handler<String, String> handler = (message, output) -> {
+            throw new NoClassDefFoundError("Driver");
+        };
+        start(HarnessTest.service(OnError.Then.SKIP, handler), "a");
+        await(() -> !member.isAlive());
+        assertTrue(context.reasons().get(0).matches("(?s)failed: record at in.*NoClassDefFoundError: Driver.*"));
+        assertEquals(List.of(), commits);
     }
 
     @Test
