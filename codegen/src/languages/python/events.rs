@@ -1,10 +1,12 @@
 //! Generates the module `events`: a dataclass for each record, and the enums, fixeds and aliases that they use.
 
+use std::collections::BTreeSet;
+
 use super::annotation::{Scope, union};
 use super::default;
 use super::names::{Names, attribute, built_in, constant, unique};
 use super::source::{self, Import, docstring, documented, string};
-use crate::languages::description::{Definition, Field, Kind, Type};
+use crate::languages::description::{Codec, Definition, DefinitionId, Description, Field, Kind, Root, Type};
 use crate::languages::template::fill;
 
 const STANDARD: [Import<'_>; 7] = [
@@ -17,6 +19,8 @@ const STANDARD: [Import<'_>; 7] = [
     ("_uuid", "import uuid as _uuid"),
 ];
 
+const HASH: &str = "\ndef __hash__(self) -> _builtins.int:\n    return _values.hash_of(self)\n";
+
 pub(super) fn module(names: &Names<'_>) -> String {
     let mut definitions: Vec<_> = names.description.definitions.iter().enumerate().collect();
     // Defaults need enums, and aliases need classes, when the module is imported.
@@ -25,9 +29,12 @@ pub(super) fn module(names: &Names<'_>) -> String {
         Kind::Record { .. } => 1,
         Kind::OneOf(_) | Kind::Alias(_) => 2,
     });
-    let items: Vec<String> = definitions.into_iter().map(|(id, definition)| item(names, id, definition)).collect();
+    let keys = key_definitions(names.description);
+    let items: Vec<String> =
+        definitions.into_iter().map(|(id, definition)| item(names, id, definition, &keys)).collect();
     let mut own = vec![
         ("_runtime", "from .. import runtime as _runtime"),
+        ("_values", "from ..runtime import values as _values"),
         ("_logical", "from ..runtime.avro import logical as _logical"),
     ];
     if !names.description.proto_files.is_empty() {
@@ -37,12 +44,40 @@ pub(super) fn module(names: &Names<'_>) -> String {
     source::module(&doc, &[&[("", "from __future__ import annotations")], &STANDARD, &own], &items.join("\n\n"))
 }
 
-fn item(names: &Names<'_>, id: usize, definition: &Definition<'_>) -> String {
+/// The types that the key of a topic can have.
+fn key_definitions(description: &Description<'_>) -> BTreeSet<DefinitionId> {
+    let mut pending = Vec::new();
+    for topic in &description.topics {
+        let Codec::Registered { alternatives, .. } = &topic.key else { continue };
+        for alternative in alternatives {
+            if let Root::Definition(id) = description.schemas[alternative.schema].root {
+                pending.push(Type::Named(id));
+            }
+        }
+    }
+    let mut found = BTreeSet::new();
+    while let Some(next) = pending.pop() {
+        match next {
+            Type::Union(branches) => pending.extend(branches),
+            Type::Named(id) if found.insert(id) => match &description.definitions[id].kind {
+                Kind::Alias(inner) => pending.push(inner.clone()),
+                Kind::OneOf(branches) => pending.extend(branches.iter().map(|(_, branch)| branch.clone())),
+                Kind::Record { .. } | Kind::Enum { .. } | Kind::Fixed { .. } => {}
+            },
+            _ => {}
+        }
+    }
+    found
+}
+
+fn item(names: &Names<'_>, id: usize, definition: &Definition<'_>, keys: &BTreeSet<DefinitionId>) -> String {
     let class = &names.definitions[id];
     let scope = Scope { names, members: &[] };
     let (decorator, bases, body) = match &definition.kind {
         Kind::Record { fields, rest, .. } => {
-            ("@_dataclasses.dataclass(kw_only=True, slots=True)", String::new(), record(names, fields, rest.as_ref()))
+            let hash = if keys.contains(&id) { HASH } else { "" };
+            let body = record(names, fields, rest.as_ref()) + hash;
+            ("@_dataclasses.dataclass(kw_only=True, slots=True)", String::new(), body.trim_start().to_owned())
         }
         Kind::Enum { symbols, .. } => {
             let member = |(member, symbol): (String, &String)| format!("{member} = {}\n", string(symbol));

@@ -22,6 +22,7 @@ from .schema import (
     Schema,
     WriterSchema,
     double,
+    from_numpy,
     instance_of,
     int64,
     integer,
@@ -96,6 +97,8 @@ def _any(value: Any, side: Side) -> Any:
         raise ValueError(f"Rust services would round {value} in a key, and so change its partition; use a string")
     if isinstance(value, str | int | float | None):
         return value
+    if type(converted := from_numpy(value)) is not type(value):
+        return _any(converted, side)
     raise mistyped("JSON", value)
 
 

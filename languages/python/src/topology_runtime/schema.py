@@ -100,11 +100,19 @@ def located(error: Exception, name: str) -> Exception:
     return ValueError(f"at `{name}.{text[4:]}" if text.startswith("at `") else f"at `{name}`: {text}")
 
 
+def from_numpy(value: Any) -> Any:
+    """The Python value of a NumPy number or bool, or the list of an array. Any other value is returned as it is."""
+    if type(value).__module__ == "numpy" and hasattr(value, "dtype") and value.dtype.kind in "biufU":
+        return value.tolist()
+    return value
+
+
 def integer(low: int, high: int) -> Callable[[Any], int]:
     """A function that accepts the integers from `low` to `high`."""
 
     def check(value: Any) -> int:
         if type(value) is not int:
+            value = from_numpy(value)
             if isinstance(value, bool) or not hasattr(value, "__index__"):
                 raise mistyped("an int", value)
             value = int(value.__index__())
@@ -123,6 +131,8 @@ def double(value: Any) -> float:
     """Accepts a float, or an integer that a float holds exactly."""
     if isinstance(value, float):
         return value
+    if type(value) is not int and isinstance(value := from_numpy(value), float):
+        return value
     if isinstance(value, bool) or not isinstance(value, int):
         raise mistyped("a float", value)
     if float(value) != value:
@@ -136,6 +146,8 @@ def instance_of(*types: type) -> Convert:
     def check(value: Any) -> Any:
         if isinstance(value, types):
             return value
+        if isinstance(converted := from_numpy(value), types):
+            return converted
         raise mistyped("None" if types[0] is type(None) else types[0].__name__, value)
 
     return check

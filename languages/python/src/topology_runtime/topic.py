@@ -141,7 +141,12 @@ class Codec:
         except RegistryError:
             raise
         except Exception as error:
-            raise EncodeError(f"the {self._side} cannot be encoded: {error}") from None
+            raise EncodeError(f"the {self._side} cannot be encoded: {self._explain(value, error)}") from None
+
+    def _explain(self, value: object, error: Exception) -> object:
+        if value is None:
+            return f"it is None, but the topic does not allow a null {self._side}"
+        return mistyped("str", value) if self._write is str.encode and isinstance(error, TypeError) else error
 
     def decode_with(self, payload: bytes | None, headers: Mapping[str, bytes | None]) -> Any:
         """As `decode`, for a record whose headers may name the schema.

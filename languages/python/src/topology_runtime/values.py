@@ -1,7 +1,7 @@
 """The types of the values for which Python has none."""
 
 import enum
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, is_dataclass
 from datetime import UTC, datetime, time, timedelta
 from typing import Final, NamedTuple, Self, TypeAlias
 
@@ -92,3 +92,14 @@ class Secret:
     def reveal(self) -> str:
         """The secret itself."""
         return self._value
+
+
+def hash_of(value: object) -> int:
+    """The hash of a generated key, whose fields may be lists, maps and other records."""
+    if is_dataclass(value):
+        return hash(tuple(hash_of(getattr(value, it.name)) for it in fields(value)))
+    if isinstance(value, list | tuple):
+        return hash(tuple(map(hash_of, value)))
+    if isinstance(value, dict):
+        return hash(frozenset((name, hash_of(item)) for name, item in value.items()))
+    return hash(bytes(value) if isinstance(value, bytearray) else value)

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from types import NoneType
 from typing import Any, TypeAlias
 
-from ..schema import double, instance_of, int32, int64, located, mistyped
+from ..schema import double, from_numpy, instance_of, int32, int64, located, mistyped
 from . import logical
 from .binary import DOUBLE, FLOAT
 from .classes import function, tag
@@ -146,6 +146,8 @@ class Encoder:
                 if cls in branches:
                     index, write_branch = branches[cls]
                     return index + write_branch(value)
+            if type(converted := from_numpy(value)) is not type(value):
+                return write(converted)
             raise mistyped(" or ".join(map(str, node.children)), value)
 
         return write
