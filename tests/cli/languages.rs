@@ -59,7 +59,7 @@ impl Drop for Detached {
     }
 }
 
-fn python() -> String {
+pub(crate) fn python() -> String {
     let default = || binary::repository().join("target/python/bin/python").to_string_lossy().into_owned();
     std::env::var("TOPOLOGY_TEST_PYTHON").unwrap_or_else(|_| default())
 }

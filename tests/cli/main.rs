@@ -43,6 +43,7 @@ mod teams;
 mod toolchains;
 mod new_projects;
 mod python_environment;
+mod python_producer;
 mod type_names;
 mod type_versions;
 mod up;

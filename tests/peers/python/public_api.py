@@ -176,10 +176,21 @@ class Api:
         for stars, variadic in [("*", arguments.vararg), ("**", arguments.kwarg)]:
             if variadic:
                 yield f"{path}({stars}: {self.sources.text(module, variadic.annotation)})"
-        yield f"{path}: {' '.join(kinds)}({', '.join(sorted(required))}) -> {self.sources.text(module, node.returns)}"
+        for result in self.result_types(module, node.returns):
+            yield f"{path}: {' '.join(kinds)}({', '.join(sorted(required))}) -> {result}"
         for found in set(self.sources.classes(module, node.returns)) - self.exported - self.returned:
             self.returned.add(found)
             yield from self.item(f"<{found.name}>", found.module, found.node)
+
+    def result_types(self, module: str, result: ast.expr | None) -> Iterator[str]:
+        """A result may become a subclass: `Sub[X]` is also a `Base[X]`, if `Sub` passes its one parameter on."""
+        yield self.sources.text(module, result)
+        if isinstance(result, ast.Subscript):
+            argument = self.sources.text(module, result.slice)
+            for found in self.sources.classes(module, result.value):
+                bases = [base for base in getattr(found.node, "bases", []) if isinstance(base, ast.Subscript)]
+                if len({ast.unparse(base.slice) for base in bases}) == 1 and isinstance(bases[0].slice, ast.Name):
+                    yield from (f"{self.sources.text(found.module, base.value)}[{argument}]" for base in bases)
 
     def class_(self, path: str, module: str, node: ast.ClassDef) -> Iterator[str]:
         ancestry = list(self.sources.ancestry(module, node))

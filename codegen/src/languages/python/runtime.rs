@@ -7,10 +7,11 @@ use crate::file::File;
 use crate::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 52] = runtime_sources!(
+const SOURCES: [(&str, &str); 58] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
+        "async_producer.py",
         "avro/__init__.py",
         "avro/binary.py",
         "avro/classes.py",
@@ -19,13 +20,16 @@ const SOURCES: [(&str, &str); 52] = runtime_sources!(
         "avro/read.py",
         "avro/write.py",
         "batch.py",
+        "channel.py",
         "cluster.py",
         "config.py",
         "consumer.py",
         "deadline.py",
+        "delivery.py",
         "errors.py",
         "failure.py",
         "fetch_watch.py",
+        "first_batch.py",
         "forks.py",
         "gaps.py",
         "group.py",
@@ -35,6 +39,7 @@ const SOURCES: [(&str, &str); 52] = runtime_sources!(
         "id_header.py",
         "json_schema.py",
         "key_version.py",
+        "lifetime.py",
         "listener.py",
         "logs.py",
         "loop_sender.py",
@@ -54,6 +59,7 @@ const SOURCES: [(&str, &str); 52] = runtime_sources!(
         "schema.py",
         "sender.py",
         "service.py",
+        "session.py",
         "signals.py",
         "status.py",
         "testing.py",

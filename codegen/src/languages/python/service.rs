@@ -30,20 +30,23 @@ pub(super) fn module(topology: &Topology, names: &Names<'_>, service: &Service<'
             handlers = list("_processor.Handlers(", &arguments, ")", 1),
         )
     } else {
-        fill!(include_str!("templates/producer.py.txt"), constant, settings, methods = producer_methods(names, service))
+        let methods = producer_methods(names, service, Calling::Blocking);
+        let async_methods = producer_methods(names, service, Calling::Awaited);
+        fill!(include_str!("templates/producer.py.txt"), constant, settings, methods, async_methods)
     };
     let standard = [
         ("_abc", "import abc as _abc"),
         ("_builtins", "import builtins as _builtins"),
         ("_collections", "import collections.abc as _collections"),
-        ("_contextlib", "import contextlib as _contextlib"),
         ("_dataclasses", "import dataclasses as _dataclasses"),
         ("_datetime", "import datetime as _datetime"),
+        ("_functools", "import functools as _functools"),
         ("_typing", "import typing as _typing"),
     ];
     let has_events = all_topics(service).any(|topic| topics::has_schema(names, names.topic(topic).0));
     let own = [
         ("", if has_events { "from .. import events, runtime, topics" } else { "from .. import runtime, topics" }),
+        ("_async_producer", "from ..runtime import async_producer as _async_producer"),
         ("_consumer", "from ..runtime import consumer as _consumer"),
         ("_handler_context", "from ..runtime import handler_context as _handler_context"),
         ("_output", "from ..runtime import output as _output"),
@@ -151,6 +154,13 @@ struct Writing<'a> {
     /// The template of the documentation.
     doc: &'a str,
     has_follows: bool,
+    calling: Calling,
+}
+
+#[derive(Clone, Copy)]
+enum Calling {
+    Blocking,
+    Awaited,
 }
 
 fn output(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) -> String {
@@ -160,20 +170,20 @@ fn output(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) ->
     } else {
         "Writes a record to `{{topic}}`, with the timestamp and the headers of the input record."
     };
-    let writing = Writing { verb: "send", result: "None", doc, has_follows };
+    let writing = Writing { verb: "send", result: "None", doc, has_follows, calling: Calling::Blocking };
     let methods: Vec<String> = service.writes.iter().map(|topic| method(names, *topic, &writing)).collect();
     fill!(include_str!("templates/output.py.txt"), methods = methods.join("\n"))
 }
 
-fn producer_methods(names: &Names<'_>, service: &Service<'_>) -> String {
+fn producer_methods(names: &Names<'_>, service: &Service<'_>, calling: Calling) -> String {
     let kinds = [
-        ("queue", "None", "Queues a record for `{{topic}}`. If it is not written, a later call raises `SendError`."),
+        ("queue", "None", "Queues a record for `{{topic}}`. If it is not written, `flush` raises `SendError`."),
         ("send", "runtime.Delivery", "Writes a record to `{{topic}}`, and waits for its acknowledgement."),
     ];
     let mut methods = Vec::new();
     for topic in &service.writes {
         for (verb, result, doc) in kinds {
-            methods.push(method(names, *topic, &Writing { verb, result, doc, has_follows: false }));
+            methods.push(method(names, *topic, &Writing { verb, result, doc, has_follows: false, calling }));
         }
     }
     methods.join("\n")
@@ -194,14 +204,18 @@ fn method(names: &Names<'_>, index: usize, writing: &Writing<'_>) -> String {
         parameters.push(format!("{option}: {annotation} | None = None"));
         arguments.push(option.to_owned());
     }
-    let Writing { verb, result, doc, .. } = *writing;
+    let Writing { verb, result, doc, calling, .. } = *writing;
+    let (def, wait) = match calling {
+        Calling::Blocking => ("def", ""),
+        Calling::Awaited => ("async def", "await "),
+    };
     let template = r#"
         {{signature}}
             """{{doc}}"""
-            {{keyword}}self._{{verb}}({{arguments}})
+            {{keyword}}{{wait}}self._{{verb}}({{arguments}})
     "#;
-    let signature = list(&format!("def {verb}_{name}("), &parameters, &format!(") -> {result}:"), 1);
+    let signature = list(&format!("{def} {verb}_{name}("), &parameters, &format!(") -> {result}:"), 1);
     let doc = fill!(doc, topic = topic.name);
     let keyword = if result == "None" { "" } else { "return " };
-    fill!(template, signature, doc, keyword, verb, arguments = arguments.join(", "))
+    fill!(template, signature, doc, keyword, wait, verb, arguments = arguments.join(", "))
 }

@@ -19,6 +19,7 @@ from codegen_tests_projects_python.runtime import (
     Outcome,
     Reject,
     Secret,
+    SendError,
     ServiceError,
     TimeMillis,
 )
@@ -169,3 +170,16 @@ def test_a_producer_runs_in_memory_with_its_settings(monkeypatch: pytest.MonkeyP
         context.wait()
 
     assert [it.value for it in import_.run_in_memory(produce, 0.01).written(topics.BYTES)] == [b"v", bytes(5)]
+
+
+def test_a_producer_in_memory_can_be_awaited_and_closed() -> None:
+    async def produce(producer: import_.Producer, context: Context) -> None:
+        async with producer:
+            assert producer.service.is_ready
+            await producer.aio.queue_bytes(b"k", b"1")
+            assert (await producer.aio.send_bytes(b"k", b"2")).offset == 1
+            await producer.aio.flush()
+        with pytest.raises(SendError, match="the producer is closed"):
+            producer.queue_bytes(b"k", b"3")
+
+    assert [it.value for it in import_.run_in_memory(produce, 60).written(topics.BYTES)] == [b"1", b"2"]

@@ -9,7 +9,8 @@ In reading order:
 * `topic`: the binding of a topic, which also works with a bare client.
 * `service`, `metrics`, `status`, `listener`, `host`, `probes`: the state of services, and its HTTP routes.
 * `forks`, `signals`, `process`, `running`: a service as a process, or inside an application.
-* `renewal`, `cluster`, `sender`, `producer`: writing records, and the services that only do that.
+* `renewal`, `cluster`, `sender`: writing records.
+* `delivery`, `first_batch`, `session`, `lifetime`, `channel`, `async_producer`, `producer`: producers.
 * `partition`, `failure`, `output`, `processor`, `workers`, `progress`, `group`, `consumer`: consumers.
 * `offsets`, `gaps`, `fetch_watch`: parts of the group member.
 * `batch`, `deadline`, `handler_context`, `loop_sender`: parts of the workers.
@@ -18,9 +19,9 @@ In reading order:
 
 from . import probes
 from .config import Config
+from .delivery import Delivery
 from .errors import ConfigError, DecodeError, EncodeError, RegistryError, Reject, SendError, ServiceError
 from .message import Context, Headers, Message
-from .producer import Delivery
 from .running import RunningService
 from .testing import DeadLetter, Harness, Outcome, Written
 from .topic import Binding, Topic

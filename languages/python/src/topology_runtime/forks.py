@@ -15,11 +15,15 @@ def protect(owner: object) -> None:
     _owners.add(owner)
 
 
+def leak(owner: object) -> None:
+    """The interpreter clears every global variable when it exits, so an ordinary reference is not enough."""
+    ctypes = import_module("ctypes")
+    ctypes.pythonapi.Py_IncRef(ctypes.py_object(owner))
+
+
 def _leak_owners() -> None:
-    # The interpreter clears every global variable when it exits, so an ordinary reference is not enough.
     if owners := list(_owners):
-        ctypes = import_module("ctypes")
-        ctypes.pythonapi.Py_IncRef(ctypes.py_object(owners))
+        leak(owners)
         _owners.clear()
 
 

@@ -8,6 +8,9 @@ from .host import HOST
 
 __all__ = ["Response", "asgi", "respond", "wsgi"]
 
+PREPARATIONS: list[Callable[[], None]] = []
+"""Called before each response."""
+
 
 class Response(NamedTuple):
     """The response to a probe."""
@@ -19,6 +22,8 @@ class Response(NamedTuple):
 
 def respond(path: str) -> Response:
     """Answers a probe without blocking. The last segment of `path` selects it, so the routes may have any prefix."""
+    for prepare in PREPARATIONS:
+        prepare()
     return Response(*HOST.respond("/" + path.partition("?")[0].rstrip("/").rpartition("/")[2]))
 
 

@@ -53,7 +53,7 @@ class Process:
         """Set once the service no longer runs the user's code."""
         self.is_closed = threading.Event()
         """Set once records are flushed and offsets committed."""
-        self.mode: Literal["test", "embedded", "run"] = "test"
+        self.mode: Literal["test", "memory", "embedded", "run"] = "test"
         self.threads: set[threading.Thread] = set()
         self.loop: asyncio.AbstractEventLoop | None = None
         """The application's event loop, if the handlers run on it."""

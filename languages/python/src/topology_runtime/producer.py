@@ -2,50 +2,69 @@
 
 import asyncio
 import inspect
+import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from typing import Any, NamedTuple, NoReturn, TypeVar
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from typing import Any, NoReturn, Self, TypeVar
 
-import confluent_kafka
-
+from . import lifetime
 from . import process as processes
-from .cluster import Cluster
+from .async_producer import opened
+from .channel import CONNECT_TIMEOUT, PIPELINED, SEQUENTIAL, Channel
 from .config import Config
-from .errors import SendError, ServiceError, describe
-from .message import Context, Headers, Record, offset_of
-from .process import WORK_TIMEOUT, Process
-from .sender import Sender, Target
+from .delivery import Delivery
+from .errors import ServiceError, describe
+from .message import Context, Headers
+from .process import Process
+from .running import RunningService
+from .sender import Client
 from .service import Service
-from .topic import Binding, Topic
+from .session import POLL_INTERVAL, Session
+from .topic import Topic
 
 P = TypeVar("P", bound="BaseProducer")
 
-_SERVE_EVERY = 500
-
-
-class Delivery(NamedTuple):
-    """Where a record was written."""
-
-    partition: int
-    offset: int
-
 
 class BaseProducer:
-    """The base of a generated producer. It is thread-safe."""
+    """The base of a generated producer. It is thread-safe, and connects again in a forked process."""
 
-    def __init__(self, process: Process, sender: Sender, bindings: list[Binding[Any, Any]]) -> None:
-        self._sender, self._produced = sender, process.metrics.produced
-        self._targets = {binding.topic: Target(binding) for binding in bindings}
-        self._lost: list[SendError] = []
-        self._unserved = 0
-        self._is_closed = False
+    def __init__(self, channel: Channel) -> None:
+        self._channel = channel
+        self._targets = channel.targets
+
+    @property
+    def service(self) -> RunningService:
+        """The readiness, the failure and the metrics of the producer in this process."""
+        return self._channel.local().running
 
     def flush(self) -> None:
-        """Waits until all queued records are acknowledged. Raises `SendError` if any was not written."""
-        while len(self._sender):
-            self._sender.serve(0.05)
-        self._check()
+        """Waits until the records queued so far are acknowledged. Raises `SendError` if any was not written."""
+        if (local := self._channel.own()) is not None:
+            local.session.flush().wait()
+            local.session.tracker.raise_losses()
+
+    def close(self) -> None:
+        """Flushes for up to 17 seconds, and disconnects. Raises `ServiceError` if a record may be lost."""
+        self.__exit__(None)
+
+    def __enter__(self) -> Self:
+        if lifetime.is_with_statement():
+            self._channel.promise_flush()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if (running := self._channel.finish()) is not None:
+            running.__exit__(kind)
+
+    async def __aenter__(self) -> Self:
+        if lifetime.is_with_statement():
+            self._channel.promise_flush()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if (running := self._channel.finish()) is not None:
+            await running.__aexit__(kind)
 
     def _queue(
         self,
@@ -56,13 +75,19 @@ class BaseProducer:
         timestamp: int | None,
         partition: int | None,
     ) -> None:
-        if self._lost or self._is_closed:
-            self._check()
-        self._sender.send(self._targets[topic].prepare(key, value, headers, timestamp, partition), self._report)
-        self._unserved += 1
-        if self._unserved >= _SERVE_EVERY:
-            self._unserved = 0
-            self._sender.serve()
+        if (session := self._channel.buffering) is None:
+            session = self._open_session()
+            if not self._channel.may_buffer():
+                self._send(topic, key, value, headers, timestamp, partition)
+                return
+        record = self._targets[topic].prepare(key, value, headers, timestamp, partition)
+        while True:
+            try:
+                if session.queue(record):
+                    session.serve()
+                return
+            except BufferError:
+                session.serve(POLL_INTERVAL)
 
     def _send(
         self,
@@ -73,47 +98,90 @@ class BaseProducer:
         timestamp: int | None,
         partition: int | None,
     ) -> Delivery:
-        self._check()
-        outcomes: list[Delivery | SendError] = []
+        session = self._open_session()
+        record = self._targets[topic].prepare(key, value, headers, timestamp, partition)
+        while True:
+            try:
+                return session.send(record).wait()
+            except BufferError:
+                session.serve(POLL_INTERVAL)
 
-        def report(error: confluent_kafka.KafkaError | None, record: Record) -> None:
-            if error is None:
-                self._report(None, record)
-                outcomes.append(Delivery(record.partition() or 0, offset_of(record)))
-            else:
-                outcomes.append(self._sender.failure(record.topic(), error))
+    def _open_session(self) -> Session:
+        session = self._channel.local().session
+        if not session.is_open:
+            session.startup_ended.wait(min(self._channel.timeout, threading.TIMEOUT_MAX))
+        if not session.is_open:
+            raise session.refusal()
+        return session
 
-        self._sender.send(self._targets[topic].prepare(key, value, headers, timestamp, partition), report)
-        while not outcomes:
-            self._sender.serve(0.005)
-        if isinstance(outcomes[0], SendError):
-            raise outcomes[0]
-        return outcomes[0]
 
-    def _report(self, error: confluent_kafka.KafkaError | None, record: Record) -> None:
-        if error is None:
-            self._produced[record.topic()] += 1
-        else:
-            self._lost.append(self._sender.failure(record.topic(), error))
+class Connection(AbstractContextManager[P], AbstractAsyncContextManager[P]):
+    """Connects a producer at the start of a block, and closes it at the end."""
 
-    def _check(self) -> None:
-        if count := len(lost := self._lost[:]):
-            del self._lost[:count]
-            raise SendError(f"{count} queued {'record was' if count == 1 else 'records were'} not written: {lost[0]}")
-        if self._is_closed:
-            raise SendError("the producer is closed")
+    _producer: P
+
+    def __init__(self, service: Service, cls: type[P], config: Config | None, timeout: float) -> None:
+        self._service = service
+        self._cls = cls
+        self._config = config
+        self._timeout = timeout
+
+    def __enter__(self) -> P:
+        channel = self._create(SEQUENTIAL)
+        if lifetime.is_with_statement():
+            channel.promise_flush()
+        channel.connect()
+        return self._producer
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self._producer.__exit__(kind)
+
+    async def __aenter__(self) -> P:
+        channel = self._create(PIPELINED)
+        if lifetime.is_with_statement():
+            channel.promise_flush()
+        session, running, _ = channel.local()
+        try:
+            if not await opened(session, time.monotonic() + self._timeout):
+                raise running.failure or ServiceError(f"cannot connect: {session.obstacles()}")
+        except BaseException as error:
+            await self.__aexit__(type(error))
+            raise
+        return self._producer
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._producer.__aexit__(kind)
+
+    def _create(self, max_in_flight: int) -> Channel:
+        channel = Channel(self._service, self._config or Config.from_env(), self._timeout, max_in_flight)
+        self._producer = self._cls(channel)
+        return channel
+
+
+def start(service: Service, cls: type[P], config: Config | None, timeout: float) -> P:
+    """Returns a producer that connects in the background."""
+    channel = Channel(service, config or Config.from_env(), timeout, PIPELINED)
+    channel.start()
+    return cls(channel)
 
 
 def run(service: Service, cls: type[P], produce: Callable[[P, Context], object]) -> NoReturn:
     """Runs a producer as a process, until its function returns or it is asked to stop."""
 
-    def start(process: Process) -> Callable[[], None]:
-        producer = _connect(process, cls)
-        process.spawn("producer", lambda: _supervise(process, producer))
-        process.started()
-        return lambda: call(produce, producer, process.context)
+    def connect(process: Process) -> Callable[[], None]:
+        channel = _channel_of(process)
+        channel.local().session.connect()
+        return lambda: call(produce, cls(channel), process.context)
 
-    processes.run(service, start)
+    processes.run(service, connect)
+
+
+def in_memory(process: Process, cls: type[P], client: Client) -> P:
+    """A producer whose client reports each record at once."""
+    process.mode = "memory"
+    channel = _channel_of(process)
+    channel.local().session.attach(client)
+    return cls(channel)
 
 
 def call(produce: Callable[[P, Context], object], producer: P, context: Context) -> None:
@@ -129,45 +197,8 @@ def call(produce: Callable[[P, Context], object], producer: P, context: Context)
         raise ServiceError(f"the service's function failed: {describe(error)}") from error
 
 
-@contextmanager
-def connect(service: Service, cls: type[P], config: Config | None, timeout: float) -> Iterator[P]:
-    """Connects a producer inside an application, and flushes it at the end."""
-    process = Process(service, config or Config.from_env())
-    process.startup_deadline = time.monotonic() + timeout
-    producer = _connect(process, cls)
-    process.spawn("producer", lambda: _supervise(process, producer))
-    try:
-        yield producer
-    finally:
-        process.stop()
-        process.has_returned.set()
-        process.is_closed.wait()
-    if process.error is not None:
-        raise process.error
-
-
-def _connect(process: Process, cls: type[P]) -> P:
-    config, cluster = process.config, Cluster(process)
-    bindings = [topic.bind(config) for topic in process.service.writes]
-    limits = {binding.name: binding.topic.max_message_bytes for binding in bindings}
-    client = cluster.producer(config.producer(limits.values()))
-    cluster.look_up(bindings, is_required=True)
-    cluster.await_topics([*limits])
-    cluster.close_admin()
-    return cls(process, Sender(process, client, limits), bindings)
-
-
-def _supervise(process: Process, producer: BaseProducer) -> None:
-    try:
-        while not process.has_returned.wait(0.05) and time.monotonic() < process.stopping_since + WORK_TIMEOUT:
-            producer._sender.serve_if_neglected()
-        producer._is_closed = True
-        producer._sender.flush_for_shutdown()
-        if producer._lost:
-            producer._check()
-    except SendError as error:
-        process.fail(ServiceError(str(error)))
-    except BaseException as error:
-        process.fail(error)
-    finally:
-        process.is_closed.set()
+def _channel_of(process: Process) -> Channel:
+    channel = Channel(process.service, process.config, CONNECT_TIMEOUT, SEQUENTIAL)
+    channel.promise_flush()
+    channel.adopt(channel.new_session(process))
+    return channel

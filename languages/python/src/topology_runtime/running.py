@@ -26,7 +26,7 @@ class RunningService:
         self._process = process
         self._failure: ServiceError | None = None
         self._has_raised = False
-        if process.mode != "run":
+        if process.mode not in ("run", "memory"):
             process.mode = "embedded"
             EMBEDDED.add(process)
             HOST.add(process.status, process.config.listen if process.config.has_listen else None)
@@ -171,6 +171,8 @@ def _close_consumers() -> None:
 
 
 def _close_together(processes: list[Process]) -> None:
+    # uWSGI forks without the hook that clears `EMBEDDED`.
+    processes = [it for it in processes if not it.is_inherited]
     for process in processes:
         process.stop()
     for process in processes:

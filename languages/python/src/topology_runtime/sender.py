@@ -10,6 +10,7 @@ from confluent_kafka import KafkaError, KafkaException
 from .errors import RefusedError, SendError, ServiceError
 from .message import HeaderList, Headers, Record, header_list
 from .process import FLUSH_TIMEOUT, Process
+from .schema import from_numpy
 from .topic import Binding
 
 Report: TypeAlias = Callable[[KafkaError | None, Record], None]
@@ -65,9 +66,9 @@ class Target:
         if size > self._limit:
             raise _too_large(self._name, size)
         if timestamp is not None and (type(timestamp) is not int or not 0 < timestamp < 2**63):
-            raise ValueError(f"expected a timestamp in Unix milliseconds after 1970, found {timestamp!r}")
+            timestamp = _converted(timestamp, range(1, 2**63), "a timestamp in Unix milliseconds after 1970")
         if partition is not None and (type(partition) is not int or not 0 <= partition < 2**31):
-            raise ValueError(f"expected the number of a partition, found {partition!r}")
+            partition = _converted(partition, range(2**31), "the number of a partition")
         return self._name, key, value, -1 if partition is None else partition, timestamp, pairs
 
 
@@ -123,15 +124,7 @@ class Sender:
             raise _too_large(topic, size)
 
     def failure(self, topic: str | None, error: KafkaError, partition: int = -1) -> SendError:
-        """Counts a record that was not written, and describes why."""
-        self._process.metrics.unproduced[topic] += 1
-        if error.code() in _REFUSALS:
-            return RefusedError(f"topic `{topic}` did not accept the record: {error.str()}")
-        if error.code() == KafkaError._MSG_TIMED_OUT:
-            return SendError(f"topic `{topic}` did not acknowledge the record in time: {error.str()}")
-        if error.code() == KafkaError._UNKNOWN_PARTITION and partition >= 0:
-            return SendError(f"topic `{topic}` has no partition {partition}")
-        return SendError(f"cannot write to topic `{topic}`: {error.str()}")
+        return failure_of(self._process, topic, error, partition)
 
     def serve(self, timeout: float = 0.0) -> None:
         """Calls the reports that have arrived. Only one thread does so at a time."""
@@ -162,6 +155,25 @@ class Sender:
 
     def __len__(self) -> int:
         return len(self._client)
+
+
+def failure_of(process: Process, topic: str | None, error: KafkaError, partition: int = -1) -> SendError:
+    """Counts a record that was not written, and describes why."""
+    process.metrics.unproduced[topic] += 1
+    if error.code() in _REFUSALS:
+        return RefusedError(f"topic `{topic}` did not accept the record: {error.str()}")
+    if error.code() == KafkaError._MSG_TIMED_OUT:
+        return SendError(f"topic `{topic}` did not acknowledge the record in time: {error.str()}")
+    if error.code() == KafkaError._UNKNOWN_PARTITION and partition >= 0:
+        return SendError(f"topic `{topic}` has no partition {partition}")
+    return SendError(f"cannot write to topic `{topic}`: {error.str()}")
+
+
+def _converted(value: object, allowed: range, expected: str) -> int:
+    number = from_numpy(value)
+    if type(number) is not int or number not in allowed:
+        raise ValueError(f"expected {expected}, found {value!r}")
+    return number
 
 
 def _size_of(headers: Sequence[tuple[str, bytes | None]]) -> int:

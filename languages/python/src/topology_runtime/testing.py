@@ -17,7 +17,7 @@ from .message import Context, HeaderList, Headers, Message, Record, header_list,
 from .partition import Partition, Segment
 from .process import Process
 from .processor import Handle, Handlers, Processor
-from .producer import BaseProducer, call
+from .producer import BaseProducer, call, in_memory
 from .registry import NotFoundError
 from .schema import Schema, WriterSchema
 from .sender import Report, Sender
@@ -127,12 +127,11 @@ class Written:
 def run_in_memory(service: Service, cls: type[P], produce: Callable[[P, Context], object], seconds: float) -> Written:
     """Runs the function of a producer, and asks it to stop after a time."""
     written = Written(service)
-    process, bindings = written._process, [written._bind(topic) for topic in service.writes]
-    sender = Sender(process, written._cluster, {it.name: it.topic.max_message_bytes for it in bindings})
+    process = written._process
     timer = threading.Timer(seconds, process.stop)
     timer.start()
     try:
-        call(produce, cls(process, sender, bindings), process.context)
+        call(produce, in_memory(process, cls, written._cluster), process.context)
     finally:
         timer.cancel()
     return written

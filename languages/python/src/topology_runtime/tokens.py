@@ -37,13 +37,14 @@ class TokenSource:
 
     def __init__(self, origin: str, fetch: Callable[[], Token], max_age: float | None = None) -> None:
         self._origin, self._fetch, self._max_age = origin, fetch, max_age
-        self._lock = threading.Lock()
+        self._locks: dict[int, threading.Lock] = {}
+        """One for each process, because a fork may happen while a thread fetches a token."""
         self._token: Token | None = None
         self._refresh_at = 0.0
 
     def current(self) -> Token:
         """A token that has not expired. Raises `OSError` if there is none."""
-        with self._lock:
+        with self._locks.setdefault(os.getpid(), threading.Lock()):
             now = time.time()
             if self._token is not None and (self._token.expires or now + 1) <= now:
                 self._token = None

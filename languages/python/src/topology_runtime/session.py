@@ -1,0 +1,266 @@
+"""The client of a producer in one operating-system process, and the threads that connect, poll and close it."""
+
+import encodings.idna  # noqa: F401 (a fork during the lazy import would leave the child with its lock)
+import os
+import threading
+import time
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from confluent_kafka import KafkaException
+
+from . import forks
+from .cluster import Cluster
+from .delivery import Delivery, DeliveryTracker, Receipt
+from .errors import SendError, ServiceError, describe
+from .first_batch import FirstBatchGate
+from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process
+from .sender import Client, Outgoing, Sender, failure_of
+from .topic import Binding
+
+POLL_INTERVAL = 0.05
+
+_IN_FLIGHT = "max.in.flight.requests.per.connection"
+_SERVE_EVERY = 500
+_CONNECT_GRACE = 2.0
+"""How long after the start of a connection attempt a fork waits for its end."""
+
+_connecting: set["Session"] = set()
+
+
+class Session:
+    """No method blocks for a record: a full queue raises `BufferError`, and the caller chooses how to wait."""
+
+    def __init__(self, process: Process, bindings: Sequence[Binding[Any, Any]], max_in_flight: int) -> None:
+        self.process = process
+        self.pid = os.getpid()
+        self.is_open = False
+        self.has_schemas = False
+        self.startup_ended = threading.Event()
+        self._bindings = bindings
+        self._limits = {binding.name: binding.topic.max_message_bytes for binding in bindings}
+        self._properties = process.config.producer(self._limits.values())
+        if _IN_FLIGHT not in process.config.overrides:
+            self._properties[_IN_FLIGHT] = max_in_flight
+        self.tracker = DeliveryTracker(process, is_pipelined=str(self._properties[_IN_FLIGHT]) != "1")
+        self._sender: Sender | None = None
+        self._routes: dict[str, Client | FirstBatchGate] = {}
+        self._gates: list[FirstBatchGate] = []
+        self._created_at = time.monotonic()
+        self._is_finished = False
+        self._is_closing = False
+        self._lock = threading.Lock()
+        self._wakeup = threading.Event()
+        forks.protect(self)
+
+    def start(self) -> None:
+        """Connects in the background."""
+        self.process.spawn("producer", self._supervise)
+        _connecting.add(self)
+        self.process.spawn("startup", self._connect)
+
+    def connect(self) -> None:
+        """Connects on this thread."""
+        try:
+            self._connect()
+        except BaseException:
+            self._drop_client()
+            raise
+        self.process.spawn("producer", self._supervise)
+
+    def attach(self, client: Client) -> None:
+        """Uses a client in memory, which reports at once and so needs no thread."""
+        self._routes = dict.fromkeys(self._limits, client)
+        self._sender = Sender(self.process, client, self._limits)
+        self.is_open = True
+        self.startup_ended.set()
+        self.process.status.met("start")
+        self.process.is_closed.set()
+
+    def finish(self) -> None:
+        """Begins to close, without waiting for the function of a service to return."""
+        self._is_finished = True
+        self.process.stop()
+        self.is_open = False
+        self.wake()
+
+    def wake(self) -> None:
+        """Makes the thread serve the reports now."""
+        if not self._wakeup.is_set():
+            self._wakeup.set()
+
+    def queue(self, record: Outgoing, receipt: Receipt[Delivery] | None = None) -> bool:
+        """Hands a record to the client. Returns whether the caller should `serve` the reports now."""
+        topic, key, value, partition, timestamp, headers = record
+        if self.tracker.lost and self.process.mode == "run":
+            self.tracker.raise_losses()
+        generation = self.tracker.current
+        generation.accepted += 1
+        report = generation.report_queued if receipt is None else partial(generation.report_sent, receipt)
+        try:
+            if not self.is_open:
+                raise self.refusal()
+            self._routes[topic].produce(topic, value, key, partition, report, None, timestamp or 0, headers)
+        except (BufferError, KafkaException, SendError, ValueError) as error:
+            generation.accepted -= 1
+            if isinstance(error, KafkaException):
+                raise failure_of(self.process, topic, error.args[0], partition) from None
+            raise
+        if self._is_closing:
+            raise SendError("the producer was closed during the call, so the record may be lost")
+        return not generation.accepted % _SERVE_EVERY
+
+    def send(self, record: Outgoing) -> Receipt[Delivery]:
+        receipt: Receipt[Delivery] = Receipt()
+        self.tracker.receipts.add(receipt)
+        try:
+            self.queue(record, receipt)
+        except BaseException:
+            self.tracker.receipts.discard(receipt)
+            raise
+        self.wake()
+        return receipt
+
+    def flush(self) -> Receipt[None]:
+        receipt = self.tracker.begin_flush()
+        if self._is_closing:
+            raise self.refusal()
+        self.tracker.end_flushes(self._pending)
+        self.wake()
+        return receipt
+
+    def serve(self, timeout: float = 0.0) -> None:
+        if (sender := self._sender) is not None:
+            sender.serve(timeout)
+        self._follow_reports()
+
+    def refusal(self) -> SendError:
+        """Why the session is not open."""
+        process = self.process
+        if process.error is not None:
+            return SendError(f"producer `{process.service.name}` has failed: {describe(process.error)}")
+        if process.stopping.is_set():
+            return SendError("the producer is closed")
+        problem = f"producer `{process.service.name}` did not connect in time, so the record was not sent"
+        return SendError(f"{problem}: {self.obstacles()}\n  help: it keeps connecting; send the record again later")
+
+    def obstacles(self) -> str:
+        """What the startup is waiting for."""
+        reasons = "; ".join(self.process.status.reasons()[1:]) or "no response yet"
+        return f"{reasons} (brokers: {self._properties['bootstrap.servers']})"
+
+    def _connect(self) -> None:
+        cluster = Cluster(self.process)
+        try:
+            client = cluster.producer(self._properties)
+            with self._lock:
+                if self._is_closing:
+                    return
+                self._sender = Sender(self.process, client, self._limits)
+            if not self.has_schemas:
+                cluster.look_up(self._bindings, is_required=True)
+                self.has_schemas = True
+            self._open(client, cluster.await_topics([*self._limits]))
+        finally:
+            cluster.close_admin()
+            _connecting.discard(self)
+
+    def _open(self, client: Client, partitions: dict[str, list[int]]) -> None:
+        with self._lock:
+            if self._is_closing:
+                return
+            self._routes = dict.fromkeys(partitions, client)
+            if self.tracker.is_pipelined:
+                self._gates = [FirstBatchGate(client.produce, len(it), self._properties) for it in partitions.values()]
+                self._routes = dict(zip(partitions, self._gates, strict=True))
+            self.is_open = True
+        self.process.started()
+        self.startup_ended.set()
+
+    def _supervise(self) -> None:
+        try:
+            # A greenlet of gevent survives a fork.
+            while self.pid == os.getpid() and not self._has_ended():
+                self._poll()
+        except BaseException as error:
+            self.process.fail(error)
+        if self.pid == os.getpid():
+            self._close()
+
+    def _has_ended(self) -> bool:
+        process = self.process
+        is_overdue = time.monotonic() > process.stopping_since + WORK_TIMEOUT
+        return process.stopping.is_set() and (self._is_finished or process.has_returned.is_set() or is_overdue)
+
+    def _poll(self) -> None:
+        """Blocks in the client only while a caller or a record waits for a report."""
+        self._wakeup.clear()
+        if self.tracker.receipts or self.tracker.flushing or any(gate.held for gate in self._gates):
+            self.serve(POLL_INTERVAL)
+            # Under gevent, the callers run only if this thread yields.
+            time.sleep(0)
+            return
+        is_woken = self._wakeup.wait(POLL_INTERVAL)
+        if self._sender is None or self.pid != os.getpid():
+            return
+        if is_woken:
+            self.serve()
+        else:
+            self._sender.serve_if_neglected()
+            self._follow_reports()
+
+    def _follow_reports(self) -> None:
+        for gate in self._gates:
+            gate.release()
+        self.tracker.log_losses()
+        if self.tracker.flushing:
+            self.tracker.end_flushes(self._pending)
+
+    def _pending(self) -> int:
+        return sum(gate.held for gate in self._gates) + len(self._sender or ())
+
+    def _close(self) -> None:
+        with self._lock:
+            self._is_closing = True
+            self.is_open = False
+        self.startup_ended.set()
+        try:
+            self._drain()
+        except SendError as error:
+            self.process.fail(ServiceError(str(error)))
+        except BaseException as error:
+            self.process.fail(error)
+        self.tracker.abort("the producer was closed before the brokers acknowledged the record, which may be lost")
+        self._drop_client()
+        self.process.is_closed.set()
+
+    def _drain(self) -> None:
+        while (pending := self._pending()) and time.monotonic() < self.process.stopping_since + FLUSH_TIMEOUT:
+            self.serve(POLL_INTERVAL)
+        self.serve()
+        if pending and (pending := self._pending()):
+            raise SendError(f"{pending} records were not acknowledged in time and may be lost")
+        self.tracker.raise_losses()
+
+    def _drop_client(self) -> None:
+        for gate in self._gates:
+            gate.close()
+        self._routes = {}
+        self._gates = []
+        if self._sender is not None:
+            self._sender.close()
+
+    def _await_startup(self) -> None:
+        while self in _connecting and time.monotonic() < self._created_at + _CONNECT_GRACE:
+            time.sleep(0.005)
+
+
+def _before_fork() -> None:
+    """A thread that connects takes locks in OpenSSL and the resolver, which nothing would release in the child."""
+    for session in _connecting.copy():
+        session._await_startup()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_before_fork, after_in_child=_connecting.clear)
