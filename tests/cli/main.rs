@@ -42,6 +42,7 @@ mod symlinks;
 mod teams;
 mod toolchains;
 mod new_projects;
+mod python_embedded;
 mod python_environment;
 mod python_producer;
 mod type_names;
