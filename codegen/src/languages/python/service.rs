@@ -80,6 +80,7 @@ fn constant(topology: &Topology, names: &Names<'_>, service: &Service<'_>) -> St
     arguments.extend(service.consumer.as_ref().and_then(|consumer| topics("reads", &consumer.reads)));
     arguments.extend(topics("writes", &service.writes));
     arguments.extend(settings::declarations(service));
+    arguments.extend(settings::of_other_services(topology, service));
     arguments.extend(service.consumer.iter().flat_map(policy));
     arguments.extend(service.batch_wait(topology).map(|wait| format!("batch_wait={:?}", wait.as_secs_f64())));
     let class = if service.consumer.is_some() { "ConsumerService" } else { "Service" };

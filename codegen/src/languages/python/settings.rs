@@ -1,5 +1,6 @@
 //! Generates the dataclass of a service's settings.
 
+use topology::Topology;
 use topology::ir::{Setting, SettingKind};
 
 use super::names::{attribute, built_in, unique};
@@ -23,6 +24,15 @@ pub(super) fn declarations(service: &Service<'_>) -> Option<String> {
     };
     let declarations: Vec<String> = service.settings.iter().map(declaration).collect();
     (!declarations.is_empty()).then(|| list("settings=[", &declarations, "]", 1))
+}
+
+/// The argument that names the settings of the other services in the same process, which `run` must not refuse.
+pub(super) fn of_other_services(topology: &Topology, service: &Service<'_>) -> Option<String> {
+    let own = topology.services.iter().find(|known| known.name.as_str() == service.name)?;
+    let others = topology.with_guests(topology.host(own).unwrap_or(own)).filter(|other| other.name != own.name);
+    let names: Vec<String> =
+        others.flat_map(|other| &other.settings).map(|setting| string(setting.name.as_str())).collect();
+    (!names.is_empty()).then(|| list("other_settings=[", &names, "]", 1))
 }
 
 pub(super) fn class(service: &Service<'_>) -> Option<String> {

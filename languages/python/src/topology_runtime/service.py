@@ -19,6 +19,8 @@ class Service:
     name: str
     writes: Sequence[Topic[Any, Any]] = ()
     settings: Sequence[Setting] = ()
+    other_settings: Sequence[str] = ()
+    """The names of the settings of the services that share its process through `runs_in`."""
 
     def read_settings(self) -> list[Any]:
         """The value of each setting. Exits if there are problems, and reports those of all other variables too."""
@@ -33,9 +35,9 @@ class Service:
         return values
 
     def read_config(self) -> Config:
-        """The variables of a process that runs only this service."""
+        """The variables of a process that calls `run`."""
         variables = Variables(os.environ)
-        variables.refuse_other_settings(self.settings)
+        variables.refuse_other_settings([*(setting.name for setting in self.settings), *self.other_settings])
         try:
             config = Config.from_env()
         except ConfigError as error:

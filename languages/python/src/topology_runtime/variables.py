@@ -99,8 +99,8 @@ class Variables:
             self.refuse(name, f"expected {expected}")
         return None
 
-    def refuse_other_settings(self, settings: Sequence[Setting]) -> None:
-        known = {SETTING + setting.name.upper() + suffix for setting in settings for suffix in ("", "_FILE")}
+    def refuse_other_settings(self, names: Sequence[str]) -> None:
+        known = {SETTING + name.upper() + suffix for name in names for suffix in ("", "_FILE")}
         for name in sorted(self.values.keys() - known):
             if name.startswith(SETTING):
                 self.refuse(name, "the service has no such setting")
