@@ -26,8 +26,8 @@ class FetchWatch:
         self._behind: set[Partition] = set()
         self._stalled: set[Partition] = set()
 
-    def check(self, consumer: Consumer, fetching: Collection[Partition], statistics: dict[str, Any]) -> set[Partition]:
-        """Returns the stalled partitions among those that have room for records. They make the service unready."""
+    def check(self, consumer: Consumer, fetching: Collection[Partition], statistics: dict[str, Any]) -> None:
+        """Makes the service unready while one of these partitions, which have room for records, is stalled."""
         positions = {it: max(it.entry_in(statistics).get("next_offset", 0), 0) for it in fetching}
         self._next = dict(self._next.items() & positions.items())
         self._stalled &= self._next.keys()
@@ -41,4 +41,3 @@ class FetchWatch:
             self._status.waits("fetch", f"{first} has new records, but its fetches have failed for {_INTERVAL:g}s")
         else:
             self._status.met("fetch")
-        return self._stalled

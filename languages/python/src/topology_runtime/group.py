@@ -51,8 +51,8 @@ class Member:
         self._consumers = cluster.clients(confluent_kafka.Consumer, properties, self._on_statistics)
         self._consumer = self._consumers.create()
         self._successor: confluent_kafka.Consumer | None = None
-        self._subscribed_ids: dict[str, bytes] = {}
-        """The ids that the topics had when the client subscribed."""
+        self._topic_ids: dict[str, bytes] = {}
+        """The ids of the topics that the client reads."""
 
     def join(self, partitions: dict[str, list[int]]) -> None:
         """Starts the threads. `partitions` are those of each topic."""
@@ -80,7 +80,7 @@ class Member:
                 callback(partitions)
 
         self._process.status.waits("group", "joining the consumer group", is_expected=True)
-        self._subscribed_ids = self._cluster.topic_ids.copy()
+        self._topic_ids = self._cluster.topic_ids.copy()
         callbacks = (partial(unless_replaced, it) for it in (self._on_assign, self._on_revoke, self._on_lost))
         self._consumer.subscribe(self._topics, *callbacks)
 
@@ -119,10 +119,10 @@ class Member:
                 checked_at = time.monotonic()
                 self._check(is_drained=is_drained)
             self._store(worker.partitions.values())
+            if self._topic_ids != self._cluster.topic_ids:
+                self._follow_topic_ids()
             for partition in worker.partitions.values():
-                # Brokers that gain topic ids give one to each existing topic.
-                partition.topic_id = partition.topic_id or self._cluster.topic_ids[partition.topic]
-                if self._is_recreated(partition) or partition.has_unwritten_output:
+                if partition.has_unwritten_output:
                     self._rewind(partition)
             if self._has_successor():
                 self._rejoin()
@@ -138,15 +138,22 @@ class Member:
         self._statistics = None
         fetching = [it for it in partitions if is_drained and not it.is_paused]
         self._gaps.pass_deleted(consumer, fetching, statistics)
-        stalled = self._fetch_watch.check(consumer, fetching, statistics)
-        # The client may retain the leader epoch of a deleted partition, and then ignores metadata with a lower one.
-        if any(it.topic_id != self._subscribed_ids[it.topic] for it in stalled):
-            self._successor = self._consumers.create()
+        self._fetch_watch.check(consumer, fetching, statistics)
         self._offsets.renew(consumer, partitions)
         self._progress.measure_lag(partitions, statistics, self._end_of)
 
-    def _is_recreated(self, partition: Partition) -> bool:
-        return partition.topic_id not in (b"", self._cluster.topic_ids[partition.topic])
+    def _follow_topic_ids(self) -> None:
+        """Another id means a recreated topic. A first id does not: brokers that gain ids give one to each topic."""
+        before, self._topic_ids = self._topic_ids, self._cluster.topic_ids.copy()
+        is_recreated = any(old not in (b"", self._topic_ids[topic]) for topic, old in before.items())
+        for partition in self._worker.partitions.values():
+            partition.topic_id = partition.topic_id or self._topic_ids[partition.topic]
+            if partition.topic_id != self._topic_ids[partition.topic]:
+                is_recreated = True
+                self._start_over(partition)
+        # The client may retain the leader epoch or the absence of the deleted topic, and never read the new one.
+        if is_recreated and self._successor is None:
+            self._successor = self._consumers.create()
 
     def _has_successor(self) -> bool:
         if self._successor is None:
@@ -317,22 +324,24 @@ class Member:
             self._cluster.request_topic_ids(self._topics)
 
     def _rewind(self, old: Partition) -> None:
-        """Reads a partition again: a recreated topic from its beginning, and otherwise from its position."""
-        topic, number, topic_id = old.topic, old.number, self._cluster.topic_ids[old.topic]
-        self._abandon([old])
-        self._settle(self._remove([TopicPartition(topic, number)]), time.monotonic())
-        is_recreated = old.topic_id not in (b"", topic_id)
-        if not is_recreated:
-            new = Partition(topic, number, old.position, topic_id)
-            new.suspect_until = max(old.suspect_until, old.expected or 0)
-        else:
-            log.warning("topic `%s` was deleted and recreated; reading partition %d from its beginning", topic, number)
-            new = Partition(topic, number, None, topic_id)
-        self._worker.partitions = self._worker.partitions | {(topic, number): new}
+        """Reads a partition again from its position."""
+        self._retire(old)
+        new = Partition(old.topic, old.number, old.position, old.topic_id)
+        new.suspect_until = max(old.suspect_until, old.expected or 0)
+        self._worker.partitions = self._worker.partitions | {(new.topic, new.number): new}
         self._consumer.seek(_start_of(new))
+
+    def _start_over(self, old: Partition) -> None:
+        """Leaves the partition of a recreated topic to the next client."""
+        topic, number = old.topic, old.number
+        log.warning("topic `%s` was deleted and recreated; reading partition %d from its beginning", topic, number)
+        self._retire(old)
         # Without an offset, `start: latest` would skip the new topic's records after a restart.
-        if is_recreated:
-            self._offsets.store(self._consumer, [new])
+        self._offsets.store(self._consumer, [Partition(topic, number, None, self._topic_ids[topic])])
+
+    def _retire(self, partition: Partition) -> None:
+        self._abandon([partition])
+        self._settle(self._remove([TopicPartition(partition.topic, partition.number)]), time.monotonic())
 
 
 def _close(consumer: confluent_kafka.Consumer) -> None:

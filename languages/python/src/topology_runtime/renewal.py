@@ -115,13 +115,6 @@ class RenewingProducer:
         self._client.flush(timeout)
         return len(self)
 
-    def purge(self, in_queue: bool = True, in_flight: bool = True, blocking: bool = True) -> None:
-        """Fails the unsent records, also those that wait for the successor."""
-        with self._renewing:
-            self._client.purge(in_queue, in_flight, blocking)
-            self._client.poll(0)
-            self._report_unsent()
-
     def __len__(self) -> int:
         with self._lock:
             return len(self._client) + len(self._unsent)
@@ -159,9 +152,6 @@ class RenewingProducer:
                 except KafkaException as error:
                     refused.append(unsent._replace(error=error.args[0]))
             self._unsent = refused
-        self._report_unsent()
-
-    def _report_unsent(self) -> None:
-        for unsent in self._unsent:
+        for unsent in refused:
             unsent.arguments[4](unsent.error, unsent.record)
         self._unsent = []
