@@ -83,6 +83,8 @@ class Sources:
         if isinstance(found, Definition):
             return dotted if rest else found
         parts = f"{found}{dot}{rest}".split(".")
+        if ".".join(parts) in self.scopes:
+            return ".".join(parts)
         for length in range(len(parts) - 1, 0, -1):
             if (owner := ".".join(parts[:length])) in self.scopes:
                 return self.resolve(owner, ".".join(parts[length:]))
