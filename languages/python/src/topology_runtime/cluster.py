@@ -53,7 +53,15 @@ class Cluster:
 
     def producer(self, properties: dict[str, Any]) -> Client:
         """Creates a producer. It follows renewed certificates as long as it is polled."""
-        factory = self.clients(confluent_kafka.Producer, properties)
+        changes: dict[str, Any] = {}
+
+        def create(complete: dict[str, Any]) -> confluent_kafka.Producer:
+            client = confluent_kafka.Producer(complete | changes)
+            # A successor is new to the brokers, and `first_batch` has protected only the first client.
+            changes["max.in.flight.requests.per.connection"] = 1
+            return client
+
+        factory = self.clients(create, properties)
         return RenewingProducer(factory) if factory.files else factory.create()
 
     def clients(
