@@ -59,6 +59,8 @@ final class GroupMember implements ConsumerRebalanceListener {
     private static final Duration JOIN_BACKOFF = Duration.ofSeconds(2);
     private static final long COMMIT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(2);
+    /** Some brokers expire the offset of an idle partition although its group is active. */
+    private static final long RENEW_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
 
     private final Pipeline pipeline;
     private final Context context;
@@ -80,6 +82,7 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final Readiness.Stall refused;
     private long tickAt = System.nanoTime();
     private long markersAt = System.nanoTime();
+    private long renewedAt = System.nanoTime();
     private long refusedAt;
     /** The last segment of the previous poll of a backlog. */
     private @Nullable Segment paced;
@@ -337,6 +340,10 @@ final class GroupMember implements ConsumerRebalanceListener {
                 warn("the topic of " + task.partition + " was deleted and recreated, and is read from its beginning");
                 begin(task.partition, id, 0, 0);
             }
+        }
+        if (tickAt - renewedAt >= RENEW_INTERVAL_NANOS) {
+            renewedAt = tickAt;
+            tasks.values().forEach(task -> task.committed = -1);
         }
         Map<PartitionTask, Long> sent = new HashMap<>();
         tasks.values().stream().filter(task -> task.next != task.committed).forEach(task -> sent.put(task, task.next));
