@@ -23,6 +23,8 @@ SEQUENTIAL = 1
 PIPELINED = 5
 """The most that idempotence allows. librdkafka sends one request for each partition, so concurrent sends need them."""
 
+_LISTEN_DELAY = 3.0
+"""After `with connect()`, an application may bind the probes' address in native code or a child, which no hook sees."""
 _ADVISE_AFTER = 100
 _ADVICE = (
     "`queue_*` waits for each acknowledgement, because this worker process may end without a flush\n"
@@ -76,6 +78,7 @@ class Channel:
     def connect(self) -> None:
         session = self.new_session()
         session.process.startup_deadline = time.monotonic() + self.timeout
+        session.process.listen_delay = _LISTEN_DELAY
         session.connect()
         running = self.adopt(session).running
         if lifetime.is_uwsgi_master():

@@ -45,8 +45,8 @@ class Host:
         # A signal handler may close a service.
         self._lock = threading.RLock()
 
-    def add(self, service: OpenService, address: tuple[str, int] | None) -> None:
-        """Adds an embedded service. The first one with an address starts the server."""
+    def add(self, service: OpenService, address: tuple[str, int] | None, delay: float) -> None:
+        """Adds an embedded service. The first one with an address starts the server, after `delay` seconds."""
         with self._lock:
             if service not in self._services:
                 self._services += (service,)
@@ -55,7 +55,7 @@ class Host:
                     self._has_audit_hook = True
                     self._watch_binds()
                 self._listener = Listener(address, self.respond)
-                self._listener.start()
+                self._listener.start(delay)
 
     def add_main(self, service: OpenService, address: tuple[str, int]) -> None:
         """Adds the service of `run`, whose server keeps the address until the process ends, or raises `OSError`."""

@@ -27,6 +27,7 @@ class Listener:
         self._closing = threading.Event()
         self._thread = threading.Thread(target=self._serve, name="topology-http", daemon=True)
         self._has_warned = False
+        self._delay = 0.0
 
     def bind(self) -> None:
         """Raises `OSError` if the address cannot be used."""
@@ -42,12 +43,14 @@ class Listener:
         host, port = own.getsockname()[:2]
         log.info("listening on http://%s:%d", f"[{host}]" if ":" in host else host, port)
 
-    def start(self) -> None:
-        """Serves on other threads, unless the application has bound the port."""
+    def start(self, delay: float = 0.0) -> None:
+        """Serves on other threads after `delay` seconds, unless the application has bound the port."""
+        self._delay = delay
         if self._socket is None:
             if _is_bound_by_process(self._address[1]):
                 return
-            self._try_to_bind()
+            if not delay:
+                self._try_to_bind()
         self._thread.start()
 
     def release_for(self, other: socket.socket, address: object) -> None:
@@ -85,6 +88,7 @@ class Listener:
                 log.warning("%s", describe_failure(self._address, error))
 
     def _serve(self) -> None:
+        self._closing.wait(self._delay)
         while self._socket is None and not self._closing.wait(_INTERVAL):
             self._try_to_bind()
         while self._socket is not None and not self._closing.is_set():

@@ -47,6 +47,7 @@ class Process:
         self.stopping = threading.Event()
         self.stopping_since = math.inf
         self.startup_deadline = math.inf
+        self.listen_delay = 0.0
         self.context = Context(service.name, config.instance, 1, self.stopping)
         self.error: BaseException | None = None
         self.has_returned = threading.Event()

@@ -29,7 +29,7 @@ class RunningService:
         if process.mode not in ("run", "memory"):
             process.mode = "embedded"
             EMBEDDED.add(process)
-            HOST.add(process.status, process.config.listen if process.config.has_listen else None)
+            HOST.add(process.status, process.config.listen if process.config.has_listen else None, process.listen_delay)
             _close_at_exit()
 
     @property
