@@ -305,6 +305,11 @@ impl FetchedQueue {
         self.next = Some(next);
         if let Some(first) = self.handed_out.filter(|_| !self.assigned.is_internal) {
             self.assigned.partition_state.set_vacant(first..next);
+            // Without a record since the assignment, the task has no offset that the vacant ones could extend.
+            let is_unread = self.latest.is_none() && self.handed_out == self.assigned.start;
+            if is_unread && next > first && self.assigned.gaps.task_context.transactions.is_none() {
+                self.assigned.partition_state.advance_to(first);
+            }
         }
     }
 
