@@ -46,7 +46,7 @@ final class BeanDefinitions implements BeanDefinitionRegistryPostProcessor, Appl
                 () -> new ConsumerLifecycle(context, consumers, monitor()));
         ActuatorHealth.indicatorType().ifPresent(this::health);
         if (ClassUtils.isPresent("io.micrometer.core.instrument.MeterRegistry", getClass().getClassLoader())) {
-            always(PREFIX + "meters", ServiceMeters.class, () -> new ServiceMeters(monitor()));
+            always(PREFIX + "meters", ServiceMeters.class, ServiceMeters.supplier(this::monitor));
         }
     }
 

@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import topology.runtime.Metric;
 import topology.runtime.RunningService;
 
@@ -22,8 +23,13 @@ final class ServiceMeters implements MeterBinder {
 
     private final ServiceMonitor monitor;
 
-    ServiceMeters(ServiceMonitor monitor) {
+    private ServiceMeters(ServiceMonitor monitor) {
         this.monitor = monitor;
+    }
+
+    /** Spring loads the result type of every lambda in a bean's class, which fails without Micrometer. */
+    static Supplier<ServiceMeters> supplier(Supplier<ServiceMonitor> monitor) {
+        return () -> new ServiceMeters(monitor.get());
     }
 
     @Override

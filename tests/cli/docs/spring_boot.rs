@@ -51,6 +51,22 @@ fn the_printed_test_passes_without_a_cluster() {
 }
 
 #[test]
+fn the_consumer_runs_without_actuator_and_a_web_server() {
+    let folder = create(OLDEST_VERSION);
+    let web = folder.path().join("services/web");
+    for optional in ["spring-boot-starter-web", "spring-boot-starter-actuator"] {
+        project::edit(&web.join("pom.xml"), optional, "spring-boot-starter");
+    }
+    fs::remove_dir_all(web.join("src/test")).expect("the guide has a test");
+    for class in ["OrderController", "ProbeController", "KafkaConfiguration", "Audit"] {
+        fs::remove_file(web.join(format!("src/main/java/com/acme/{class}.java"))).expect("the guide has this class");
+    }
+    let system = System::start(folder.path());
+    system.run(&["topic", "produce", "orders", "--key", "o-1", r#"{"id": "o-1", "cents": 1}"#]);
+    poll::until("the order has a verdict", 60, || system.read("verdicts").remove("o-1").ok_or_else(String::new));
+}
+
+#[test]
 fn the_published_library_has_the_integration_and_its_runtime_does_not() {
     let folder = create(PRINTED_VERSION);
     let root = folder.path();
