@@ -252,4 +252,9 @@ fn up_restarts_only_the_python_service_whose_code_has_changed() {
     up(0);
     let after = pids();
     assert!(after[0] != before[0] && after[1..] == before[1..], "{before:?} {after:?}");
+
+    write(root, "src/store/views.py", "TITLE = 'Store'\n");
+    up(0);
+    let last = pids();
+    assert!(last[..2] == after[..2] && last[2] != after[2], "{after:?} {last:?}");
 }

@@ -5,6 +5,7 @@
 //! which other files a requirement reads.
 
 pub(crate) mod interpreter;
+mod sources;
 
 use std::ffi::OsString;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -110,11 +111,11 @@ fn chosen_venv(root: &Path) -> Option<PathBuf> {
 }
 
 impl Interpreter {
-    /// How to start a service. The digest covers its directory, the generated package and the installed distributions.
+    /// How to start a service. The digest covers its sources, the generated package and the installed distributions.
     pub(super) fn program(&self, root: &Path, service: &ServiceName) -> Result<PackageProgram, Failure> {
         let folder = layout::service_folder(service);
         let mut hasher = DefaultHasher::new();
-        for path in [disk::files(root, &folder)?, disk::files(root, layout::PYTHON_SOURCES)?].concat() {
+        for path in [sources::of_service(root, &folder)?, disk::files(root, layout::PYTHON_SOURCES)?].concat() {
             let file = root.join(&path).metadata().ok().map(|file| (file.len(), file.modified().ok()));
             (path, file).hash(&mut hasher);
         }
