@@ -162,13 +162,15 @@ fn up_shows_a_guest_with_its_host_and_reports_its_failure() {
         "topology: desk\nversion: 1\n\
          environments: { local: { cluster: { brokers: 1, ephemeral: true }, settings: { fraud: { limit: 5 } } } }\n\
          topics: { notes: { value: string, replication_factor: 1 } }\n\
-         producers: { web: { language: java, topics: [notes], command: [python3, host.py] } }\n\
+         producers: { web: { language: java, topics: [notes], command: [python3, host.py] }, log: { runs_in: web, topics: [notes] } }\n\
          consumers: { fraud: { runs_in: web, topics: [notes], settings: { limit: { type: int } } } }\n",
     ));
     fs::write(desk.0.path().join("host.py"), HOST).expect("the directory is writable");
     desk.stdout(&UP);
-    let guest = serde_json::json!({ "service": "fraud", "process": "web", "phase": "ready" });
-    assert_eq!(desk.json(&["status"])["guests"][0], guest);
+    let guest = serde_json::json!({ "service": "log", "process": "web", "phase": "ready" });
+    let never_started = serde_json::json!({ "service": "fraud", "process": "web", "phase": "unready" });
+    assert_eq!(desk.json(&["status"])["guests"], serde_json::json!([guest, never_started]));
+    assert_has(&desk.stdout(&["status"]), &["whose code must start it"]);
     assert_has(&desk.stdout(&["logs", "fraud"]), &["GET /ready"]);
     assert_has(&desk.run(&["stop", "fraud"]).expect_code(2).stderr, &["it runs in `web`"]);
 

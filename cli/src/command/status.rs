@@ -1,7 +1,9 @@
 //! `status`: the state of each process, the lag and status of each consumer group, and the status of each connector.
 
+mod guests;
+
 use group_status::AssessedGroup;
-use launch::state::{ProcessRecord, State};
+use launch::state::State;
 use launch::status::{ProcessStatus, Status};
 use operate::connectors::{self, ConnectorSummary};
 use operate::internal::local::{Endpoints, running};
@@ -10,6 +12,7 @@ use provision::ClusterLiveness;
 use provision::lag::{GroupDocument, Quantity};
 use serde_json::{Value, json};
 
+use self::guests::Guest;
 use crate::args::{Format, StatusArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -48,7 +51,7 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
     group_status::add_history(&status, groups.as_deref_mut().unwrap_or_default());
     let connectors = observe_connectors(&project, &status.environment);
-    let guests = guests(&project, &status);
+    let guests = Guest::all(&project, &status, groups.as_deref().unwrap_or_default());
     match args.format {
         Format::Human => {
             let connectors = connectors.map(|connectors| connectors_text(&connectors, &groups)).unwrap_or_default();
@@ -57,7 +60,8 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         Format::Json => {
             let mut document = document(&status, &groups)?;
             if !guests.is_empty() {
-                let entry = |(service, host): &Guest<'_>| json!({ "service": service, "process": host.name, "phase": host.phase });
+                let entry =
+                    |it: &Guest<'_>| json!({ "service": it.name, "process": it.host.name, "phase": it.phase() });
                 document["guests"] = guests.iter().map(entry).collect();
             }
             match &brokers {
@@ -83,22 +87,6 @@ type Brokers = Result<ClusterLiveness, String>;
 
 /// The status of the connectors, or why it is unavailable.
 type Connectors = Result<Vec<ConnectorSummary>, String>;
-
-/// A service with `runs_in`, and one process of its host.
-type Guest<'s> = (String, &'s ProcessRecord);
-
-fn guests<'s>(project: &Project, status: &'s Status) -> Vec<Guest<'s>> {
-    let Some(topology) = &project.topology else { return Vec::new() };
-    let topology = topology.with_environment(Some(&status.environment));
-    let mut guests = Vec::new();
-    for service in &topology.services {
-        let Some(host) = topology.host(service) else { continue };
-        let records = status.processes.iter().map(|process| &process.record);
-        let hosts = records.filter(|record| record.service.as_deref() == Some(host.name.as_str()));
-        guests.extend(hosts.map(|record| (service.name.to_string(), record)));
-    }
-    guests
-}
 
 /// Observes the processes, the groups and the brokers. The processes are shown even if the manifest has errors, although groups may
 /// then be missing.
@@ -177,10 +165,10 @@ fn text(status: &Status, guests: &[Guest<'_>], groups: &Groups) -> String {
     for process in &status.processes {
         processes.row(row(process));
     }
-    for (service, host) in guests {
-        let mut cells = vec![service.clone(), host.role().to_owned(), host.phase.to_string()];
+    for guest in guests {
+        let mut cells = vec![guest.name.clone(), guest.host.role().to_owned(), guest.phase().to_string()];
         cells.resize(header.len() - 1, "-".to_owned());
-        cells.push(format!("runs in {}", host.name));
+        cells.push(guest.detail());
         processes.row(cells);
     }
     text += &format!("\n{processes}\n");
