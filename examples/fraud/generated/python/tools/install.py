@@ -52,7 +52,8 @@ def main() -> None:
     if has_workspace():
         projects.append(ROOT)
     elif table(ROOT, "project").get("dependencies"):
-        print(f"warning: the services do not use {ROOT}, because `tool.uv.sources` has no path to {GENERATED}")
+        entry = f'"{table(GENERATED / ROOT, "project")["name"]}" = {{ path = "{GENERATED}", editable = true }}'
+        print(f"warning: the services do not use {ROOT}; if they should, add `{entry}` to its `[tool.uv.sources]`")
     for project in projects:
         if needs_another_tool(project):
             affected = options.services if project == ROOT else [project.parent]

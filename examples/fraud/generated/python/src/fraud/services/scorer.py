@@ -7,6 +7,7 @@ import typing as _typing
 
 from .. import events, runtime, topics
 from ..runtime import consumer as _consumer
+from ..runtime import handler_context as _handler_context
 from ..runtime import output as _output
 from ..runtime import processor as _processor
 from ..runtime import service as _service
@@ -73,6 +74,15 @@ class Handler(_abc.ABC):
         /,
     ) -> None:
         """Handles a record of `payments`."""
+
+    def __init_subclass__(cls, **options: _typing.Any) -> None:
+        super().__init_subclass__(**options)
+        _handler_context.track(cls)
+
+
+def start(handler: Handler, config: runtime.Config | None = None) -> runtime.RunningService:
+    """Starts the service inside an application, and returns at once. Close it, or use `with` or `async with`."""
+    return _consumer.start(_SERVICE, _handlers(handler), config)
 
 
 def run(handler: Handler) -> _typing.NoReturn:

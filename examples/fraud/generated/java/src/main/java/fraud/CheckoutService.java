@@ -5,6 +5,7 @@ package fraud;
 import fraud.events.fraud.Payment;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import topology.runtime.Connection;
@@ -34,7 +35,7 @@ public final class CheckoutService {
             this.sender = sender;
         }
 
-        /** Queues a record for {@code payments}. If it is not written, a later call fails. */
+        /** Queues a record for {@code payments}. If it is not written, that is logged, and a flush fails. */
         public void queuePayments(String key, Payment value) {
             sender.queue(Topics.PAYMENTS, key, value, null);
         }
@@ -54,9 +55,33 @@ public final class CheckoutService {
             return sender.send(Topics.PAYMENTS, key, value, options);
         }
 
+        /** The sends that return a future. */
+        public AsyncProducer async() {
+            return new AsyncProducer(sender);
+        }
+
         /** Waits until all queued records are acknowledged. */
         public void flush() {
             sender.flush();
+        }
+    }
+
+    /** Writes without blocking. A failure completes the future, and cancelling it does not withdraw the record. */
+    public static class AsyncProducer {
+        private final Sender sender;
+
+        private AsyncProducer(Sender sender) {
+            this.sender = sender;
+        }
+
+        /** Writes a record to {@code payments}. The future completes with its acknowledgement. */
+        public CompletableFuture<RecordMetadata> sendPayments(String key, Payment value) {
+            return sender.sendAsync(Topics.PAYMENTS, key, value, null);
+        }
+
+        /** Writes a record to {@code payments} with headers, a timestamp or a partition. */
+        public CompletableFuture<RecordMetadata> sendPayments(String key, Payment value, Consumer<Outgoing> options) {
+            return sender.sendAsync(Topics.PAYMENTS, key, value, options);
         }
     }
 
@@ -84,6 +109,16 @@ public final class CheckoutService {
     /** Runs the service as this process, and exits when the source returns or the service is stopped. */
     public static void run(Source source) {
         declare().run((sender, context) -> source.produce(new Producer(sender), context));
+    }
+
+    /** Starts inside an application, and returns at once. A send waits up to 30 seconds for the connection. */
+    public static Connected start(Connection connection) {
+        return new Connected(declare().start(connection));
+    }
+
+    /** Starts inside an application, and returns at once. A send waits up to this time for the connection. */
+    public static Connected start(Connection connection, Duration timeout) {
+        return new Connected(declare().start(connection, timeout));
     }
 
     /** Connects inside an application, and waits up to 30 seconds for the topics and their schemas. */
