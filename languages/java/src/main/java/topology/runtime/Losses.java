@@ -74,6 +74,15 @@ final class Losses {
         Lost own = byCaller.remove(Thread.currentThread());
         Lost lost = unreported != null ? unreported : own;
         unreported = null;
+        throwIfAny(lost);
+    }
+
+    /** Throws the losses that no caller has seen, and leaves them for the next caller too. */
+    void peekUnreported() {
+        throwIfAny(unreported);
+    }
+
+    private static void throwIfAny(@Nullable Lost lost) {
         if (lost != null) {
             String what = lost.records() == 1 ? " queued record was" : " queued records were";
             throw new SendException(lost.records() + what + " not written", false, lost.first());

@@ -131,11 +131,7 @@ public final class Sender {
      * @throws SendException if a queued record was not written
      */
     public void flush() {
-        outputs.names().forEach(async::awaitSubmitted);
-        Transport current = transport;
-        if (current != null) {
-            current.flush();
-        }
+        awaitEarlierRecords();
         if (callers == Callers.APPLICATION) {
             losses.throwUnreportedOrOwn();
         } else {
@@ -168,7 +164,9 @@ public final class Sender {
     /** Also throws for the failed futures, because their log entries may no longer be written. */
     void flushAtExit() {
         long before = context.metrics.unproduced();
-        flush();
+        awaitEarlierRecords();
+        // The application's own shutdown hook may still flush or close the producer, which must fail too.
+        losses.peekUnreported();
         async.awaitCallbacks();
         long failed = context.metrics.unproduced() - before;
         if (failed > 0) {
@@ -184,6 +182,14 @@ public final class Sender {
 
     String describeUnacknowledged() {
         return unacknowledged() + " records were not acknowledged in time and may be lost";
+    }
+
+    private void awaitEarlierRecords() {
+        outputs.names().forEach(async::awaitSubmitted);
+        Transport current = transport;
+        if (current != null) {
+            current.flush();
+        }
     }
 
     private <K, V> Outgoing encode(
