@@ -12,6 +12,8 @@
 
 mod retired;
 pub mod sinks;
+#[doc(hidden)]
+pub mod skips;
 
 use std::collections::BTreeSet;
 

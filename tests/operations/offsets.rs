@@ -145,6 +145,11 @@ fn a_pack_shows_single_records_and_is_not_skipped(project: &TestProject, client:
     assert!(shown.contains("about 2"), "{shown}");
     let refused = project.run(&["offsets", "skip", "count", &format!("{topic}:0:1")]).expect_code(2);
     assert!(refused.stderr.contains("a pack of 3 records"), "{}", refused.transcript());
+    let skip = |place: &str| project.run(&["offsets", "skip", "count", &format!("{topic}:{place}"), "--index", "0"]);
+    for (place, reason) in [("0:1", "cannot skip one record"), ("0:2", "does not exist")] {
+        let refused = skip(place).expect_code(2);
+        assert!(refused.stderr.contains(reason), "{}", refused.transcript());
+    }
 }
 
 #[test]

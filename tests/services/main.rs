@@ -155,7 +155,11 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka,
         counts_survive_cluster_faults,
     }
-    packs as "packs::" { a_poison_record_in_a_pack_fails_alone, packs_follow_a_checkpoint_that_earlier_releases_refuse }
+    packs as "packs::" {
+        a_poison_record_in_a_pack_fails_alone,
+        a_skip_request_survives_commits_and_drops_only_a_failed_record,
+        packs_follow_a_checkpoint_that_earlier_releases_refuse,
+    }
     embedding as "embedding::" {
         several_services_share_a_process_and_leave_nothing_behind,
         a_queued_record_is_delivered_or_reported,
@@ -381,6 +385,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     watermarks::rolling as "watermarks::rolling::" {
         no_record_is_late_through_an_upgrade_and_an_election_on_apache_kafka,
+    }
+    watermarks::skips as "watermarks::skips::" {
+        the_printed_command_skips_one_record_of_a_pack,
+        the_printed_command_skips_a_record_ahead_of_the_committed_offset,
     }
     watermarks::standalone as "watermarks::standalone::" {
         a_denied_read_is_an_error,

@@ -3,7 +3,7 @@
 use codec::pack::{self, PackWriter, PackedRecord};
 use rdkafka::message::{Header, Message as _, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-use topology_tests::poll;
+use topology_tests::{binary, poll};
 
 use crate::admin::{self, Servers};
 use crate::counts::{self, BY_CUSTOMER, DEAD_LETTERS, POISON};
@@ -37,7 +37,7 @@ pub(crate) fn a_poison_record_in_a_pack_fails_alone() {
     for _ in 0..2 {
         let mut stopping = Service::start("counter", &cluster, &environment);
         assert_eq!(stopping.wait_exit(), 1);
-        assert!(stopping.output().contains("the other records of a pack"), "{}", stopping.output());
+        assert!(stopping.output().contains(" --index "), "{}", stopping.output());
         assert_eq!(counts::emitted_counts(&cluster).len(), POISON_AT);
     }
     let service = Service::start("counter with dead letters", &cluster, &environment);
@@ -64,6 +64,46 @@ pub(crate) fn a_poison_record_in_a_pack_fails_alone() {
         assert!(stopping.output().contains("the intact records were processed"), "{}", stopping.output());
         counts::assert_exact(&counts::emitted_counts(&cluster), ORDERS + 4);
     }
+}
+
+pub(crate) fn a_skip_request_survives_commits_and_drops_only_a_failed_record() {
+    let cluster = prepared();
+    let state = tempfile::tempdir().expect("a temporary directory can be created");
+    let environment = [("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"))];
+    write_truncated_orders(&cluster, &["0", POISON, "1", POISON, "2", POISON, "3", "4"]);
+    let pack = format!("{}:0:0", BY_CUSTOMER.name());
+    let skip = |arguments: &[&str]| {
+        let command = ["offsets", "skip", "counters", &pack, "--bootstrap-servers", &cluster.servers(), "--index"];
+        binary::run(state.path(), &[&command[..], arguments].concat())
+    };
+    let expect_stop = |text: &str| {
+        let mut service = Service::start("counter", &cluster, &environment);
+        assert_eq!(service.wait_exit(), 1);
+        binary::assert_contains(&service.final_output(), &[text]);
+    };
+    expect_stop(&format!("{pack} --index 1`"));
+    binary::assert_contains(&skip(&["8"]).expect_code(2).stderr, &["its last index is 7"]);
+    // The record with index 2 does not fail, and the one with index 5 is reached only after another restart.
+    for arguments in [&["1"][..], &["2"], &["3", "--dry-run"], &["5"]] {
+        skip(arguments).expect_code(0);
+    }
+    expect_stop(&format!("{pack} --index 3`"));
+    skip(&["3"]).expect_code(0);
+    expect_stop(&format!("{pack} --index 7`"));
+    skip(&["7"]).expect_code(0);
+
+    admin::write(&cluster, "orders", 0, &["4"]);
+    let service = Service::start("counter", &cluster, &environment);
+    expect_counts(&cluster, 5, &service);
+    binary::assert_contains(&skip(&["7"]).expect_code(0).stdout, &["need no change"]);
+    binary::assert_contains(&service.stop(), &["skipped, as `offsets skip` has requested"]);
+
+    // A partial aggregate of another flow is not at fault, so its error has another remedy.
+    let producer: BaseProducer = admin::client(&cluster, &[]);
+    let partial = BaseRecord::to(BY_CUSTOMER.name()).key("ada").payload(b"\xffsum\x02other flow");
+    producer.send(partial).expect("the queue has room");
+    producer.flush(std::time::Duration::from_secs(30)).expect("the record is written");
+    expect_stop("`topology replay counter --restart`");
 }
 
 /// An earlier release would dead-letter a whole pack, but cannot restore version 3 of the checkpoint.
@@ -94,10 +134,15 @@ fn expect_counts(cluster: &dyn Servers, orders: usize, service: &Service) {
 
 /// Writes a pack of three orders from `first` on, of which the last is truncated.
 fn write_truncated(cluster: &dyn Servers, first: usize) {
+    write_truncated_orders(cluster, &[first, first + 1, first + 2].map(|order| order.to_string()));
+}
+
+fn write_truncated_orders(cluster: &dyn Servers, orders: &[impl AsRef<str>]) {
     let now = std::time::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis();
     let (timestamp, mut writer) = (i64::try_from(now).expect("the timestamp fits"), PackWriter::default());
-    for order in first..first + 3 {
-        let (key, value) = (counts::customer(order.try_into().expect("it is small")), order.to_string());
+    for order in orders {
+        let value: &str = order.as_ref();
+        let key = counts::customer(value.parse().expect("an order is a number"));
         let record = PackedRecord { key: Some(key.as_bytes()), value: Some(value.as_bytes()), timestamp, stamp: None };
         writer.push(record, std::iter::empty());
     }

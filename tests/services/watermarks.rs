@@ -8,6 +8,7 @@
 //! * [`manifest`]: `topology test`.
 //! * [`producers`]: batching, pauses, transactions and wrong clocks.
 //! * [`rolling`]: Java and librdkafka producers that batch, through a rolling upgrade and a leader election.
+//! * [`skips`]: skipping single records that fail.
 //! * [`standalone`]: admin commands of the binaries, without the CLI.
 //! * [`upgrade`]: state and repartition topics that each release has written.
 
@@ -19,6 +20,7 @@ pub(crate) mod json_output;
 pub(crate) mod manifest;
 pub(crate) mod producers;
 pub(crate) mod rolling;
+pub(crate) mod skips;
 pub(crate) mod standalone;
 pub(crate) mod upgrade;
 

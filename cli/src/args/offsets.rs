@@ -92,6 +92,10 @@ pub(crate) struct OffsetsSkipArgs {
     /// Offset of the record.
     #[arg(long, value_name = "NUMBER", requires = "topic")]
     pub(crate) offset: Option<i64>,
+    /// Position of the record in its pack, from 0, as shown in the processor's error. The processor skips only this
+    /// record, and only if it fails again.
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) index: Option<usize>,
     #[command(flatten)]
     pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]

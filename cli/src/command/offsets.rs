@@ -1,6 +1,7 @@
 //! `offsets`: shows and changes the committed offsets of consumer groups.
 
-use operate::offsets::{self, GroupOffsets, OffsetBackup, OffsetListing, Selection};
+use operate::internal::offsets::request_skip;
+use operate::offsets::{self, GroupOffsets, OffsetBackup, OffsetChange, OffsetListing, Selection};
 use operate::pause::describe_members;
 use records::Place;
 
@@ -34,8 +35,13 @@ pub(crate) fn run(command: OffsetsCommand, scope: &Scope) -> Result<ExitStatus, 
             let (record, options) = (args.record.or_else(flags).ok_or_else(missing)?, options(args.change, &terminal));
             let context = connect(args.endpoints)?;
             let record = Place { topic: context.topic_named(&record.topic), ..record };
-            let report = offsets::skip(&context, &args.service, &record, options)?;
-            print(&report, offset_change, args.change.format, terminal);
+            if let Some(index) = args.index {
+                let report = request_skip(&context, &args.service, (&record, index), options)?;
+                print(&report, |report| skip_request(report, &record, index), args.change.format, terminal);
+            } else {
+                let report = offsets::skip(&context, &args.service, &record, options)?;
+                print(&report, offset_change, args.change.format, terminal);
+            }
         }
         OffsetsCommand::Export(args) => {
             let backup = OffsetBackup::export(&connect(args.endpoints)?, args.service.as_deref())?;
@@ -56,6 +62,16 @@ pub(crate) fn run(command: OffsetsCommand, scope: &Scope) -> Result<ExitStatus, 
         }
     }
     Ok(ExitStatus::Clean)
+}
+
+fn skip_request(change: &OffsetChange, record: &Place, index: usize) -> String {
+    let is_requested = change.partitions.iter().any(|partition| partition.before == Some(partition.after));
+    if !is_requested {
+        return offset_change(change);
+    }
+    let name = change.service.as_ref().unwrap_or(&change.group);
+    let verb = if change.dry_run { "would" } else { "will" };
+    format!("{name} {verb} skip the record with index {index} at {record} if it fails again\n")
 }
 
 fn listing(listing: &OffsetListing) -> String {

@@ -7,6 +7,7 @@
 //!   services and principals that a plan affects.
 //! * [`local`]: the processes of `topology up`; [`group_status`]: the status of its consumer groups.
 //! * [`console`]: the backend of the console; [`content`]: the notation of keys, values and headers.
+//! * [`offsets`]: skipping one record of a pack.
 //! * [`registry_export`]: the files of `topology registry export`.
 //! * [`import`]: the input of `topology import`; [`throughput`]: the measurement of `topology cost`.
 
@@ -27,6 +28,10 @@ pub use monitoring::content;
 pub mod git {
     pub use crate::git::ancestry::head;
     pub use crate::git::{Revision, check_revision, deleted_files, file, has_file, is_unborn, working_tree};
+}
+
+pub mod offsets {
+    pub use crate::offsets::skip_request::request_skip;
 }
 
 pub mod plan {

@@ -3,6 +3,7 @@
 //! * `listing`: the current offsets and lag.
 //! * `selection`: selecting partitions, and resolving a point such as `earliest` to their offsets.
 //! * `change`: validating and committing new offsets.
+//! * `skip_request`: skipping one record of a pack.
 //! * `replaced`: marking the offsets of the paths that a processor replaces.
 //! * `backfill`: refusing the end of a new source whose writers have lag.
 //! * `old_path`: refusing it while the path that it replaces is not drained.
@@ -11,6 +12,7 @@
 mod listing;
 mod selection;
 mod change;
+pub(crate) mod skip_request;
 mod replaced;
 mod backfill;
 mod old_path;
@@ -79,7 +81,7 @@ fn after(context: &ClusterContext, group: &Group, record: &Place) -> Result<Offs
         Some(first) => match first.unpack().map(|records| records.len()) {
             Some(count) => Err(Failure::usage(format!("cannot skip {record} alone: it is a pack of {count} records"))
                 .help(format!(
-                    "to continue without one record that fails, run `{name}` with `on_error: {{ then: dead_letter }}`; \
+                    "to skip one record that fails, add the `--index` from the error of `{name}`; \
                      to skip all unprocessed records of the pack, run {reset}"
                 ))),
             None => Ok(Offsets::from([(partition, to)])),

@@ -1,15 +1,17 @@
 //! The metadata that a member commits with every offset.
 
+pub(crate) mod skips;
 pub(crate) mod topic_id;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use topology_codec::flow_record::FlowRecord;
 use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs, sinks};
 
 use crate::librdkafka::TopicId;
 use crate::record::time::now;
+use skips::RequestedSkips;
 use topic_id::TopicIdPart;
 
 /// The part of the metadata which says that the state of the partition's task has a checkpoint that earlier releases
@@ -30,6 +32,7 @@ pub(crate) struct OffsetMetadata {
     /// Whether a store of another processor accumulates the records of those sinks.
     feeds_store: bool,
     pub(crate) topic_ids: TopicIdPart,
+    pub(crate) skips: Arc<RequestedSkips>,
 }
 
 impl OffsetMetadata {

@@ -140,8 +140,8 @@ fn of_undeclared_group(earlier: &str) -> String {
     RetiredChangelogs::of(earlier).to_metadata("")
 }
 
-fn commit_with(
-    metadata: fn(&str) -> String,
+pub(super) fn commit_with(
+    metadata: impl Fn(&str) -> String,
     context: &ClusterContext,
     group: &Group,
     offsets: &Offsets,

@@ -13,6 +13,18 @@ use crate::cluster::{Error, REQUEST_TIMEOUT};
 use crate::partitions::{PartitionId, Partitions};
 
 impl Partitions {
+    /// The metadata of the group's offset in a partition; empty if there is no offset.
+    #[doc(hidden)]
+    pub fn committed_metadata(&self, (topic, partition): &PartitionId) -> Result<String, Error> {
+        let failed = |error| self.errors.error("return the committed offsets", error);
+        let mut request = TopicPartitionList::new();
+        request.add_partition(topic, *partition);
+        let committed = self.client.committed_offsets(request, REQUEST_TIMEOUT).map_err(failed)?;
+        let Some(element) = committed.find_partition(topic, *partition) else { return Ok(String::new()) };
+        element.error().map_err(failed)?;
+        Ok(element.metadata().to_owned())
+    }
+
     /// Like [`commit`](Self::commit), but retains the metadata that is committed for each partition.
     pub fn commit_with_metadata(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
         self.commit_replacing_metadata(offsets, str::to_owned)

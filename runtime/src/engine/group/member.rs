@@ -146,6 +146,7 @@ impl Member {
             let task_context = TaskContext {
                 yields: service.is_embedded,
                 on_error: membership.on_error,
+                requested_skips: Arc::clone(&membership.offset_metadata.skips),
                 failure_router: membership.failure_router.clone(),
                 delay: route.delay(),
                 width: membership.concurrency.map_or(1, NonZeroUsize::get),

@@ -126,7 +126,8 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
     for offset in offsets.iter().filter(|offset| pending.inputs.contains(&offset.topic)) {
         offset_metadata.continue_from(&offset.metadata, pending);
     }
-    for GroupOffset { topic, partition, offset, .. } in offsets {
+    for GroupOffset { topic, partition, offset, metadata, .. } in offsets {
+        offset_metadata.skips.assign((&topic, partition), &metadata);
         partitions.set_partition_offset(&topic, partition, offset.map_or(Offset::Beginning, Offset::Offset))?;
     }
     Ok(resolved)

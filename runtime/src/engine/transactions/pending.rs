@@ -31,6 +31,7 @@ pub(crate) struct ProcessedOffset {
 impl ProcessedOffset {
     pub(super) fn to_commit(&self, offset_metadata: &OffsetMetadata) -> OffsetCommit<'static> {
         let metadata = offset_metadata.of_offset((self.topic, self.end), self.topic_id);
+        let metadata = offset_metadata.skips.insert(metadata, (self.topic, self.partition_state.partition()), self.end);
         let metadata = if self.partition_state.reads_packs() { with_part(&metadata, READS_PACKS) } else { metadata };
         OffsetCommit { topic: self.topic, partition: self.partition_state.partition(), offset: self.end, metadata }
     }

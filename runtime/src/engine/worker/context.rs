@@ -7,6 +7,7 @@ use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::Semaphore;
 
 use crate::engine::failure_router::FailureRouter;
+use crate::engine::offset_metadata::skips::RequestedSkips;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::OnError;
 use crate::engine::transactions::Transactions;
@@ -20,6 +21,8 @@ use crate::service::readiness::Readiness;
 #[derive(Clone, Debug)]
 pub(crate) struct TaskContext {
     pub(crate) on_error: OnError,
+    /// The records that are skipped if they fail, regardless of `on_error`.
+    pub(crate) requested_skips: Arc<RequestedSkips>,
     pub(crate) failure_router: Option<FailureRouter>,
     /// The delay between a record's timestamp and its processing.
     pub(crate) delay: Duration,
@@ -50,6 +53,7 @@ impl TaskContext {
     pub(crate) fn with_defaults(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
         Self {
             on_error: OnError::default(),
+            requested_skips: Arc::default(),
             failure_router: None,
             delay: Duration::ZERO,
             width: 1,

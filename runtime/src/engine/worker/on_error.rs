@@ -20,6 +20,7 @@ use crate::engine::policy::Then;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
 use crate::record::error::{DisplayKey, SendError};
+use crate::record::partial_aggregate::{Unmergeable, is_subtotal};
 use crate::service::ServiceError;
 
 impl TaskContext {
@@ -33,6 +34,11 @@ impl TaskContext {
     ) -> Result<(), ServiceError> {
         if !failure.is_the_records_fault() {
             return Err(self.stop_error(topic, raw, failure));
+        }
+        if self.requested_skips.contains(topic, raw) {
+            self.count_skipped(failure);
+            self.report_failure(topic, raw, &format!("skipped, as `offsets skip` has requested: {failure}"));
+            return Ok(());
         }
         if let Some(failure_router) = &self.failure_router
             && !failure_router.is_refused_by(failure)
@@ -126,6 +132,11 @@ impl TaskContext {
     /// The error that stops the service at a record. The record is delivered again after a restart.
     fn stop_error(&self, topic: &str, raw: &RawRecord<'_>, failure: &Failure) -> ServiceError {
         let RawRecord { partition, offset, .. } = raw;
+        let service = self.context.service().name;
+        // Moving the offset past such a record would skip other records too.
+        let index = raw.in_pack().map(|(_, index)| index).or((!raw.is_in_order()).then_some(0));
+        let flag = index.map(|index| format!(" --index {index}")).unwrap_or_default();
+        let skip = format!("`topology offsets skip {service} {topic}:{partition}:{offset}{flag}`");
         let help = match failure {
             Failure::Timer { .. } => {
                 "fix the function and restart: nothing was committed, and the timer fires again before any record"
@@ -140,39 +151,25 @@ impl TaskContext {
                 "fix the stage and restart: nothing was committed, and the result is due again".to_owned()
             }
             Failure::CorruptPack(_) => format!(
-                "the intact records were processed. Check that no other client writes this topic. `topology replay {}` \
-                 rebuilds the state from the source topics; to continue without the other records, set \
-                 `on_error: {{ then: dead_letter }}`",
-                self.context.service().name
+                "the intact records were processed. Check that no other client writes this topic. `topology replay \
+                 {service}` rebuilds the state from the source topics; to continue without the other records, run {skip}"
             ),
             _ if ConsumedPack::error(topic, raw).is_some() => format!(
                 "none of its records was processed. Check that all instances run the same release, and that no other \
-                 client writes this topic. `topology replay {0}` rebuilds the state from the source topics; to continue \
-                 without these records, run `topology offsets skip {0} {topic}:{partition}:{offset}`",
-                self.context.service().name
+                 client writes this topic. `topology replay {service}` rebuilds the state from the source topics; to \
+                 continue without these records, run `topology offsets skip {service} {topic}:{partition}:{offset}`"
             ),
-            _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => {
+            Failure::Handler(error) if error.cause().is::<Unmergeable>() => Unmergeable::remedy(service),
+            _ if !failure.is_the_records_fault() && (index.is_some() || is_subtotal(topic, raw.value)) => {
+                "fix the cause and restart: the record was not committed and will be redelivered".to_owned()
+            }
+            _ if is_subtotal(topic, raw.value) => format!(
                 "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or more \
-                 source records, and skipping or dead-lettering it would drop all of them"
-                    .to_owned()
-            }
-            _ if raw.in_pack().is_some() => {
-                "fix the cause and restart: the record was not committed and will be redelivered. To continue without \
-                 it, set `on_error: { then: dead_letter }`. `topology offsets skip` cannot skip it, because it shares its \
-                 offset with the other records of a pack"
-                    .to_owned()
-            }
-            _ if !raw.is_in_order() => format!(
-                "fix the cause and restart: the record was not committed and will be redelivered. To continue without \
-                 it, set `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` \
-                 works only if no earlier offset is still waiting, because this topic is processed in event-time order",
-                self.context.service().name
+                 source records, and dead-lettering it or skipping it with {skip} would drop all of them"
             ),
             _ => format!(
                 "fix the cause and restart: the record was not committed and will be redelivered. To skip it, run \
-                 `topology offsets skip {} {topic}:{partition}:{offset}`; to dead-letter all such records, set \
-                 `on_error: {{ then: dead_letter }}`",
-                self.context.service().name
+                 {skip}; to dead-letter all such records, set `on_error: {{ then: dead_letter }}`"
             ),
         };
         let key = raw.key.map(|key| format!(" with key {}", DisplayKey(key))).unwrap_or_default();

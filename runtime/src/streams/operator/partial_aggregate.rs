@@ -294,13 +294,7 @@ fn read_head(version: u8, id: u32, bytes: &[u8]) -> Option<Cursor<'_>> {
 
 /// The failure of a partial aggregate that no stage can merge. It stops the service, whatever its `on_error`.
 pub(crate) fn unmergeable() -> HandlerError {
-    HandlerError::fatal(
-        "no stage can merge it, because it was written for aggregate functions with other names, types, inputs or windows, \
-         or in another order. Keep the edited flow, and run `topology replay PROCESSOR --restart` if all its sinks are \
-         compacted, or else `topology processors reset PROCESSOR --restart`, which repeats earlier results. Both rebuild \
-         the state from the records that the sources still have. To avoid this, set TOPOLOGY_WRITE_FORMAT=plain \
-         before such an edit, and wait until this topic has no lag",
-    )
+    HandlerError::fatal(crate::record::partial_aggregate::Unmergeable)
 }
 
 #[cfg(test)]
