@@ -37,7 +37,7 @@ const OPENING_BALANCE: i64 = 500;
 /// The account that the caller deposits into.
 const TILL: &str = "till";
 
-/// An account. Its commands are `send ORDER TO AMOUNT`, `credit ORDER AMOUNT` and `deposit NUMBER`.
+/// An account. Its commands are `send ORDER TO AMOUNT`, `credit ORDER AMOUNT`, `deposit NUMBER` and `withdraw`.
 struct Account;
 
 impl Decider for Account {
@@ -51,6 +51,8 @@ impl Decider for Account {
         match words[..] {
             ["deposit", number] => Ok(vec![format!("deposited {number}")]),
             ["credit", order, amount] => Ok(vec![format!("credited {order} {amount}")]),
+            ["withdraw"] if balance.is_some() => Ok(vec!["withdrew".to_owned()]),
+            ["withdraw"] => Err("nothing was deposited".into()),
             ["send", _, _, "0"] => Err("there is nothing to send".into()),
             ["send", order, to, amount] => {
                 let covered =

@@ -17,6 +17,7 @@ mod clusters;
 mod commands;
 mod conformance;
 mod counts;
+mod delayed_commands;
 mod embedding;
 mod evolution;
 mod exactly_once;
@@ -148,6 +149,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         the_deleted_offset_of_a_partition_without_a_checkpoint_is_refused,
     }
     commands as "" { protobuf_commands_are_accepted_as_json }
+    delayed_commands as "delayed_commands::" { a_rejected_command_stays_rejected_until_it_is_resent }
     counts as "" {
         counts_survive_kills_on_the_embedded_cluster,
         corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt,

@@ -22,7 +22,9 @@ pub(crate) struct CommandHeaders {
     /// The expected version of the aggregate.
     pub(crate) version: Option<u64>,
     /// The correlation id, which identifies the waiting sender and its process.
-    call: Option<u64>,
+    pub(crate) call: Option<u64>,
+    /// The sender's fencing token, if the sender can repeat a fenced attempt.
+    pub(crate) fencing_token: Option<u64>,
     /// For an event, the aggregate version that it produced.
     pub(crate) event_version: Option<u64>,
 }
@@ -33,10 +35,13 @@ impl CommandHeaders {
         let find =
             |name: &str| headers.iter().find(|(known, _)| *known == name.as_bytes()).and_then(|(_, value)| *value);
         let number = |name| str::from_utf8(find(name)?).ok()?.parse().ok();
+        let call = find(CALL).and_then(|value| str::from_utf8(value).ok());
+        let call_part = |index| call?.split(':').nth(index)?.parse().ok();
         Self {
             id: find(COMMAND).map(fingerprint),
             version: number(EXPECTS),
-            call: number(CALL),
+            call: call_part(0),
+            fencing_token: call_part(1),
             event_version: number(VERSION),
         }
     }
@@ -45,6 +50,15 @@ impl CommandHeaders {
 /// The FNV-1a hash, which is stable across releases.
 pub(crate) fn fingerprint(id: &[u8]) -> u64 {
     id.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
+}
+
+/// The outcome of one attempt to send a command.
+#[derive(Debug)]
+pub(crate) enum AttemptOutcome<T = CommandReply> {
+    Answered(T),
+    /// The attempt was ignored, because it may be older than an answer to the same command. A sender that is still
+    /// waiting repeats it with this fencing token.
+    Fenced(u64),
 }
 
 /// The outcome of a command.
@@ -116,7 +130,7 @@ impl CommandReply {
 /// The senders in this process that are waiting for replies.
 #[derive(Debug)]
 pub(crate) struct PendingReplies {
-    waiting: Mutex<HashMap<u64, Sender<CommandReply>>>,
+    waiting: Mutex<HashMap<u64, Sender<AttemptOutcome>>>,
     next: AtomicU64,
     /// The refused commands, recorded only in tests.
     refused: Option<Mutex<Vec<RefusedCommand>>>,
@@ -143,7 +157,7 @@ impl Default for PendingReplies {
 pub(crate) struct ReplyReceiver<'a> {
     calls: &'a PendingReplies,
     pub(crate) call: u64,
-    pub(crate) response: Receiver<CommandReply>,
+    pub(crate) response: Receiver<AttemptOutcome>,
 }
 
 impl Drop for ReplyReceiver<'_> {
@@ -180,7 +194,7 @@ impl PendingReplies {
     }
 
     /// The callback that delivers the reply, if a sender is waiting for this command.
-    pub(crate) fn callback(&self, headers: CommandHeaders, reply: CommandReply) -> Option<CommitCallback> {
+    pub(crate) fn callback(&self, headers: CommandHeaders, reply: AttemptOutcome) -> Option<CommitCallback> {
         let caller = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&headers.call?)?;
         // The sender may have stopped waiting.
         Some(Box::new(move || drop(caller.send(reply))))

@@ -16,10 +16,11 @@ use serde_json::Value;
 use tokio::task::spawn_blocking;
 
 use super::forward::post;
-use super::gateway::Command;
+use super::gateway::{CONTENDED, Command};
 use crate::client::config;
 use crate::client::producer::Producer;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
+use crate::engine::reply::AttemptOutcome;
 use crate::librdkafka::partitions::{offset_metadata, partition_of};
 use crate::producer_service::ProducerService;
 use crate::record::error::SendError;
@@ -125,16 +126,24 @@ impl<'a> IntoFuture for CommandRequest<'a> {
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async move {
             let unsent = |reason: String| CommandError::Unsent { reason };
-            let request = Arc::new(self.request.map_err(|error| unsent(error.to_string()))?);
+            let mut request = Arc::new(self.request.map_err(|error| unsent(error.to_string()))?);
             let client = self.producer.extensions::<CommandClient>().find(|client| client.topic == self.topic);
             let client =
                 client.ok_or_else(|| unsent("the producer is not connected to a cluster (as in a test)".to_owned()))?;
             let (started_at, mut is_in_doubt) = (Instant::now(), false);
             loop {
-                let (pending, request) = (Arc::clone(&client), Arc::clone(&request));
-                let result = spawn_blocking(move || pending.ask(&request)).await;
+                let pending = Arc::clone(&client);
+                let attempt = Arc::clone(&request);
+                let result = spawn_blocking(move || pending.ask(&attempt)).await;
                 let (result, may_retry) = match result {
-                    Ok(Ok(HttpReply { outcome, is_denied })) => (outcome, !is_denied),
+                    Ok(Ok(AttemptOutcome::Answered(HttpReply { outcome, is_denied }))) => (outcome, !is_denied),
+                    Ok(Ok(AttemptOutcome::Fenced(token))) if started_at.elapsed() < RETRY_TIMEOUT => {
+                        Arc::make_mut(&mut request).fencing_token = token;
+                        continue;
+                    }
+                    Ok(Ok(AttemptOutcome::Fenced(_))) => {
+                        return Err(CommandError::Unknown { reason: CONTENDED.to_owned() });
+                    }
                     Ok(Err(error)) => (Err(error), true),
                     Err(error) => (Err(unsent(error.to_string())), true),
                 };
@@ -194,12 +203,16 @@ impl CommandClient {
     }
 
     /// Sends a command to the instance that owns its aggregate. Blocks.
-    fn ask(&self, request: &Command) -> Result<HttpReply, CommandError> {
+    fn ask(&self, request: &Command) -> Result<AttemptOutcome<HttpReply>, CommandError> {
         let unsent = |reason| CommandError::Unsent { reason };
         let partition = partition_of(&request.key, self.partitions().map_err(unsent)?);
         let known = self.known().addresses.get(&partition).cloned();
         let address = known.map_or_else(|| self.address(partition), Ok).map_err(unsent)?;
-        let result = post(&address, request, &self.tokens).map_err(|reason| CommandError::Unknown { reason });
+        let result = match post(&address, request, &self.tokens) {
+            Ok(AttemptOutcome::Answered(response)) => Ok(response),
+            Ok(AttemptOutcome::Fenced(token)) => return Ok(AttemptOutcome::Fenced(token)),
+            Err(reason) => Err(CommandError::Unknown { reason }),
+        };
         let is_denied = matches!(result, Ok((401, _)));
         let result = result.and_then(|(status, text)| response(&address, status, &text));
         if matches!(result, Err(CommandError::Unsent { .. } | CommandError::Unknown { .. })) {
@@ -207,7 +220,7 @@ impl CommandClient {
         } else {
             self.known().addresses.insert(partition, address);
         }
-        Ok(HttpReply { outcome: result, is_denied })
+        Ok(AttemptOutcome::Answered(HttpReply { outcome: result, is_denied }))
     }
 
     fn partitions(&self) -> Result<i32, String> {

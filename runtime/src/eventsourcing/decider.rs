@@ -6,9 +6,11 @@
 //!
 //! * `aggregates`: the state store.
 //! * `deduplication`: the ids of commands before the last 100.
+//! * `fencing`: ignores the delayed attempts of a command that was answered without events.
 
 mod aggregates;
 mod deduplication;
+mod fencing;
 
 use std::fmt;
 
@@ -21,6 +23,7 @@ use crate::streams::operator::table::Table;
 use crate::streams::state::key::Key;
 use crate::streams::state::store::Store as _;
 use deduplication::OlderCommands;
+use fencing::CommandAttempt;
 
 pub use aggregates::Aggregates;
 
@@ -165,7 +168,8 @@ fn number(number: u64, out: &mut Vec<u8>) {
 /// Decides a command, and returns its events, each with the version that it produces. A waiting sender gets the reply
 /// after the commit.
 ///
-/// A plain table deduplicates only the last 100 commands of an aggregate. Generated code uses [`Aggregates::decide`].
+/// A plain table deduplicates only the last 100 commands of an aggregate, and does not remember rejections. Generated
+/// code uses [`Aggregates::decide`].
 pub fn decide<R: Decider, K: Key<Borrowed = R::Id>>(
     aggregates: &mut Table<K, AggregateState<R::State>>,
     id: &R::Id,
@@ -186,6 +190,7 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
     let known = aggregates.get(id);
     let version = known.map_or(0, |known| known.version);
     let headers = output.command_headers();
+    let fence = older.as_deref().and_then(|older| CommandAttempt::of::<K>(id, headers)?.fenced_by(older));
     // Ids move to `older` only once the aggregate's own list of ids is full.
     let oldest = known.zip(headers.id).and_then(|(known, _)| known.next_to_evict());
     let older = older.zip(oldest).map(|(older, oldest)| (older, key_fingerprint::<K>(id), oldest));
@@ -196,6 +201,10 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
     });
     if let Some(version) = repeated {
         output.reply(CommandReply::repeated(version));
+        return Vec::new();
+    }
+    if let Some(token) = fence {
+        output.fence(token);
         return Vec::new();
     }
     if headers.version.is_some_and(|expected| expected != version) {

@@ -12,7 +12,7 @@ use serde_json::Value;
 use topology_codec::Contract;
 
 use crate::client::producer::Producer;
-use crate::engine::reply::{CommandReply, PendingReplies};
+use crate::engine::reply::{AttemptOutcome, PendingReplies};
 use crate::librdkafka::partitions::partition_of;
 use crate::librdkafka::{Header, Outgoing};
 use crate::record::error::{Chain, SendError};
@@ -28,6 +28,9 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How often a waiting sender checks that the partition is still assigned to this instance.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Why the outcome is unknown if a sender has no time left to repeat a fenced attempt.
+pub(crate) const CONTENDED: &str = "the request timed out after another attempt with the same id was processed";
 
 #[derive(Clone, Debug)]
 pub(crate) struct CommandTopic {
@@ -59,6 +62,8 @@ pub(crate) struct Command {
     pub(crate) id: String,
     /// The expected version of the aggregate.
     pub(crate) version: Option<u64>,
+    /// The token with which the last attempt was fenced, or 0.
+    pub(crate) fencing_token: u64,
     /// The sender's trace context.
     #[cfg(feature = "opentelemetry")]
     pub(crate) trace: opentelemetry::Context,
@@ -72,6 +77,7 @@ impl Command {
             value,
             id: format!("{:016x}{:016x}", random(), random()),
             version: None,
+            fencing_token: 0,
             #[cfg(feature = "opentelemetry")]
             trace: opentelemetry::Context::current(),
         }
@@ -136,9 +142,10 @@ impl CommandGateway {
         queries: &Queries,
         partition: i32,
         command: &Command,
-    ) -> Result<CommandReply, CallError> {
+    ) -> Result<AttemptOutcome, CallError> {
         let mut waiting = self.calls.begin();
-        let (call, version) = (waiting.call.to_string(), command.version.map(|version| version.to_string()));
+        let call = format!("{}:{}", waiting.call, command.fencing_token);
+        let version = command.version.map(|version| version.to_string());
         let headers =
             [(COMMAND, Some(command.id.as_str())), (EXPECTS, version.as_deref()), (CALL, Some(call.as_str()))];
         let headers: Vec<Header<'_>> =

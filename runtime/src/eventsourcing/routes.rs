@@ -14,9 +14,9 @@ use axum::response::{IntoResponse, Response};
 use axum::{Router, routing};
 use serde_json::Value;
 
-use super::forward::{self, RECORD_CONTENT_TYPE, post};
-use super::gateway::{CallError, Command, CommandGateway};
-use crate::engine::reply::{CommandRefusal as Refused, CommandReply};
+use super::forward::{self, FENCING_TOKEN, RECORD_CONTENT_TYPE, post};
+use super::gateway::{CONTENDED, CallError, Command, CommandGateway};
+use crate::engine::reply::{AttemptOutcome, CommandRefusal as Refused, CommandReply};
 use crate::record::error::{Chain, SendError};
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::routes::parameters::Parameters;
@@ -28,6 +28,9 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Requiring JSON blocks cross-site requests: browsers do not send it across origins without a CORS preflight.
 const JSON: &str = "application/json";
+
+/// An answer is the status and the body of a response.
+type HttpOutcome = AttemptOutcome<(StatusCode, String)>;
 
 /// Serves `/commands`. It finds the owner of a partition as interactive queries do.
 pub(crate) struct CommandServer {
@@ -51,19 +54,17 @@ async fn post_command(
         Err(rejection) => Err(body_error(&rejection)),
     };
     let (status, document) = match response {
-        Ok(response) => response,
+        Ok(AttemptOutcome::Answered(response)) => response,
+        Ok(AttemptOutcome::Fenced(token)) => {
+            return (StatusCode::PRECONDITION_FAILED, [(FENCING_TOKEN, token.to_string())]).into_response();
+        }
         Err(refusal) => (refusal.status, refusal.document()),
     };
     (status, [(header::CONTENT_TYPE, JSON)], document + "\n").into_response()
 }
 
 impl CommandServer {
-    async fn command(
-        self: &Arc<Self>,
-        headers: &HeaderMap,
-        uri: &Uri,
-        body: &Bytes,
-    ) -> Result<(StatusCode, String), HttpError> {
+    async fn command(self: &Arc<Self>, headers: &HeaderMap, uri: &Uri, body: &Bytes) -> Result<HttpOutcome, HttpError> {
         self.server.check(headers)?;
         let parameters = Parameters::of(uri, &["key", "id", "version", HERE])?;
         let gateway = self.gateway()?;
@@ -75,9 +76,19 @@ impl CommandServer {
             ..request
         };
         let (is_forwarded, started_at) = (parameters.get(HERE).is_some(), Instant::now());
+        let senders_token = forward::fencing_token(headers).filter(|_| is_forwarded);
+        let mut request = Command { fencing_token: senders_token.unwrap_or_default(), ..request };
         let mut in_doubt: Option<HttpError> = None;
         loop {
             match self.dispatch(gateway, &request, is_forwarded).await {
+                // Only the first sender repeats a fenced attempt, because only it knows that the caller is still waiting:
+                // the server drops this future when the caller disconnects.
+                Ok(AttemptOutcome::Fenced(token)) if senders_token.is_none() => {
+                    if started_at.elapsed() >= RETRY_TIMEOUT {
+                        return Err(unknown_outcome(CONTENDED.to_owned()));
+                    }
+                    request.fencing_token = token;
+                }
                 // Partitions move during a rebalance. The command has an id, so retrying is idempotent.
                 Err(refusal)
                     if refusal.status.is_server_error() && !is_forwarded && started_at.elapsed() < RETRY_TIMEOUT =>
@@ -98,15 +109,15 @@ impl CommandServer {
         gateway: &CommandGateway,
         request: &Command,
         is_forwarded: bool,
-    ) -> Result<(StatusCode, String), HttpError> {
+    ) -> Result<HttpOutcome, HttpError> {
         let count = self.count(gateway).await?;
         let (partition, is_here) = gateway.partition(&self.server.queries, &request.key, count);
         if is_here {
-            return gateway
-                .call(&self.server.queries, partition, request)
-                .await
-                .map(|reply| response(&reply))
-                .map_err(|error| call_error(&error));
+            return match gateway.call(&self.server.queries, partition, request).await {
+                Ok(AttemptOutcome::Answered(reply)) => Ok(AttemptOutcome::Answered(response(&reply))),
+                Ok(AttemptOutcome::Fenced(token)) => Ok(AttemptOutcome::Fenced(token)),
+                Err(error) => Err(call_error(&error)),
+            };
         }
         if is_forwarded {
             return Err(HttpError::unavailable("the aggregate has moved to another instance"));
@@ -132,7 +143,7 @@ impl CommandServer {
         count.unwrap_or_else(|error| Err(HttpError::unavailable(error.to_string())))
     }
 
-    fn forward_to_owner(&self, partition: i32, request: &Command) -> Result<(StatusCode, String), HttpError> {
+    fn forward_to_owner(&self, partition: i32, request: &Command) -> Result<HttpOutcome, HttpError> {
         let (catalogs, own) = self.server.started()?;
         let rebalancing =
             || HttpError::unavailable(format!("partition {partition} has no owner while the group rebalances"));
@@ -143,10 +154,13 @@ impl CommandServer {
             return Err(rebalancing());
         }
         let address = owner.from(&own.host).map_err(HttpError::unavailable)?;
-        let (status, text) = post(address, request, &self.server.tokens).map_err(unknown_outcome)?;
+        let (status, text) = match post(address, request, &self.server.tokens).map_err(unknown_outcome)? {
+            AttemptOutcome::Answered(response) => response,
+            AttemptOutcome::Fenced(token) => return Ok(AttemptOutcome::Fenced(token)),
+        };
         match StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY) {
             StatusCode::SERVICE_UNAVAILABLE => Err(rebalancing()),
-            status => Ok((status, text)),
+            status => Ok(AttemptOutcome::Answered((status, text))),
         }
     }
 }

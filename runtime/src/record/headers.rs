@@ -1,6 +1,7 @@
 //! The names of the record headers that the runtime reads and writes. They are stored in topics, and never change.
 
-/// The header that identifies the caller waiting for a command's result.
+/// The header that identifies the caller waiting for a command's result. Its value is the correlation id, followed by
+/// `:` and a fencing token since 0.3.0.
 pub(crate) const CALL: &str = "topology-call";
 /// The header with the expected version of an aggregate, for optimistic concurrency control.
 pub(crate) const EXPECTS: &str = "topology-expects";

@@ -35,6 +35,7 @@ use crate::engine::failure::Attempt;
 use crate::engine::output::Output;
 use crate::engine::pack::ConsumedPack;
 use crate::engine::queue::Records;
+use crate::engine::reply::AttemptOutcome;
 use crate::engine::{Failure, RawRecord, Task};
 use crate::record::error::{HandlerError, SendError};
 use crate::record::partial_aggregate::is_subtotal;
@@ -274,11 +275,13 @@ impl Task for StreamTask {
         let output = &mut task_state.output;
         task_state.latest = output.time_of_record().max(task_state.latest);
         if let (Some(calls), Some(reply)) = (&self.resources.calls, output.take_reply()) {
-            if let Some(reason) = reply.reason() {
+            if let AttemptOutcome::Answered(reply) = &reply
+                && let Some(reason) = reply.reason()
+            {
                 self.resources.engine.metrics.refused();
                 tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "rejected a command: {reason}");
+                calls.record_rejection(raw, reply);
             }
-            calls.record_rejection(raw, &reply);
             calls.callback(output.command_headers(), reply).into_iter().for_each(|callback| acks.on_commit(callback));
         }
         Ok(())

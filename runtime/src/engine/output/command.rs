@@ -3,14 +3,14 @@
 use super::Output;
 use crate::client::producer::Producer;
 use crate::engine::RawRecord;
-use crate::engine::reply::{CommandHeaders, CommandReply};
+use crate::engine::reply::{AttemptOutcome, CommandHeaders, CommandReply};
 use crate::record::error::SendError;
 
 /// Empty unless the task processes commands.
 #[derive(Default)]
 pub(super) struct CommandContext {
     pub(super) headers: Option<CommandHeaders>,
-    pub(super) reply: Option<CommandReply>,
+    pub(super) reply: Option<AttemptOutcome>,
     /// The aggregate version of the event that is being written.
     pub(super) version: Option<u64>,
 }
@@ -26,7 +26,25 @@ impl Output {
     }
 
     pub(crate) fn reply(&mut self, reply: CommandReply) {
-        self.command.reply = Some(reply);
+        self.command.reply = Some(AttemptOutcome::Answered(reply));
+    }
+
+    /// Tells the sender to repeat its attempt with a fencing token.
+    pub(crate) fn fence(&mut self, token: u64) {
+        self.command.reply = Some(AttemptOutcome::Fenced(token));
+    }
+
+    /// The version of the aggregate after the current command, if the command was decided.
+    fn replied_version(&self) -> Option<u64> {
+        match self.command.reply.as_ref()? {
+            AttemptOutcome::Answered(reply) => Some(reply.version),
+            AttemptOutcome::Fenced(_) => None,
+        }
+    }
+
+    /// Whether the current command is a duplicate of one that has taken effect.
+    pub(crate) fn is_repeated_command(&self) -> bool {
+        matches!(&self.command.reply, Some(AttemptOutcome::Answered(reply)) if reply.is_repeated)
     }
 
     pub(crate) fn max_record_size(&self) -> usize {
@@ -35,17 +53,17 @@ impl Output {
 
     /// Whether the aggregate had no events before the current command.
     pub(crate) fn was_for_new_aggregate(&self) -> bool {
-        self.command.reply.as_ref().is_some_and(|reply| reply.version <= self.records.len() as u64)
+        self.replied_version().is_some_and(|version| version <= self.records.len() as u64)
     }
 
     /// Rejects the current command because one of its events cannot be written.
     pub(crate) fn refuse(&mut self, error: &SendError) {
         let events = std::mem::take(&mut self.records).len() as u64;
-        let version = self.command.reply.take().map_or(0, |reply| reply.version.saturating_sub(events));
-        self.command.reply = Some(CommandReply::rejected(version, format!("its effects cannot be written: {error}")));
+        let version = self.replied_version().map_or(0, |version| version.saturating_sub(events));
+        self.reply(CommandReply::rejected(version, format!("its effects cannot be written: {error}")));
     }
 
-    pub(crate) fn take_reply(&mut self) -> Option<CommandReply> {
+    pub(crate) fn take_reply(&mut self) -> Option<AttemptOutcome> {
         self.command.reply.take()
     }
 

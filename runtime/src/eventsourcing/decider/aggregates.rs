@@ -5,6 +5,7 @@ use std::fmt;
 use topology_codec::{Decode, Encode};
 
 use super::deduplication::OlderCommands;
+use super::fencing::CommandAttempt;
 use super::{AggregateState, Decider};
 use crate::engine::output::Output;
 use crate::record::error::HandlerError;
@@ -17,12 +18,14 @@ use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, Stat
 pub struct Aggregates<K, S> {
     table: Table<K, AggregateState<S>>,
     older: OlderCommands,
+    /// The attempt in the current record, unless it is fenced.
+    attempt: Option<CommandAttempt>,
 }
 
 impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
     /// An empty store. `fingerprint` identifies the state's schema.
     pub fn new(fingerprint: u32) -> Self {
-        Self { table: Table::new(fingerprint), older: OlderCommands::new(StateFingerprint(fingerprint)) }
+        Self { table: Table::new(fingerprint), older: OlderCommands::new(StateFingerprint(fingerprint)), attempt: None }
     }
 
     /// Stores the states on disk; see [`Table::on_disk`].
@@ -32,7 +35,7 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
     }
 
     /// Handles a command as [`decide`](super::decide()) does, but deduplicates it for five minutes even if more than
-    /// 100 commands follow.
+    /// 100 commands follow. For as long, a delayed attempt of a rejected command has no effect.
     pub fn decide<R: Decider<State = S, Id = K::Borrowed>>(
         &mut self,
         id: &R::Id,
@@ -40,7 +43,19 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
         output: &mut Output,
     ) -> Vec<(u64, R::Event)> {
         self.older.observe(output.time());
-        super::handle::<R, K>((&mut self.table, Some(&mut self.older)), id, command, output)
+        let attempt = CommandAttempt::of::<K>(id, output.command_headers());
+        self.attempt = attempt.filter(|attempt| attempt.fenced_by(&self.older).is_none());
+        let events = super::handle::<R, K>((&mut self.table, Some(&mut self.older)), id, command, output);
+        if events.is_empty() && !output.is_repeated_command() {
+            self.fence_other_attempts();
+        }
+        events
+    }
+
+    fn fence_other_attempts(&mut self) {
+        if let Some(attempt) = self.attempt.take() {
+            attempt.fence_others(&mut self.older);
+        }
     }
 
     /// Applies an event during a replay.
@@ -76,11 +91,14 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Operator for Aggregates<K
     fn commit_record(&mut self) {
         self.table.keep();
         self.older.commit();
+        self.attempt = None;
     }
 
     fn rollback_record(&mut self) {
         self.table.undo();
         self.older.rollback();
+        // The sender may be told that the command has failed, or that its events cannot be written.
+        self.fence_other_attempts();
     }
 
     fn emit_changes(&mut self, sink: ChangeSink<'_>) {

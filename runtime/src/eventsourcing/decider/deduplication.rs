@@ -3,6 +3,8 @@
 //! An aggregate stores the ids of its last 100 commands. A busy aggregate evicts them quickly, while a retry may still
 //! be in flight, so evicted ids stay here for the deduplication window. The changelog stores them in segments under
 //! reserved keys: one record for the ids of a commit, and a tombstone when they expire.
+//!
+//! [Fencing tokens](super::fencing) are stored and expire in the same way, in the place of a version.
 
 use std::collections::BTreeMap;
 
@@ -86,8 +88,14 @@ impl OlderCommands {
 
     pub(super) fn commit(&mut self) {
         if let Some(command) = self.staged.take() {
-            self.versions.insert(command.key, command.version);
-            self.unwritten.push(command);
+            self.insert(command.key, command.version);
+        }
+    }
+
+    /// Adds or replaces an entry, whether or not the current record succeeds.
+    pub(super) fn insert(&mut self, key: CommandKey, version: u64) {
+        if self.versions.insert(key, version) != Some(version) {
+            self.unwritten.push(OlderCommand { key, version });
         }
     }
 
@@ -138,7 +146,10 @@ impl OlderCommands {
 
     fn remove(&mut self, number: u64) {
         for command in self.segments.remove(&number).into_iter().flat_map(|segment| segment.commands) {
-            self.versions.remove(&command.key);
+            // A later segment may have replaced the entry.
+            if self.version(command.key) == Some(command.version) {
+                self.versions.remove(&command.key);
+            }
         }
     }
 }
@@ -180,5 +191,18 @@ mod tests {
         };
         assert!(is_known_after(1, 0) && is_known_after(2 * WINDOW, 0));
         assert!(!is_known_after(2 * WINDOW, WINDOW + 1));
+    }
+
+    #[test]
+    fn a_replaced_entry_outlives_its_first_segment() {
+        let mut older = OlderCommands::new(StateFingerprint(1));
+        for token in [3, 4] {
+            older.insert((1, 2), token);
+            older.changes(&mut |_, _, _| {});
+        }
+        older.remove(0);
+        assert_eq!(older.version((1, 2)), Some(4));
+        older.remove(1);
+        assert_eq!(older.version((1, 2)), None);
     }
 }

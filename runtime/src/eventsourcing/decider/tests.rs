@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::engine::RawRecord;
+use crate::engine::policy::{OnError, Then};
 use crate::eventsourcing::event_log::EventReplay;
 use crate::processor::Processor;
-use crate::record::headers::{COMMAND, VERSION};
+use crate::record::headers::{CALL, COMMAND, VERSION};
 use crate::record::message::Message;
 use crate::record::owned::OwnedRecord;
 use crate::schema::format::{Long, Utf8};
@@ -209,4 +210,31 @@ fn a_busy_aggregate_deduplicates_for_the_whole_window_and_across_restarts() {
     assert_eq!(payments_after(&of_another), 2, "an id belongs to one aggregate");
     assert_eq!(payments_after(&others("shop", 2 * deduplication::WINDOW)), 2);
     assert_eq!(payments_after(&payment("shop", 3)), 2, "later timestamps of other commands expire nothing at once");
+}
+
+/// An attempt of the command `payment`. The amount differs between attempts only to select their outcomes.
+fn attempt(call: &str, amount: i64) -> Message<String, i64> {
+    let headers = [(COMMAND, "payment"), (CALL, call)].map(|(name, value)| (name.to_owned(), Some(value.into())));
+    Message { headers: headers.into_iter().collect(), ..message(&COMMANDS, "ada".to_owned(), amount) }
+}
+
+#[test]
+fn an_answer_without_events_fences_earlier_attempts() {
+    // In the state 1, these amounts are rejected, accepted without events, and fail.
+    for amount in [4, 0, UNLUCKY] {
+        // A resend with the token, a retry of the last answered record, and an attempt of 0.2.0.
+        for decided in ["15:13", "13:11", "15"] {
+            let mut harness = Harness::from(processor().on_error(OnError { then: Then::Skip, ..OnError::default() }));
+            let mut events_of = |command| {
+                harness.send_messages(&COMMANDS, &[command]);
+                harness.written(&EVENTS).len()
+            };
+            assert_eq!(events_of(message(&COMMANDS, "ada".to_owned(), 1)), 1);
+            for (call, amount) in [("11:0", amount), ("12:0", 1), ("13:11", amount), ("14:11", 1), ("10:0", 1)] {
+                assert_eq!(events_of(attempt(call, amount)), 0, "{call} with {amount}");
+            }
+            assert_eq!(events_of(attempt(decided, 1)), 1, "{decided} after {amount}");
+            assert_eq!(events_of(attempt("16:13", 1)), 0, "the command has taken effect");
+        }
+    }
 }

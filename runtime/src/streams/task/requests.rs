@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::{StreamTask, StreamTaskState};
 use crate::client::producer::AckTracker;
-use crate::engine::reply::{CommandHeaders, CommandReply};
+use crate::engine::reply::{AttemptOutcome, CommandHeaders, CommandReply};
 use crate::engine::task::Requests;
 use crate::engine::{Failure, RawRecord};
 use crate::service::panics;
@@ -40,7 +40,8 @@ impl Requests for StreamTask {
 
     fn reply_failure(&self, raw: &RawRecord<'_>, failure: &Failure, acks: &mut AckTracker) {
         let Some(calls) = &self.resources.calls else { return };
-        let callback = calls.callback(CommandHeaders::of(raw), CommandReply::failed(failure.to_string()));
+        let reply = AttemptOutcome::Answered(CommandReply::failed(failure.to_string()));
+        let callback = calls.callback(CommandHeaders::of(raw), reply);
         callback.into_iter().for_each(|callback| acks.on_commit(callback));
     }
 }
