@@ -48,8 +48,8 @@ pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput, Expor
 pub(crate) use self::offsets::{OffsetChangeArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::package::{PackageArgs, PackageLanguage};
 pub(crate) use self::processors::{
-    FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,
-    ProcessorsResetArgs,
+    FlowFormat, ProcessorsAdoptArgs, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs,
+    ProcessorsRepartitionArgs, ProcessorsResetArgs,
 };
 pub(crate) use self::provisioning::{
     AdoptArgs, ApplyArgs, DestroyArgs, DoctorArgs, DriftArgs, ExecutionArgs, PlanArgs, PlanFormat, ReleaseArgs,

@@ -2,6 +2,8 @@
 
 mod tokens;
 mod encoding;
+#[cfg(feature = "admin")]
+pub mod adoption;
 pub mod bytes_root;
 
 pub use encoding::{SchemaText, encode_identically};

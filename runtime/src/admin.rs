@@ -4,6 +4,7 @@
 //!
 //! * [`driver`]: the code that all operations share. It logs in through [`connection`] and reads through [`reader`].
 //! * [`writer`]: writes state records. [`schemas`] maintains the schemas in the changelogs.
+//! * [`adopt`]: `topology processors adopt`.
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`. [`repartition`]: `topology processors repartition`. [`group_lock`] prevents
 //!   instances from running during an operation.
@@ -15,6 +16,7 @@ mod connection;
 mod reader;
 mod writer;
 mod schemas;
+mod adopt;
 mod history;
 mod replay;
 mod repartition;
@@ -28,6 +30,7 @@ use std::process::ExitCode;
 
 use serde_json::Value;
 use topology_codec::admin::{HistoryRequest, Operation, RepartitionRequest, ReplayRequest};
+use topology_codec::internal::adoption::AdoptRequest;
 
 use crate::processor::Processor;
 use crate::service::admin_arguments;
@@ -35,6 +38,7 @@ use crate::service::admin_arguments;
 /// An operation with its request. The CLI passes the request in an environment variable; an operator passes it as
 /// command-line arguments.
 pub(crate) enum AdminMode {
+    Adopt(Value),
     History(Value),
     Replay(Value),
     Repartition(Value),
@@ -48,12 +52,14 @@ impl AdminMode {
         let request = |variable| serde_json::from_str(&std::env::var(variable).ok()?).ok();
         let history = request(HistoryRequest::VARIABLE).map(Self::History);
         let from_cli = history.or_else(|| request(ReplayRequest::VARIABLE).map(Self::Replay));
+        let from_cli = from_cli.or_else(|| request(AdoptRequest::VARIABLE).map(Self::Adopt));
         let from_cli = from_cli.or_else(|| request(RepartitionRequest::VARIABLE).map(Self::Repartition));
         from_cli.or_else(|| admin_arguments::get().map(Self::Standalone))
     }
 
     pub(crate) fn run(self, processor: Processor) -> ExitCode {
         match self {
+            Self::Adopt(request) => driver::run(processor, request, adopt::run),
             Self::History(request) => driver::run(processor, request, history::run),
             Self::Replay(request) => driver::run(processor, request, replay::run),
             Self::Repartition(request) => driver::run(processor, request, repartition::run),

@@ -5,12 +5,14 @@
 //! * [`changelogs`]: lost changelogs.
 //! * [`edits`]: removed stages.
 //! * [`aggregates`]: event-sourced aggregates.
+//! * [`mirrored`]: state from another cluster.
 
 pub(crate) mod offsets;
 pub(crate) mod inputs;
 pub(crate) mod changelogs;
 pub(crate) mod edits;
 pub(crate) mod aggregates;
+pub(crate) mod mirrored;
 
 use std::collections::BTreeMap;
 use std::io::Write as _;

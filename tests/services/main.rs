@@ -38,6 +38,7 @@ mod kills;
 mod languages;
 mod late_requests;
 mod load;
+mod mirror;
 mod mock_registry;
 #[cfg(feature = "tls")]
 mod networks;
@@ -118,6 +119,12 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_full_disk_stops_the_service_and_loses_nothing,
     }
     checkpoints as "checkpoints::" { lost_offsets_state_and_records_on_apache_kafka }
+    checkpoints::mirrored as "checkpoints::" {
+        mirrored_state_is_refused_until_it_is_adopted_at_stated_offsets,
+        mirrored_state_without_a_cluster_id_is_refused_and_its_keys_are_counted,
+        mirrored_state_that_is_incomplete_is_replaced_by_a_replay,
+        mirrored_aggregates_execute_no_command_twice,
+    }
     checkpoints::aggregates as "checkpoints::" {
         an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelog,
         a_rebuild_includes_events_that_follow_an_open_transaction,
@@ -377,6 +384,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     watermarks::json_output as "watermarks::" { released_fields_and_metrics_still_exist }
     watermarks::manifest as "watermarks::" { manifest_tests_run_on_the_declared_partitions }
+    watermarks::moved as "watermarks::" {
+        a_move_to_another_cluster_changes_no_result,
+        a_move_with_mirror_maker_and_the_cli_changes_no_result,
+    }
     watermarks::producers as "watermarks::producers::" {
         batching_and_a_fast_clock_make_no_record_late_on_the_embedded_cluster,
         batching_and_a_fast_clock_make_no_record_late_on_apache_kafka,

@@ -6,6 +6,7 @@
 //! * [`inputs`]: bad and missing input.
 //! * [`json_output`]: the released JSON fields and metrics of stateful services and their commands.
 //! * [`manifest`]: `topology test`.
+//! * [`moved`]: a move to another cluster.
 //! * [`producers`]: batching, pauses, transactions and wrong clocks.
 //! * [`rolling`]: Java and librdkafka producers that batch, through a rolling upgrade and a leader election.
 //! * [`skips`]: skipping single records that fail.
@@ -18,6 +19,7 @@ pub(crate) mod disk;
 pub(crate) mod inputs;
 pub(crate) mod json_output;
 pub(crate) mod manifest;
+pub(crate) mod moved;
 pub(crate) mod producers;
 pub(crate) mod rolling;
 pub(crate) mod skips;

@@ -1,6 +1,7 @@
 //! Arguments of `processors`.
 
 use clap::{Args, Subcommand, ValueEnum};
+use codec::internal::adoption::StatedOffset;
 use records::Point;
 
 use super::{Endpoints, OffsetChangeArgs};
@@ -19,6 +20,8 @@ pub(crate) enum ProcessorsCommand {
     Reset(ProcessorsResetArgs),
     /// Move the state of a processor into partitions that were added to its source topics
     Repartition(ProcessorsRepartitionArgs),
+    /// Adopt the state of a processor or an aggregate that was copied from another cluster
+    Adopt(ProcessorsAdoptArgs),
 }
 
 #[derive(Debug, Args)]
@@ -84,6 +87,31 @@ pub(crate) struct ProcessorsRepartitionArgs {
     /// restart with empty state.
     #[arg(long)]
     pub(crate) no_move: bool,
+    #[command(flatten)]
+    pub(crate) change: OffsetChangeArgs,
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+}
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Run it on the new cluster, after the service has stopped without lag on the old one and the mirror has \
+                  copied every record. It builds the service, and sets its offsets in one transaction. Records before \
+                  those offsets, and all records in internal topics, count as processed."
+)]
+pub(crate) struct ProcessorsAdoptArgs {
+    /// Name of the processor or the aggregate.
+    #[arg(value_name = "PROCESSOR")]
+    pub(crate) processor: String,
+    /// Where to continue in the source partitions that have no --offset.
+    #[arg(long, value_name = "POINT", value_parser = ["latest"], required_unless_present = "offset")]
+    pub(crate) to: Option<String>,
+    /// The first record of a source partition that the state does not include; repeat for each partition.
+    #[arg(long, value_name = "TOPIC:PARTITION:OFFSET")]
+    pub(crate) offset: Vec<StatedOffset>,
+    /// Adopt the state even if it seems to lack records before these offsets.
+    #[arg(long)]
+    pub(crate) force: bool,
     #[command(flatten)]
     pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]

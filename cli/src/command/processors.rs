@@ -1,6 +1,8 @@
 //! `processors`: inspects, resets or moves the state of a stream processor.
 
+use codec::internal::adoption::AdoptRequest;
 use operate::context::ClusterContext;
+use operate::internal::adoption;
 use operate::local;
 use operate::processor::{
     self, Instances, ProcessorReport, ProcessorReset, Repartition, RepartitionReport, ResetReport, Wait, Watermark,
@@ -11,7 +13,8 @@ use topology::Topology;
 use topology::ir::{FlowRole, FlowTopic, Service};
 
 use crate::args::{
-    FlowFormat, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs, ProcessorsResetArgs,
+    FlowFormat, ProcessorsAdoptArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,
+    ProcessorsResetArgs,
 };
 use crate::command::Scope;
 use crate::executables::Executables;
@@ -28,6 +31,7 @@ pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatu
         ProcessorsCommand::Describe(args) => describe(&args, scope)?,
         ProcessorsCommand::Reset(args) => reset(&args, scope)?,
         ProcessorsCommand::Repartition(args) => repartition(&args, scope)?,
+        ProcessorsCommand::Adopt(args) => adopt(args, scope)?,
     }
     Ok(ExitStatus::Clean)
 }
@@ -89,6 +93,25 @@ fn repartition(args: &ProcessorsRepartitionArgs, scope: &Scope) -> Result<(), Fa
     let (executables, mut progress) = (Executables::build(project, &[service], scope)?, ProgressLine::new(terminal));
     let report = repartition.run(&executables.program(service)?, args.no_move, |current| progress.update(current))?;
     reports::print(&report, repartition_text, args.change.format, terminal);
+    Ok(())
+}
+
+fn adopt(args: ProcessorsAdoptArgs, scope: &Scope) -> Result<(), Failure> {
+    let session = Session::open(scope, &args.endpoints)?;
+    let terminal = scope.terminal;
+    let (project, topology) = session.checked(terminal)?;
+    let service = session::processor(topology, &args.processor)?;
+    adoption::require_state(service)?;
+    let dry_run = args.change.dry_run;
+    if !dry_run {
+        session.permit_deletion(terminal)?;
+    }
+    let executables = Executables::build(project, &[service], scope)?;
+    let target = (&session.context, reports::options(args.change, &terminal));
+    let request = AdoptRequest { offsets: args.offset, to_latest: args.to.is_some(), force: args.force, dry_run };
+    let mut progress = ProgressLine::new(terminal);
+    let report = adoption::adopt(target, &executables.program(service)?, request, |current| progress.update(current))?;
+    reports::print(&report, |report| report.adoption.to_string(), args.change.format, terminal);
     Ok(())
 }
 

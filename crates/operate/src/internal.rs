@@ -8,6 +8,7 @@
 //! * [`local`]: the processes of `topology up`; [`group_status`]: the status of its consumer groups.
 //! * [`console`]: the backend of the console; [`content`]: the notation of keys, values and headers.
 //! * [`offsets`]: skipping one record of a pack.
+//! * [`adoption`]: `topology processors adopt`.
 //! * [`registry_export`]: the files of `topology registry export`.
 //! * [`import`]: the input of `topology import`; [`throughput`]: the measurement of `topology cost`.
 
@@ -19,6 +20,7 @@ pub mod affected;
 pub mod local;
 pub mod group_status;
 pub mod console;
+pub mod adoption;
 pub mod registry_export;
 pub mod import;
 pub mod throughput;

@@ -1,6 +1,7 @@
 //! Parses the arguments of `SERVICE admin`. The options have the names and meanings that they have in the CLI.
 
 use topology_codec::admin::{RepartitionRequest, TimelineRequest};
+use topology_codec::internal::adoption::AdoptRequest;
 use topology_codec::{TimestampMillis, duration};
 
 use super::terminal::OutputFormat;
@@ -18,6 +19,10 @@ Aggregates:
   verify                                      Replay all events and compare the result with the stored state
   rebuild                                     Rebuild the state of every aggregate from its events
 
+Both:
+  adopt [--to latest] [--offset TOPIC:PARTITION:OFFSET]... [--dry-run] [--force]
+                                              Adopt state that was copied from another cluster
+
 The cluster, credentials and settings come from the service's environment variables.
 Exit codes: 0 success · 1 a state differs · 2 usage error · 3 the operation failed or was refused";
 
@@ -32,6 +37,7 @@ pub(super) enum AdminCommand {
     History(TimelineRequest),
     Verify,
     Rebuild,
+    Adopt(AdoptRequest),
 }
 
 /// Whether a replay replaces the state.
@@ -66,6 +72,7 @@ pub(super) fn parse(arguments: &[String]) -> Result<(AdminCommand, OutputFormat)
         "history" => AdminCommand::History(history(&mut words, &mut arguments)?),
         "verify" => AdminCommand::Verify,
         "rebuild" => AdminCommand::Rebuild,
+        "adopt" => AdminCommand::Adopt(adopt(&mut words)?),
         other => return Err(format!("unknown command `{other}`")),
     };
     match words.0.into_iter().chain(arguments).next() {
@@ -95,6 +102,20 @@ fn history<'a>(words: &mut Words<'a>, literals: &mut impl Iterator<Item = &'a st
     let time = at.filter(|_| version.is_none()).map(timestamp).transpose()?;
     let id = words.positional().or_else(|| literals.next()).ok_or("`history` needs the id of an aggregate")?;
     Ok(TimelineRequest { key: id.to_owned(), version, time, limit: Some(limit) })
+}
+
+fn adopt(words: &mut Words<'_>) -> Result<AdoptRequest, String> {
+    let mut offsets = Vec::new();
+    while let Some(text) = words.value("--offset")? {
+        offsets.push(text.parse()?);
+    }
+    let to_latest = match words.value("--to")? {
+        Some("latest") => true,
+        Some(other) => return Err(format!("`--to` takes `latest`, not `{other}`")),
+        None if offsets.is_empty() => return Err("`adopt` needs `--to latest` or `--offset`".to_owned()),
+        None => false,
+    };
+    Ok(AdoptRequest { offsets, to_latest, force: words.flag("--force"), dry_run: words.flag("--dry-run") })
 }
 
 fn timestamp(text: &str) -> Result<i64, String> {

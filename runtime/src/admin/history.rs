@@ -89,6 +89,9 @@ impl History {
         // Fail now if the changelog is missing, because the writer would wait for the topic.
         self.driver.partition_count(self.changelog)?;
         self.driver.require_inactive_group()?;
+        // A rebuild retains the offsets of the commands, so they must belong to this cluster.
+        let shutdown = self.driver.service.shutdown();
+        blocking(|| Recovery::new(self.layout.clone(), &self.driver.config, shutdown)?.check_cluster())??;
         // Wait for open transactions: stopping at the last stable offset would miss committed events after it.
         let partitions = self.event_partitions()?;
         let mut reader = blocking(|| MergingReader::open(&self.driver.config, &partitions))?;

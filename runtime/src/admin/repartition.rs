@@ -62,6 +62,7 @@ pub(super) async fn run(
     // Lock the group first, because the offsets and placements that are read next must not change.
     let mut transactions =
         if request.dry_run { None } else { Some(Transactions::begin(&processor, &inputs, &driver)?) };
+    blocking(|| recovery.check_cluster())??;
     let (offsets, mut grown) = (blocking(|| recovery.offsets())?, Vec::new());
     for topics in &processor.streams.topics {
         grown.extend(Growth::find(&processor, topics, &recovery, &driver)?);

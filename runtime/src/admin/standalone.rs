@@ -18,7 +18,7 @@ use super::arguments::{self, AdminCommand, ReplayMode, USAGE};
 use super::driver::{Driver, blocking, error, send_line};
 use super::reader::REQUEST_TIMEOUT;
 use super::terminal::{OutputFormat, Terminal, note};
-use super::{history, repartition, replay};
+use super::{adopt, history, repartition, replay};
 use crate::client::standalone::QuietContext;
 use crate::processor::Processor;
 use crate::processor::stateful::ReplayScope;
@@ -47,6 +47,10 @@ fn dispatch(processor: Processor, command: AdminCommand, format: OutputFormat) -
         AdminCommand::Help => {
             send_line(Ok(USAGE.to_owned())).map_or_else(|error| failed(&error), |()| ExitCode::SUCCESS)
         }
+        AdminCommand::Adopt(request) => execute(processor, format, async |processor, driver| {
+            note_target(&driver)?;
+            adopt::run(processor, request, driver).await
+        }),
         AdminCommand::Replay(mode) => {
             let scope = replay_scope(&processor).map_err(|reason| format!("`{name}` {reason}"))?;
             execute(processor, format, async |processor, driver| checked_replay(processor, driver, scope, mode).await)

@@ -15,10 +15,13 @@
 //! * `guard`: runs these checks in a service; `monitor` stops the service when a changelog is lost.
 //! * `rewrite`: the checkpoints for state that `replay` or `aggregates rebuild` has written.
 //! * `recreated_sources`: the sources whose deleted topic has contributed to the state.
+//! * `cluster`: refuses state from another cluster; `copied` replaces its checkpoints.
 //! * `placement`: the partition count by which the state is distributed.
 //! * `loss`: the errors with which the service stops.
 
 mod changelog_ids;
+mod cluster;
+mod copied;
 mod coverage;
 mod earlier_flow;
 mod format;
@@ -35,6 +38,7 @@ mod scan;
 mod task;
 
 pub(crate) use changelog_ids::ChangelogIds;
+pub(crate) use copied::CopiedCheckpoints;
 pub(crate) use format::{LogIdentity, STORE_KEY, is_reserved};
 pub(crate) use guard::CheckpointGuard;
 pub(crate) use loss::Repair;

@@ -148,6 +148,14 @@ impl FlowSummary {
         self.inputs.contains(&hash(topic.as_bytes()).cast_signed())
     }
 
+    /// Whether the flow has exactly these changelogs and inputs.
+    pub(super) fn has_topics(&self, changelogs: &[&str], inputs: &[&str]) -> bool {
+        self.changelogs.are_among(changelogs)
+            && changelogs.iter().all(|name| self.changelogs.contains(name))
+            && self.inputs.len() == inputs.len()
+            && inputs.iter().all(|topic| self.reads(topic))
+    }
+
     /// Encodes the value of a checkpoint record.
     pub(super) fn checkpoint(&self, store: Option<StoreSummary>, inputs: &Vec<InputOffset>) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);

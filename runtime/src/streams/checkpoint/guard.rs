@@ -9,6 +9,7 @@ use rdkafka::error::KafkaResult;
 use tokio::task::spawn_blocking;
 
 use super::changelog_ids::ChangelogIds;
+use super::cluster::cluster_record;
 use super::format::{FlowSummary, InputOffset, flow_record};
 use super::loss::Loss;
 use super::monitor::Monitor;
@@ -32,7 +33,8 @@ const CHECKPOINTS_PER_FLOW_RECORD: usize = 50;
 /// The checkpoint state that all tasks of a stateful processor share.
 #[derive(Debug)]
 pub(crate) struct CheckpointGuard {
-    recovery: Arc<Recovery>,
+    pub(super) recovery: Arc<Recovery>,
+    cluster_id: Option<String>,
     pub(super) flow: FlowSummary,
     /// The first changelog and its partition count.
     first_changelog: (&'static str, i32),
@@ -137,8 +139,8 @@ impl CheckpointGuard {
     /// The changelogs in `written` receive the offset with every commit.
     ///
     /// If a later flow removes a stage, it stops writing to that stage's changelog. These records then still show which
-    /// input partitions the stage depends on. That commit also writes the flow record, the id of the source and the
-    /// partitions that have been read to all changelogs.
+    /// input partitions the stage depends on. That commit also writes the flow record, the ids of the source and the
+    /// cluster, and the partitions that have been read to all changelogs.
     pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
         if end.partition_state.has_committed() {
             return;
@@ -149,6 +151,9 @@ impl CheckpointGuard {
             }
             if let Some(record) = self.recovery.source_record(end.topic, end.topic_id, changelog) {
                 acks.broadcast(record);
+            }
+            if let Some(id) = &self.cluster_id {
+                acks.broadcast(cluster_record(changelog, id));
             }
             if let Some(partitions) = self.recovery.read_partitions.get() {
                 acks.broadcast(partitions.record(changelog));
@@ -171,6 +176,7 @@ impl CheckpointGuard {
         let monitor = Arc::new(Monitor::new(flow.changelogs.clone()));
         let (placements, first_partition_checkpoints) = Default::default();
         Ok(Self {
+            cluster_id: recovery.probe.cluster_id(),
             recovery,
             flow,
             first_changelog: (first, partitions),

@@ -51,6 +51,11 @@ impl Probe {
         topics.iter().map(id).collect()
     }
 
+    /// The cluster id. Call this after a successful request, so that `None` means that the cluster has no id.
+    pub(super) fn cluster_id(&self) -> Option<String> {
+        self.client.client().fetch_cluster_id(REQUEST_TIMEOUT)
+    }
+
     /// All partitions of these topics. A topic that does not exist has none.
     pub(super) fn partitions(&self, topics: &[&'static str]) -> KafkaResult<Vec<(&'static str, i32)>> {
         let mut partitions = Vec::new();

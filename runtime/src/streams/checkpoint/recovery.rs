@@ -50,7 +50,7 @@ pub(crate) struct Recovery {
     pub(super) shutdown: Shutdown,
     pub(super) config: ClientConfig,
     scan: Mutex<Scan>,
-    /// A separate scan for [`Self::inputs_in`], which reads only some changelogs.
+    /// A separate scan for [`Self::read_some`], which reads only some partitions.
     partial: Mutex<Scan>,
     /// Set once the offsets are verified.
     pub(super) read_partitions: OnceLock<ReadPartitions>,
@@ -160,6 +160,11 @@ impl Recovery {
     pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
+        if !self.has_run_here(ids, &offsets)
+            && let Err(error) = self.check_cluster()?
+        {
+            return Ok(Err(error));
+        }
         self.choose_formats(&offsets);
         let lost = |before: &ChangelogIds| self.lost_changelog((before, ids), &offsets);
         if let Some(changelog) = offsets.iter().find_map(|offset| lost(&ChangelogIds::split(&offset.metadata).1)) {
@@ -318,12 +323,21 @@ impl Recovery {
         changelog: &'static str,
         is_chosen: impl Fn(i32) -> bool,
     ) -> KafkaResult<Vec<InputOffset>> {
-        let mut partitions = self.probe.partitions(&[changelog])?;
+        Ok(self.read_some(&[changelog], is_chosen)?.inputs_in(changelog))
+    }
+
+    /// Scans the first partition and the chosen ones of these changelogs.
+    pub(super) fn read_some(
+        &self,
+        changelogs: &[&'static str],
+        is_chosen: impl Fn(i32) -> bool,
+    ) -> KafkaResult<MutexGuard<'_, Scan>> {
+        let mut partitions = self.probe.partitions(changelogs)?;
         partitions.retain(|(_, number)| *number == 0 || is_chosen(*number));
         let ends = self.probe.offsets(&partitions, Offset::End)?;
         let mut scan = self.partial.lock().unwrap_or_else(PoisonError::into_inner);
         scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
-        Ok(scan.inputs_in(changelog))
+        Ok(scan)
     }
 
     /// Reads the placement of each partition from the changelogs of a sub-topology. Omits partitions without one.

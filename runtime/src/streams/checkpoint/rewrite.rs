@@ -54,7 +54,7 @@ impl<'r> Rewrite<'r> {
     }
 
     /// The checkpoint records for state that reflects its inputs up to `offsets`, and no deleted topic of a `recreated`
-    /// source.
+    /// source. The state then belongs to this cluster.
     pub(crate) fn at(
         &self,
         offsets: &[(&str, i32, i64)],
@@ -87,7 +87,7 @@ impl<'r> Rewrite<'r> {
             value: None,
         });
         let records = stores.chain(inputs).chain(sources).chain(flows).filter_map(CheckpointRecord::of);
-        Ok(tombstones.chain(records).collect())
+        Ok(tombstones.chain(self.recovery.move_to_this_cluster()?).chain(records).collect())
     }
 
     /// Checkpoint records that retain the input offsets of the existing checkpoints, if there are any.

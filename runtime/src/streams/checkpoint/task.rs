@@ -37,6 +37,14 @@ impl TaskCheckpoint {
         })
     }
 
+    /// Whether a checkpoint in `stores` was written to a changelog with another topic id, or with none.
+    pub(crate) fn may_be_copied(stores: &Checkpointed, logs: &[LogIdentity]) -> bool {
+        stores.offsets.iter().zip(logs).any(|(bytes, log)| {
+            let summary = bytes.as_deref().and_then(|bytes| OffsetCheckpoint::read(bytes).ok()?.store);
+            summary.is_some_and(|summary| summary.log.topic != log.topic)
+        })
+    }
+
     /// Checks that restored state is complete. State without a checkpoint is adopted, unless its changelog has lost records.
     pub(crate) fn verify(
         stores: &mut Checkpointed,

@@ -62,7 +62,7 @@ impl Lifecycle for StreamTask {
         let (active, replica) = self.replicas.as_ref().map(|replicas| replicas.take(partition)).unzip();
         task_state.active = active;
         task_state.output.attach(task_context, partition);
-        let restored = restore::restore(
+        let mut restored = restore::restore(
             &self.resources.changelogs,
             replica.flatten(),
             &mut task_state.stores,
@@ -76,6 +76,15 @@ impl Lifecycle for StreamTask {
         }
         if let Changelogs::Cluster(cluster) = &self.resources.changelogs {
             let repair = Repair { service: task_context.context.service().name, is_aggregate: self.events.is_some() };
+            if let Some(guard) = &cluster.guard
+                && TaskCheckpoint::may_be_copied(&task_state.stores, &restored.logs)
+            {
+                guard.check_cluster(partition_state).await?;
+                if partition_state.is_halted() {
+                    // The check may be unfinished, so no checkpoint may be written, as after a halted restore.
+                    restored.logs.clear();
+                }
+            }
             let (logs, guard) = ((partition, restored.logs), cluster.guard.clone());
             task_state.checkpoint = TaskCheckpoint::verify(&mut task_state.stores, logs, guard, repair)?;
             if !partition_state.is_halted() {

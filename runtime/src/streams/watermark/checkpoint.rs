@@ -108,6 +108,17 @@ impl Checkpoint {
         self
     }
 
+    /// Adapts the checkpoint for a cluster on which each input continues at `offset`. Upstream tasks report their new
+    /// positions with their first markers.
+    pub(crate) fn on_other_cluster(self, offset: impl Fn(&str) -> Option<i64>) -> Self {
+        let mut checkpoint = self.without_offsets();
+        for (topic, input) in &mut checkpoint.inputs {
+            input.position = offset(topic).unwrap_or_default();
+            input.channels.iter_mut().for_each(|channel| channel.position = 0);
+        }
+        checkpoint
+    }
+
     /// Adapts the checkpoint for a new partition, which takes over some keys and reads its inputs from the start.
     pub(crate) fn for_added_partition(self) -> Self {
         let mut checkpoint = self.without_offsets();
