@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::project::Project;
 use crate::{generation, interrupt};
 
-/// The debug executables of a project.
+/// The executables of a project.
 pub(crate) struct Executables<'p> {
     project: &'p Project,
     topology: &'p Topology,
@@ -26,12 +26,22 @@ pub(crate) struct Executables<'p> {
 impl<'p> Executables<'p> {
     /// Generates the code and builds every service, unless one of those that are `needed` lacks a setting.
     pub(crate) fn build(project: &'p Project, needed: &[&Service], scope: &Scope) -> Result<Self, Failure> {
+        Self::build_with(Profile::Dev, project, needed, scope)
+    }
+
+    /// Like [`Self::build`], with any profile.
+    pub(crate) fn build_with(
+        profile: Profile,
+        project: &'p Project,
+        needed: &[&Service],
+        scope: &Scope,
+    ) -> Result<Self, Failure> {
         let topology = project.checked(scope.terminal)?;
         let environment = scope.global.environment(topology)?;
         needed.iter().try_for_each(|service| require_flow_settings(service, environment))?;
         generation::report(&generation::write(project, topology)?, scope.terminal);
         let run = RunId::new().map_err(|error| Failure::environment("cannot start a build").because(&error))?;
-        let built = interrupt::block_on(cargo::build(project, topology, Profile::Dev, &run, scope.terminal))?;
+        let built = interrupt::block_on(cargo::build(project, topology, profile, &run, scope.terminal))?;
         Ok(Self { project, topology, environment, run, built })
     }
 

@@ -6,9 +6,17 @@
 //! The two programs may be of different releases. Messages have no tag and are recognised by their fields, so a field
 //! can be added, but never renamed or removed. The CLI's JSON reports contain some of these types, in this field order.
 
+mod checked_replay;
+
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+/// What only the runtime and the CLI use. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use super::checked_replay::{CheckedMessage, CheckedRequest};
+}
 
 /// An admin operation with its arguments.
 pub trait Operation: Serialize + DeserializeOwned {

@@ -94,6 +94,13 @@ impl PendingResults {
         })
     }
 
+    /// Describes each stage that held back results at an offset with this metadata, and that this flow lacks.
+    #[doc(hidden)]
+    pub fn held_back(&self, metadata: &str) -> Vec<String> {
+        let stages = holders_in(metadata).filter(|(_, holder)| !self.is_unknown && !holder.starts_with(ROWS));
+        stages.filter_map(|stage| self.stranded_among(std::iter::once(stage))).collect()
+    }
+
     /// Why this flow cannot replace a flow that has these [holders](Self::holders); `None` if it can.
     pub fn stranded_among<'h>(&self, mut holders: impl Iterator<Item = (&'h str, &'h str)>) -> Option<String> {
         let (topic, holder) = holders.find(|&(topic, holder)| {

@@ -29,6 +29,7 @@ mod inactive_group;
 use std::process::ExitCode;
 
 use serde_json::Value;
+use topology_codec::admin::internal::CheckedRequest;
 use topology_codec::admin::{HistoryRequest, Operation, RepartitionRequest, ReplayRequest};
 use topology_codec::internal::adoption::AdoptRequest;
 
@@ -61,7 +62,13 @@ impl AdminMode {
         match self {
             Self::Adopt(request) => driver::run(processor, request, adopt::run),
             Self::History(request) => driver::run(processor, request, history::run),
-            Self::Replay(request) => driver::run(processor, request, replay::run),
+            Self::Replay(request) => {
+                let asks = serde_json::from_value(request.clone()).is_ok_and(|all: CheckedRequest| all.confirms_losses);
+                let consent = if asks { replay::Consent::Prompted } else { replay::Consent::Given };
+                driver::run(processor, request, async move |processor, request, driver| {
+                    replay::run(processor, request, driver, consent).await
+                })
+            }
             Self::Repartition(request) => driver::run(processor, request, repartition::run),
             Self::Standalone(arguments) => standalone::run(processor, &arguments),
         }

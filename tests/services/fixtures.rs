@@ -83,6 +83,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "counter without rates" => counts::without_rates(info("counter")).holds_back(&[]).run(),
         "counter without counts" => counts::without_counts(info("counter")).holds_back(&[]).run(),
         crate::flow_edits::stand_in::ROLE => crate::flow_edits::stand_in::processor(info).run(),
+        crate::remedies::stand_in::ROLE => crate::remedies::stand_in::processor(info("summary")).run(),
         "stateless counter" => counts::stateless(info("counter")).run(),
         "stateless counter once" => counts::stateless(info("counter")).exactly_once().run(),
         "counter with dead letters" => counts::counter(info("counter"))

@@ -5,6 +5,7 @@
 
 mod acls;
 mod leftovers;
+mod resets;
 pub(crate) mod stand_in;
 
 use std::fmt::Write as _;
@@ -26,6 +27,9 @@ pub(crate) use leftovers::{
     a_refusal_names_the_deletion_of_a_leftover_changelog, a_replay_after_a_recreated_source_requires_confirmation,
     a_source_that_is_replaced_during_an_upgrade_needs_offsets,
     a_stage_whose_changelog_was_deleted_returns_with_empty_state, an_accepted_removal_outlives_the_offsets,
+};
+pub(crate) use resets::{
+    a_plan_and_a_reset_count_the_deleted_records_of_a_source, a_reset_names_the_stores_that_would_count_again,
 };
 
 const MANIFEST: &str = "\

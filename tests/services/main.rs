@@ -55,6 +55,7 @@ mod recreated;
 mod refusals;
 #[cfg(feature = "tls")]
 mod refusing_server;
+mod remedies;
 mod replays;
 #[cfg(feature = "tls")]
 mod scram;
@@ -181,6 +182,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_source_that_is_replaced_during_an_upgrade_needs_offsets,
         a_stage_whose_changelog_was_deleted_returns_with_empty_state,
         a_replay_after_a_recreated_source_requires_confirmation,
+        a_reset_names_the_stores_that_would_count_again,
+        a_plan_and_a_reset_count_the_deleted_records_of_a_source,
         a_holding_stage_cannot_leave_with_all_sources,
         a_holding_stage_cannot_leave_after_the_offsets_have_expired,
         a_removed_stage_cannot_return_after_the_offsets_have_expired,
@@ -340,6 +343,12 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_refused_timestamp_fails_only_its_record(&admin::cluster()),
         state_that_outgrows_its_changelog_fails_only_its_record(&admin::cluster()),
         an_oversized_dead_letter_loses_only_its_value,
+    }
+    remedies as "remedies::" {
+        a_compacted_table_needs_confirmation_only_if_rows_differ,
+        a_changed_final_window_needs_confirmation_only_if_results_are_wrong,
+        a_loss_that_arises_after_the_comparison_prevents_the_swap,
+        the_cli_reports_the_losses_of_generated_code,
     }
     replays as "" {
         a_replay_replaces_state_only_after_confirmation,

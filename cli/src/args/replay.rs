@@ -36,6 +36,9 @@ pub(crate) struct ReplayArgs {
     /// Do not prompt when the rebuilt state may differ, for example because source records have expired.
     #[arg(short, long, conflicts_with = "from")]
     pub(crate) yes: bool,
+    /// Rebuild the state with an optimised build, which takes longer to compile but reads large sources faster.
+    #[arg(long, conflicts_with = "from")]
+    pub(crate) release: bool,
     #[command(flatten)]
     pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]

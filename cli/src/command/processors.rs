@@ -3,6 +3,7 @@
 use codec::internal::adoption::AdoptRequest;
 use operate::context::ClusterContext;
 use operate::internal::adoption;
+use operate::internal::remedy::reset_effects;
 use operate::local;
 use operate::processor::{
     self, Instances, ProcessorReport, ProcessorReset, Repartition, RepartitionReport, ResetReport, Wait, Watermark,
@@ -44,6 +45,14 @@ struct Description<'a> {
     waits: &'a [Wait],
 }
 
+/// The JSON document of `reset`.
+#[derive(Serialize)]
+struct ResetDocument {
+    #[serde(flatten)]
+    report: ResetReport,
+    warnings: Vec<String>,
+}
+
 fn describe(args: &ProcessorsDescribeArgs, scope: &Scope) -> Result<(), Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
     let (topology, service) = find(&context, &args.processor)?;
@@ -67,17 +76,25 @@ fn reset(args: &ProcessorsResetArgs, scope: &Scope) -> Result<(), Failure> {
     let reset = ProcessorReset::new(&session.context, topology, service, args.to)?;
     let options = reports::options(args.change, &terminal);
     let mut report = reset.plan(options)?;
+    let effects = reset_effects(&reset)?;
+    for warning in &effects.warnings {
+        terminal.info(&format!("warning: {warning}"));
+    }
     if !options.dry_run {
         session.permit_deletion(terminal)?;
         let count = report.emptied.len();
-        let question = format!("Delete the state of `{name}` ({count} topics)?");
-        if count > 0 && !args.yes && !terminal.confirm(&question, "pass `--yes` to delete without a prompt")? {
+        let (question, help) = match count {
+            0 => (format!("Reset `{name}` anyway?"), "pass `--yes` to skip the prompt"),
+            _ => (format!("Delete the state of `{name}` ({count} topics)?"), "pass `--yes` to delete without a prompt"),
+        };
+        if (count > 0 || effects.counts_twice) && !args.yes && !terminal.confirm(&question, help)? {
             terminal.info("nothing was changed");
             return Ok(());
         }
         report = reset.apply(options)?;
     }
-    reports::print(&report, reset_text, args.change.format, terminal);
+    let document = ResetDocument { report, warnings: effects.warnings };
+    reports::print(&document, |document| reset_text(&document.report), args.change.format, terminal);
     Ok(())
 }
 
@@ -96,7 +113,7 @@ fn repartition(args: &ProcessorsRepartitionArgs, scope: &Scope) -> Result<(), Fa
     Ok(())
 }
 
-fn adopt(args: ProcessorsAdoptArgs, scope: &Scope) -> Result<(), Failure> {
+fn adopt(mut args: ProcessorsAdoptArgs, scope: &Scope) -> Result<(), Failure> {
     let session = Session::open(scope, &args.endpoints)?;
     let terminal = scope.terminal;
     let (project, topology) = session.checked(terminal)?;
@@ -108,6 +125,9 @@ fn adopt(args: ProcessorsAdoptArgs, scope: &Scope) -> Result<(), Failure> {
     }
     let executables = Executables::build(project, &[service], scope)?;
     let target = (&session.context, reports::options(args.change, &terminal));
+    for stated in &mut args.offset {
+        stated.topic = session.context.topic_named(&stated.topic);
+    }
     let request = AdoptRequest { offsets: args.offset, to_latest: args.to.is_some(), force: args.force, dry_run };
     let mut progress = ProgressLine::new(terminal);
     let report = adoption::adopt(target, &executables.program(service)?, request, |current| progress.update(current))?;

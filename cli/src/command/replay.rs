@@ -1,10 +1,15 @@
 //! `replay`: reprocesses records from a point, or without one rebuilds the state of a processor.
 
+mod prompt;
+
+use operate::internal::remedy::require_confirmation;
 use operate::offsets::Selection;
 use operate::rebuild::{Rebuild, RebuildReport, TopicReport};
 use operate::replay::{self, RangeReplay};
 
+use self::prompt::RebuildPrompt;
 use crate::args::ReplayArgs;
+use crate::cargo::Profile;
 use crate::command::Scope;
 use crate::executables::Executables;
 use crate::exit::ExitStatus;
@@ -36,25 +41,32 @@ pub(crate) fn run(args: &ReplayArgs, scope: &Scope) -> Result<ExitStatus, Failur
 fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Failure> {
     let (terminal, options) = (scope.terminal, options(args.change, &scope.terminal));
     let (project, topology) = session.checked(terminal)?;
-    let rebuild = Rebuild::plan(&session.context, topology, &args.service)?;
+    let prompt = RebuildPrompt::new(terminal);
+    let mut rebuild = Rebuild::plan(&session.context, topology, &args.service)?;
     for warning in &rebuild.warnings {
         terminal.info(&format!("warning: {warning}"));
     }
     if !options.dry_run {
         session.permit_deletion(terminal)?;
         rebuild.check(options)?;
-        let question = format!("Rebuild the state of `{}` anyway?", args.service);
-        if !rebuild.warnings.is_empty()
-            && !args.yes
-            && !terminal.confirm(&question, "pass `--yes` to skip the prompt")?
-        {
-            terminal.info("nothing was changed");
-            return Ok(());
+        if !args.yes {
+            require_confirmation(&mut rebuild, &prompt);
+            if !rebuild.warnings.is_empty() {
+                RebuildPrompt::require_terminal()?;
+            }
         }
     }
-    let executables = Executables::build(project, &[rebuild.service], scope)?;
+    if args.release && options.restart && !options.dry_run {
+        // `up` may run the debug build, which must not restart with the old flow.
+        Executables::build(project, &[rebuild.service], scope)?;
+    }
+    let executables = Executables::build_with(Profile::from_release(args.release), project, &[rebuild.service], scope)?;
     let (program, mut progress) = (executables.program(rebuild.service)?, ProgressLine::new(terminal));
     let report = rebuild.run(&program, options, |current| progress.update(current))?;
+    if !prompt.finish(&report)? {
+        terminal.info("nothing was changed");
+        return Ok(());
+    }
     print(&report, rebuild_text, args.change.format, terminal);
     Ok(())
 }
@@ -91,7 +103,7 @@ fn rebuild_text(report: &RebuildReport) -> String {
     if report.replaced.is_none() {
         text.extend(report.refusals.iter().map(|refusal| format!("{refusal}\n")));
     }
-    if moving > 0 && report.dry_run {
+    if moving > 0 && report.replaced.is_none() {
         text += &format!("{} kept changing and could not be compared\n", counted(moving, "row"));
     }
     match report.skipped {

@@ -215,6 +215,7 @@ impl Job<'_> {
                     | Notice::StateSchemaNotChecked { .. }
                     | Notice::StateMustMove { .. }
                     | Notice::RetractionsMissing { .. }
+                    | Notice::SourceTruncated { .. }
                     | Notice::KeysElsewhere { .. }
                     | Notice::KeysMove { .. }
                     | Notice::EncodingChanges { .. }

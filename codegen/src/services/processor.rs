@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::parse_quote;
+use topology::compatibility::internal::{TableLookup, table_lookups};
 use topology::ir::{Guarantee, Processor, Service, ServiceKind, TopicId};
 
 use super::Module;
@@ -149,11 +150,19 @@ fn library(
     }
 }
 
-/// The builder call with the facts that `admin replay` needs from the manifest.
+/// The builder calls with the facts that a replay needs from the manifest.
 fn replay_scope(names: &Names<'_>, service: &Service) -> Option<TokenStream> {
     service.processor().filter(|processor| processor.has_state() && !service.is_aggregate())?;
     let (tables, warnings) = (names.topology.rebuilt_tables(service), names.topology.rebuild_warnings(service));
-    Some(quote!(.replay_scope(&[#(#tables),*], &[#(#warnings),*])))
+    let mut lookups = table_lookups(names.topology, service);
+    let is_sink = |name: &str| service.writes().any(|topic| names.topology[topic.value].name.as_str() == name);
+    lookups.retain(|lookup| tables.contains(&lookup.dependent.as_str()) || !is_sink(&lookup.dependent));
+    let entries = lookups.iter().map(|TableLookup { table, store, dependent }| {
+        let store = store.as_ref().map_or_else(|| quote!(None), |store| quote!(Some(#store)));
+        quote!((#table, #store, #dependent))
+    });
+    let table_lookups = (!lookups.is_empty()).then(|| quote!(.table_lookups(&[#(#entries),*])));
+    Some(quote!(.replay_scope(&[#(#tables),*], &[#(#warnings),*]) #table_lookups))
 }
 
 /// The builder calls with the stages that hold back results, and with the earlier names of sinks.

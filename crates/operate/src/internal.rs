@@ -9,6 +9,7 @@
 //! * [`console`]: the backend of the console; [`content`]: the notation of keys, values and headers.
 //! * [`offsets`]: skipping one record of a pack.
 //! * [`adoption`]: `topology processors adopt`.
+//! * [`remedy`]: the checks before a replay or a reset.
 //! * [`registry_export`]: the files of `topology registry export`.
 //! * [`import`]: the input of `topology import`; [`throughput`]: the measurement of `topology cost`.
 
@@ -26,6 +27,12 @@ pub mod import;
 pub mod throughput;
 
 pub use monitoring::content;
+
+pub mod remedy {
+    pub use crate::processor::reset::reset_effects;
+    pub use crate::processor::reset_effects::ResetEffects;
+    pub use crate::rebuild::confirmation::{Confirmation, require_confirmation};
+}
 
 pub mod git {
     pub use crate::git::ancestry::head;

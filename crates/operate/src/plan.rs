@@ -18,6 +18,7 @@
 //! `compare` runs the checks in order:
 //! * `internal_partitions`: the partition count of a new internal topic that must match existing ones.
 //! * `state`: state stores that must be converted or rebuilt.
+//! * `truncated_sources`: the records that such a rebuild would lack.
 //! * `partitioning`: join inputs that are not co-partitioned.
 //! * `abandoned`: unread records in internal topics that a flow no longer uses.
 //! * `growth`, `history`: partitions that are added under state, or were added before it.
@@ -32,6 +33,7 @@
 pub(crate) mod compare;
 mod internal_partitions;
 pub(crate) mod state;
+mod truncated_sources;
 mod partitioning;
 mod abandoned;
 mod growth;

@@ -1,10 +1,11 @@
 //! Describes the internal topics of a stream processor, and resets or moves its state.
 //!
-//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state;
+//! * `watermarks`: the progress of event time in running instances; `reset`: deleting the state; `reset_effects`: its losses;
 //!   `repartition`: moving the state; `placement`: the records that a reset must not read again.
 
 mod watermarks;
-mod reset;
+pub(crate) mod reset;
+pub(crate) mod reset_effects;
 mod repartition;
 mod placement;
 

@@ -3,6 +3,7 @@
 //! A separate process reprocesses every record and compares the result with the current state. Once it has caught up,
 //! the instances are stopped briefly, and the process replaces the rows that differ.
 
+pub(crate) mod confirmation;
 mod handshake;
 mod recreated_sources;
 
@@ -11,6 +12,7 @@ use std::panic::resume_unwind;
 use std::sync::mpsc;
 use std::thread;
 
+use codec::admin::internal::{CheckedMessage, CheckedRequest};
 use codec::admin::{ReplayMessage, ReplayOutput, ReplayRequest, Reply, TopicDiff};
 use launch::folder::Project as StateFolder;
 use serde::Serialize;
@@ -18,6 +20,7 @@ use tokio::sync::mpsc::unbounded_channel;
 use topology::Topology;
 use topology::ir::{Service, Stage};
 
+use self::confirmation::Confirmation;
 use self::handshake::Handshake;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
@@ -30,6 +33,7 @@ use crate::{FORMAT_VERSION, interrupt};
 pub struct Rebuild<'a> {
     context: &'a ClusterContext,
     group: Group,
+    confirmation: Option<&'a dyn Confirmation>,
     /// The processor.
     pub service: &'a Service,
     /// The reasons why the rebuilt state may differ from the current one.
@@ -56,6 +60,12 @@ pub struct RebuildReport {
     /// The reasons why the flow cannot continue with the current state, even if no row differs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refusals: Vec<String>,
+    /// The results that replacing the state loses, repeats or may make wrong, as found by the comparison.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub losses: Vec<String>,
+    /// The effects of the replaced rows on other processors.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub downstream: Vec<String>,
 }
 
 /// How the rebuilt rows of a topic differ from the current ones.
@@ -77,7 +87,7 @@ impl<'a> Rebuild<'a> {
         let mut warnings = warnings(topology, service, &truncated(&group));
         let recreated = recreated_sources::find(context, topology, service)?;
         warnings.extend(recreated.iter().map(|topic| codec::source_ids::replay_warning(topic)));
-        Ok(Self { context, group, service, warnings })
+        Ok(Self { context, group, confirmation: None, service, warnings })
     }
 
     /// Fails if the final swap would have to stop instances of `topology up`, and `options` does not allow that.
@@ -94,7 +104,10 @@ impl<'a> Rebuild<'a> {
     ) -> Result<RebuildReport, Failure> {
         let (context, topology, name) = (self.context, program.topology, self.service.name.as_str());
         let tables = topology.rebuilt_tables(self.service).into_iter().map(str::to_owned).collect();
-        let process = program.admin_process(&context.connection, ReplayRequest { tables, swap: !options.dry_run });
+        let confirmation = self.confirmation;
+        let request = ReplayRequest { tables, swap: !options.dry_run };
+        let request = CheckedRequest { request, confirms_losses: confirmation.is_some() };
+        let process = program.admin_process(&context.connection, request);
         // The process needs a state directory to spill to, because the rebuilt state may not fit in memory.
         let state = StateFolder::new(program.root).environment(program.environment.name.as_str()).state();
         let (stdin, input) = unbounded_channel();
@@ -108,9 +121,10 @@ impl<'a> Rebuild<'a> {
             ..RebuildReport::default()
         };
         thread::scope(|threads| {
-            let run = program.wait::<ReplayMessage>(process, move |reply| drop(sender.send(reply)));
+            let run = program.wait::<CheckedMessage>(process, move |reply| drop(sender.send(reply)));
             let running = threads.spawn(|| runtime.block_on(handshake.supervise(run)));
             let report = &mut report;
+            let is_cancelled = || handshake.is_closed();
             let mut receive = move || {
                 let is_ready = replies.iter().any(|reply| match reply {
                     Reply::Progress(current) => {
@@ -120,7 +134,7 @@ impl<'a> Rebuild<'a> {
                     Reply::Output(output) => report.update(output, program),
                 });
                 progress(None);
-                is_ready
+                is_ready && report.is_accepted(confirmation, &is_cancelled)
             };
             let mut swap = || {
                 if !receive() {
@@ -140,12 +154,15 @@ impl<'a> Rebuild<'a> {
 
 impl RebuildReport {
     /// Adds a message to the report. Returns true if the process is now waiting for the instances to stop.
-    fn update(&mut self, ReplayMessage { output, refusals }: ReplayMessage, program: &ServiceProgram<'_>) -> bool {
+    fn update(&mut self, message: CheckedMessage, program: &ServiceProgram<'_>) -> bool {
+        let CheckedMessage { message: ReplayMessage { output, refusals }, losses, downstream } = message;
         match output {
             ReplayOutput::Ready { ready } => return ready,
             ReplayOutput::Replaced { replaced } => self.replaced = Some(replaced),
             ReplayOutput::Compared { topics, skipped } => {
                 self.refusals = refusals;
+                self.losses = losses;
+                self.downstream = downstream;
                 let describe = |diff: TopicDiff| {
                     let (stage, role) = writer(program.topology, program.service, &diff.topic).unwrap_or(("", "table"));
                     TopicReport { diff, stage: stage.to_owned(), role }

@@ -19,6 +19,7 @@ mod namespace;
 mod package;
 mod partitioning;
 mod pending;
+mod reprocessing;
 mod committed_offsets;
 mod state;
 mod stored;
@@ -54,6 +55,7 @@ pub use upgrade::edits_with_upgrade;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::compatibility::package::{PackageChanges, version_findings};
+    pub use crate::compatibility::reprocessing::{sinks_from, stores_downstream, table_lookups};
 }
 
 /// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.

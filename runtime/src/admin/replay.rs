@@ -9,6 +9,7 @@
 //! * [`swap`]: replaces the stored rows.
 //! * [`placement`]: rejects records that were written before partitions were added to their topic.
 //! * [`identities`]: records that the current flow built the state.
+//! * [`losses`]: what a swap would lose or repeat, through [`lookups`] and [`final_windows`].
 
 mod flow;
 mod spill;
@@ -16,6 +17,9 @@ mod diff;
 mod swap;
 mod placement;
 mod identities;
+mod losses;
+mod lookups;
+mod final_windows;
 
 use std::env::temp_dir;
 use std::io;
@@ -24,6 +28,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::KafkaResult;
 use tokio::task::block_in_place;
+use topology_codec::admin::internal::CheckedMessage;
 use topology_codec::admin::{ReplayMessage, ReplayOutput, ReplayRequest};
 
 use super::driver::{Driver, Phase, ProcessError, RECORDS_PER_BATCH, blocking, error};
@@ -43,6 +48,9 @@ use crate::streams::watermark::ends::Offsets;
 use diff::{Difference, StateDiff};
 use flow::{Flow, ReplayFailure};
 use identities::Identities;
+use lookups::Lookups;
+pub(super) use losses::Consent;
+use losses::LossCheck;
 use placement::Placements;
 
 /// The maximum number of comparison rounds. Running instances cause transient differences.
@@ -58,10 +66,11 @@ pub(super) async fn run(
     processor: Processor,
     request: ReplayRequest,
     mut driver: Driver<ReplayRequest>,
+    consent: Consent,
 ) -> Result<(), ServiceError> {
     // Progress is always reported, because every CLI release understands the progress messages of a replay.
     driver.reports_progress = true;
-    let mut replay = Replay::open(processor, &request.tables, &driver).await?;
+    let mut replay = Replay::open(processor, &request.tables, &driver, consent).await?;
     let difference = replay.compare().await?;
     let is_outdated = difference.differing_rows() > 0
         || replay.schemas.has_obsolete()
@@ -70,6 +79,7 @@ pub(super) async fn run(
         || replay.stranded.is_some()
         || !replay.recreated.is_empty();
     if request.swap && (is_outdated || replay.needs_checkpoints()?) {
+        replay.loss_check.require_consent()?;
         return replay.swap(difference).await;
     }
     Ok(())
@@ -86,6 +96,8 @@ struct Replay<'d> {
     schemas: RecordedSchemas,
     placements: Placements,
     identities: Identities,
+    lookups: Lookups,
+    loss_check: LossCheck,
     /// Reads the changelogs and tables.
     stored: MergingReader,
     recovery: Recovery,
@@ -101,12 +113,15 @@ impl<'d> Replay<'d> {
         processor: Processor,
         tables: &[String],
         driver: &'d Driver<ReplayRequest>,
+        consent: Consent,
     ) -> Result<Self, ServiceError> {
         let Driver { service, config, group, .. } = driver;
         let layout = processor.layout().ok_or_else(|| {
             error("the processor has no state to rebuild", "use `topology replay --from` to reprocess records")
         })?;
         let pending = layout.pending.clone();
+        let loss_check = LossCheck::new(&layout, consent);
+        let table_lookups = processor.streams.table_lookups;
         let recovery = blocking(|| Recovery::new(layout, config, service.shutdown()))?;
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
         let placements = Placements::new(processor.streams.topics.clone(), driver.partition_counts.clone());
@@ -141,6 +156,8 @@ impl<'d> Replay<'d> {
             driver,
             outputs,
             repartitions,
+            lookups: Lookups::new(table_lookups, &sources),
+            loss_check,
             flow,
             sources,
             rows,
@@ -173,7 +190,11 @@ impl<'d> Replay<'d> {
                 let topics = differences.iter().map(|(topic, difference)| difference.to_message(topic)).collect();
                 let refusals = self.identities.refusals().into_iter().chain(self.stranded.clone()).collect();
                 let output = ReplayOutput::Compared { topics, skipped: self.flow.skipped };
-                let message = ReplayMessage { output, refusals };
+                let message = CheckedMessage {
+                    message: ReplayMessage { output, refusals },
+                    losses: self.losses(&differences)?,
+                    downstream: self.loss_check.downstream(&differences),
+                };
                 self.driver.send_serialised(&message, serde_json::to_string(&message))?;
                 return Ok(total);
             }
@@ -191,6 +212,7 @@ impl<'d> Replay<'d> {
         loop {
             let queue = |topic, raw: &RawRecord<'_>| {
                 self.placements.observe_source(topic, raw);
+                self.lookups.observe(topic, raw);
                 self.flow.push(topic, raw.to_owned_record(""));
                 Ok(())
             };

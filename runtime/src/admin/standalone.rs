@@ -146,12 +146,17 @@ async fn checked_replay(
         note(&format!("warning: {warning}"));
     }
     note_target(&driver)?;
-    if mode == ReplayMode::UnlessWarned && !warnings.is_empty() {
-        let help = "see the effect with `--dry-run`, and pass `--yes` to rebuild it anyway; nothing was changed";
+    // A refused replay still compares, so that the operator sees how many rows would change.
+    let is_refused = mode == ReplayMode::UnlessWarned && !warnings.is_empty();
+    let tables = scope.tables.iter().map(ToString::to_string).collect();
+    let request = ReplayRequest { tables, swap: mode != ReplayMode::DryRun && !is_refused };
+    let consent = if mode == ReplayMode::DespiteWarnings { replay::Consent::Given } else { replay::Consent::Withheld };
+    replay::run(processor, request, driver, consent).await?;
+    if is_refused {
+        let help = "pass `--yes` to rebuild it anyway; nothing was changed";
         return Err(error("the rebuilt state may differ from the current state", help));
     }
-    let tables = scope.tables.iter().map(ToString::to_string).collect();
-    replay::run(processor, ReplayRequest { tables, swap: mode != ReplayMode::DryRun }, driver).await
+    Ok(())
 }
 
 /// The source topics whose earliest records have been deleted.

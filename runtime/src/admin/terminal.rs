@@ -3,6 +3,7 @@
 use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use topology_codec::admin::internal::CheckedMessage;
 use topology_codec::admin::{
     AggregateDiff, EventMetadata, HistoryOutput, MovedState, Progress, ReplayMessage, ReplayOutput, TimelineEvent,
     TopicDiff, VersionedState,
@@ -110,6 +111,14 @@ impl Printable for ReplayMessage {
     fn text(&self) -> String {
         let refusal = |refusal: &String| format!("the processor will not start without a replay: {refusal}\n");
         self.refusals.iter().map(refusal).chain([self.output.text()]).collect()
+    }
+}
+
+impl Printable for CheckedMessage {
+    fn text(&self) -> String {
+        let losses = self.losses.iter().map(|loss| format!("warning: {loss}\n"));
+        let downstream = self.downstream.iter().map(|effect| format!("note: {effect}\n"));
+        losses.chain(downstream).chain([self.message.text()]).collect()
     }
 }
 

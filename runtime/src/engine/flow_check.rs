@@ -49,6 +49,11 @@ impl FlowCheck {
         Self { declared, inputs, add_identities, checked: OnceLock::new() }
     }
 
+    /// See [`FlowRecord::downstream_stores`].
+    pub(crate) fn downstream_stores(&self) -> &BTreeSet<(String, String)> {
+        &self.declared.downstream_stores
+    }
+
     /// Fails if the flow must not start, and waits while it has an unrecorded path. The inputs and the changelogs must exist.
     pub(crate) async fn admit(self: &Arc<Self>, service: &Service, group: &str) -> Result<(), ServiceError> {
         let config = for_bulk_reads(config::consumer_config(service, group));

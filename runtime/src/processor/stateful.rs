@@ -60,7 +60,11 @@ pub(crate) struct Definition {
     /// The aggregate's event log, if it can be replayed.
     pub(crate) past: Option<EventLog>,
     pub(crate) replay_scope: Option<ReplayScope>,
+    pub(crate) table_lookups: &'static [TableLookup],
 }
+
+/// The topic of a table; its changelog, if a join looks it up by key; and a topic that depends on its earlier rows.
+pub(crate) type TableLookup = (&'static str, Option<&'static str>, &'static str);
 
 /// The arguments of [`Processor::replay_scope`].
 #[derive(Clone, Copy)]
@@ -120,6 +124,17 @@ impl Processor {
     #[must_use]
     pub fn replay_scope(mut self, tables: &'static [&'static str], warnings: &'static [&'static str]) -> Self {
         self.streams.replay_scope = Some(ReplayScope { tables: prefix::topics(tables), warnings });
+        self
+    }
+
+    /// Declares the changelogs and output tables that depend on earlier rows of a table. A replay warns if compaction
+    /// may have changed them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn table_lookups(mut self, lookups: &'static [(&'static str, Option<&'static str>, &'static str)]) -> Self {
+        self.streams.table_lookups = prefix::each(lookups, |(table, store, dependent)| {
+            (prefix::topic(table), store.map(prefix::topic), prefix::topic(dependent))
+        });
         self
     }
 

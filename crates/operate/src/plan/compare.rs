@@ -11,7 +11,7 @@ use topology::{Diagnostic, Topology};
 
 use super::{
     PlanReport, PlanRequest, abandoned, encoding, growth, history, internal_partitions, key_versions, origin, partial,
-    partitioning, pipeline, state, wire_format,
+    partitioning, pipeline, state, truncated_sources, wire_format,
 };
 use crate::failure::Failure;
 
@@ -71,6 +71,7 @@ pub(super) async fn observe_and_plan(
         let notices;
         (notices, marks) = state::outdated(request, &observed, connection).await;
         plan.notices.extend(notices);
+        truncated_sources::check(topology, &observed, connection, &mut plan);
         plan.problems.extend(mismatches);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;

@@ -8,6 +8,7 @@ use topology::ir::Service;
 use topology::name::TopicName;
 
 use super::placement;
+use super::reset_effects::ResetEffects;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::offsets::{self, OffsetChange, Offsets, Selection};
@@ -33,6 +34,12 @@ pub struct ResetReport {
     pub change: OffsetChange,
     /// The internal topics that are recreated.
     pub emptied: Vec<String>,
+}
+
+/// What a reset would lose and repeat.
+pub fn reset_effects(reset: &ProcessorReset<'_>) -> Result<ResetEffects, Failure> {
+    let offsets = reset.start_offsets(&reset.group)?;
+    Ok(ResetEffects::of(reset.context, (reset.topology, reset.service), &reset.group, &offsets))
 }
 
 impl<'a> ProcessorReset<'a> {

@@ -229,6 +229,15 @@ pub enum Notice {
         /// The stage.
         stage: String,
     },
+    /// A source has lost records, and another notice advises to rebuild the state of its processor.
+    SourceTruncated {
+        /// The processor.
+        processor: String,
+        /// The source topic.
+        topic: String,
+        /// The number of deleted offsets in all its partitions.
+        offsets: i64,
+    },
     /// A topic is not co-partitioned with the topic that it is joined with: equal keys are in different partitions.
     KeysElsewhere {
         /// The processor that reads both.

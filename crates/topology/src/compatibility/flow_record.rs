@@ -87,7 +87,7 @@ fn has_only_derived_acls(topology: &Topology, service: &Service) -> bool {
         && !access.acls.iter().any(|entry| allows_topic(&entry.value))
 }
 
-fn without_links(topology: &Topology, service: &Service, processor: &Processor) -> FlowRecord {
+pub(super) fn without_links(topology: &Topology, service: &Service, processor: &Processor) -> FlowRecord {
     let name = |topic: TopicId| topology[topic].name.to_string();
     let changelogs = topology.flow_topics(service).into_iter().filter(|topic| topic.role.is_changelog());
     let changelogs: BTreeSet<String> = changelogs.map(|topic| topic.name.to_string()).collect();
@@ -118,7 +118,7 @@ fn without_links(topology: &Topology, service: &Service, processor: &Processor) 
     }
 }
 
-fn links(topology: &Topology) -> Vec<Link> {
+pub(super) fn links(topology: &Topology) -> Vec<Link> {
     let mut links = Vec::new();
     for (_, processor) in topology.processors() {
         let link = |input: TopicId, output: TopicId| Link {

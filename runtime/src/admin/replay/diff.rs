@@ -31,6 +31,8 @@ pub(super) struct StateDiff {
     rows: SpillMap<Row>,
     /// Keyed by changelog and partition. Checkpoints always differ, so they are not compared as rows.
     checkpoints: BTreeMap<(&'static str, i32), Checkpoints>,
+    /// The latest timestamp of the output for each topic that is not compared.
+    discarded: BTreeMap<&'static str, i64>,
     round: i64,
     /// The first I/O error of the spill files.
     error: Option<io::Error>,
@@ -74,6 +76,13 @@ struct RowVersion {
     round: i64,
 }
 
+/// Which of the two states has a row.
+#[derive(Clone, Copy)]
+pub(super) enum Side {
+    Stored,
+    Rebuilt,
+}
+
 /// How many rows of a topic differ, and how.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Difference {
@@ -101,6 +110,7 @@ impl StateDiff {
             topics,
             rows: SpillMap::new(path, MAX_BUFFER_BYTES),
             checkpoints: BTreeMap::new(),
+            discarded: BTreeMap::new(),
             round: 0,
             error: None,
             key: Vec::new(),
@@ -121,6 +131,11 @@ impl StateDiff {
 
     /// Adds a record that the flow produced. Stream output is ignored, because the service has already emitted it.
     pub(super) fn add_rebuilt(&mut self, topic: &'static str, record: OwnedRecord) {
+        if !self.has(topic) {
+            let latest = self.discarded.entry(topic).or_insert(i64::MIN);
+            *latest = record.timestamp.unwrap_or(i64::MAX).max(*latest);
+            return;
+        }
         if self.is_changelog(topic) && record.key.as_deref() == Some(checkpoint::KEY) {
             let rebuilt = record.value.and_then(|value| Checkpoint::read(&value).ok());
             self.checkpoints.entry((topic, record.partition)).or_default().rebuilt = rebuilt;
@@ -207,6 +222,25 @@ impl StateDiff {
             Ok(())
         })?;
         Ok(differences)
+    }
+
+    /// The latest timestamp of the stream output that the replay has ignored for a topic.
+    pub(super) fn latest_discarded(&self, topic: &str) -> Option<i64> {
+        self.discarded.get(topic).copied()
+    }
+
+    /// Visits the partition and the key of each row of a topic, once for each side that has the row.
+    pub(super) fn each_key(&mut self, topic: &str, mut visit: impl FnMut(Side, i32, &[u8])) -> io::Result<()> {
+        let wanted = self.topics().position(|name| name == topic);
+        self.rows.each(|key, row| {
+            let Some((index, partition, key)) = split_key(key) else { return Ok(()) };
+            for (side, value) in [(Side::Stored, row.stored()), (Side::Rebuilt, row.rebuilt())] {
+                if Some(index) == wanted && value.is_some() && !key.starts_with(RESERVED_PREFIX) {
+                    visit(side, partition, key);
+                }
+            }
+            Ok(())
+        })
     }
 
     /// Visits the record that replaces each differing row, including those that changed in this round.

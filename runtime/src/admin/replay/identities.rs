@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use topology_codec::admin::ReplayRequest;
 use topology_codec::state_identity::{KEY, StateIdentity};
 
+use super::final_windows::ChangedWindow;
 use crate::admin::driver::Driver;
 use crate::admin::schemas::RecordedSchemas;
 use crate::admin::writer::{StateRecord, StateWriter};
@@ -43,6 +44,14 @@ impl Identities {
     pub(super) fn refusals(&self) -> BTreeSet<String> {
         let refusal = |(own, recorded): &OwnAndRecorded| own.adopt_record(recorded.as_deref()?, None).err();
         self.0.values().filter_map(refusal).map(|edit| edit.to_string()).collect()
+    }
+
+    /// The final windows that have changed, by changelog.
+    pub(super) fn changed_windows(&self) -> BTreeMap<&'static str, ChangedWindow> {
+        let changed = self.0.iter().filter_map(|((changelog, _), (own, recorded))| {
+            Some((*changelog, ChangedWindow::between(&StateIdentity::read(recorded.as_deref()?)?, own)?))
+        });
+        changed.collect()
     }
 
     /// Whether the service could refuse the state or reorder its accumulator fields, even if no row differs.

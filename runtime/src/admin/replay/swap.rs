@@ -60,6 +60,7 @@ impl Replay<'_> {
         self.check_in_flight().await?;
         self.flow.force();
         self.drain().await?;
+        self.check_new_losses()?;
         let replaced = block_in_place(|| self.commit(&writer, &transaction, &lock))?;
         driver.send(&ReplayOutput::Replaced { replaced })
     }

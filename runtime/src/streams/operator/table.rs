@@ -15,6 +15,7 @@ use crate::streams::state::store::{Readable, StateFingerprint, Store, Visitor};
 pub struct Table<K, V> {
     store: KeyedStore<V>,
     is_on_disk: bool,
+    missed_lookups: u64,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -25,6 +26,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         Self {
             store: KeyedStore::new(StateFingerprint(fingerprint)),
             is_on_disk: false,
+            missed_lookups: 0,
             key: Vec::new(),
             keys: PhantomData,
         }
@@ -47,7 +49,9 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
 
     /// The value of a key, and its timestamp.
     pub fn row(&mut self, key: &K::Borrowed) -> Option<(&V, i64)> {
-        self.store.get(written::<K>(&mut self.key, key))
+        let row = self.store.get(written::<K>(&mut self.key, key));
+        self.missed_lookups += u64::from(row.is_none());
+        row
     }
 
     /// The size of a key's changelog record in bytes.
@@ -132,6 +136,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Operator for Table<K, V> 
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
     store_methods!();
+
+    fn missed_lookups(&self) -> u64 {
+        self.missed_lookups
+    }
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Table<K, V> {

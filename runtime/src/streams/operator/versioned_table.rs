@@ -51,6 +51,7 @@ pub struct VersionedTable<K, V> {
     has_untimed_tombstones: bool,
     /// A tombstone is stored as a version with the value `None`.
     store: TimeIndexedStore<i64, Option<V>>,
+    missed_lookups: u64,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -65,6 +66,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
             retained_since: i64::MAX,
             has_untimed_tombstones: false,
             store,
+            missed_lookups: 0,
             key: Vec::new(),
             keys: PhantomData,
         }
@@ -90,7 +92,9 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
 
     /// The row that was valid at a time, and the start of its validity.
     pub fn row_at(&mut self, key: &K::Borrowed, time: i64) -> Option<(&V, i64)> {
-        let (_, row, since) = self.store.last(written::<K>(&mut self.key, key), i64::MIN..=time)?;
+        let version = self.store.last(written::<K>(&mut self.key, key), i64::MIN..=time);
+        self.missed_lookups += u64::from(version.is_none());
+        let (_, row, since) = version?;
         row.as_ref().map(|row| (row, since))
     }
 
@@ -200,6 +204,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Operator for VersionedTab
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
     store_methods!();
+
+    fn missed_lookups(&self) -> u64 {
+        self.missed_lookups
+    }
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTable<K, V> {

@@ -173,6 +173,10 @@ impl Display for Notice {
              includes every intermediate value. Stop all instances before the first new one starts, and run `topology replay {processor}` \
              to correct the state (add `--restart` under `topology up`). To keep counting each update, put a `to_stream` upstream of the stage"
         ),
+        Notice::SourceTruncated { processor, topic, offsets } => format!(
+            "Topic {topic} has lost its earliest records ({offsets} of its offsets), so a replay or reset of {processor} would rebuild \
+             all its state without them. `topology replay {processor} --dry-run` counts the rows that would change"
+        ),
         Notice::KeysElsewhere { processor, topic } => format!(
             "Processor {processor} will miss matches for records of topic {topic}: its latest records are not in the \
              partitions of their keys. Either their producer does not use the Java client's partitioner (in \

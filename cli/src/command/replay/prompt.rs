@@ -1,0 +1,67 @@
+//! Shows the effects of a rebuild, and asks whether to replace the state.
+
+use std::io::{self, IsTerminal as _};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Mutex, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use operate::internal::remedy::Confirmation;
+use operate::rebuild::RebuildReport;
+
+use super::rebuild_text;
+use crate::failure::Failure;
+use crate::terminal::Terminal;
+
+/// How often an open prompt checks for Ctrl-C.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+#[derive(Debug)]
+pub(super) struct RebuildPrompt {
+    terminal: Terminal,
+    /// `None` unless the user was asked.
+    answer: Mutex<Option<Result<bool, Failure>>>,
+}
+
+impl RebuildPrompt {
+    pub(super) fn new(terminal: Terminal) -> Self {
+        Self { terminal, answer: Mutex::new(None) }
+    }
+
+    /// Fails if there is no terminal, so that a script does not wait for a build and a replay that it cannot confirm.
+    pub(super) fn require_terminal() -> Result<(), Failure> {
+        if io::stdin().is_terminal() {
+            return Ok(());
+        }
+        Err(Failure::usage("cannot ask for confirmation: stdin is not a terminal")
+            .help("count the rows that would change with `--dry-run`, and pass `--yes` to skip the prompt"))
+    }
+
+    /// Whether the user was asked and has declined. Fails if the prompt has failed.
+    pub(super) fn was_declined(&self) -> Result<bool, Failure> {
+        let answer = self.answer.lock().unwrap_or_else(PoisonError::into_inner).take();
+        Ok(answer.transpose()? == Some(false))
+    }
+}
+
+impl Confirmation for RebuildPrompt {
+    fn confirm(&self, report: &RebuildReport, is_cancelled: &dyn Fn() -> bool) -> bool {
+        let terminal = self.terminal;
+        terminal.info(rebuild_text(report).trim_end());
+        let question = format!("Rebuild the state of `{}` anyway?", report.processor);
+        let (sender, receiver) = mpsc::channel();
+        // The rebuild handles signals, so Ctrl-C does not end a read from stdin.
+        thread::spawn(move || {
+            drop(sender.send(terminal.confirm(&question, "pass `--yes` to skip the prompt; nothing was changed")));
+        });
+        let answer = loop {
+            match receiver.recv_timeout(POLL_INTERVAL) {
+                Err(RecvTimeoutError::Timeout) if !is_cancelled() => {}
+                received => break received.unwrap_or(Ok(false)),
+            }
+        };
+        let is_confirmed = matches!(answer, Ok(true));
+        *self.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
+        is_confirmed
+    }
+}

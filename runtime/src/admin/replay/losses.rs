@@ -1,0 +1,148 @@
+//! Describes what a swap would lose or repeat, so that the operator can decide before any instance stops.
+
+use std::collections::BTreeSet;
+
+use tokio::task::block_in_place;
+use topology_codec::flow_record::CHANGELOG_SUFFIX;
+use topology_codec::offset_metadata::PendingResults;
+
+use super::diff::Difference;
+use super::{Replay, spill_error};
+use crate::admin::driver::{blocking, error};
+use crate::schema::prefix;
+use crate::service::ServiceError;
+use crate::streams::checkpoint::Layout;
+
+/// How the operator accepts the losses of a swap.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::admin) enum Consent {
+    /// In advance, with `--yes`.
+    Given,
+    /// At the prompt of the CLI, after the comparison.
+    Prompted,
+    /// Not at all, so a loss is an error.
+    Withheld,
+}
+
+/// Where the results of a flow go, and which losses are accepted.
+pub(super) struct LossCheck {
+    consent: Consent,
+    pending: PendingResults,
+    /// Pairs of a declared sink, and a changelog of a processor that accumulates its records.
+    downstream_stores: BTreeSet<(String, String)>,
+    /// Whether the comparison has reported lost or repeated results of a window.
+    has_reported_windows: bool,
+    has_losses: bool,
+}
+
+impl LossCheck {
+    pub(super) fn new(layout: &Layout, consent: Consent) -> Self {
+        let stores = layout.flow_check.as_ref().map(|check| check.downstream_stores().clone());
+        Self {
+            consent,
+            pending: layout.pending.clone(),
+            downstream_stores: stores.unwrap_or_default(),
+            has_reported_windows: false,
+            has_losses: false,
+        }
+    }
+
+    /// Fails if the comparison has found a loss, and the operator can no longer accept it.
+    pub(super) fn require_consent(&self) -> Result<(), ServiceError> {
+        if self.has_losses && self.consent == Consent::Withheld {
+            let help = "pass `--yes` to rebuild the state anyway; nothing was changed";
+            return Err(error("the replay may lose or repeat results", help));
+        }
+        Ok(())
+    }
+
+    /// A note for each processor that accumulates the updates of an output table with differing rows.
+    pub(super) fn downstream(&self, differences: &[(&'static str, Difference)]) -> Vec<String> {
+        let note = |(sink, changelog): &(String, String)| {
+            let sink = format!("{}{sink}", prefix::of_topic(sink));
+            let (_, rows) = differences.iter().find(|(topic, rows)| *topic == sink && rows.differing_rows() > 0)?;
+            Some(format!(
+                "the processor with the changelog `{changelog}` accumulates the updates of `{sink}`, and counts {} as new",
+                counted(rows.differing_rows(), "replaced row")
+            ))
+        };
+        self.downstream_stores.iter().filter_map(note).collect()
+    }
+}
+
+impl Replay<'_> {
+    /// The results that a swap would now lose, repeat or make wrong.
+    pub(super) fn losses(&mut self, differences: &[(&'static str, Difference)]) -> Result<Vec<String>, ServiceError> {
+        let windows = self.window_losses()?;
+        self.loss_check.has_reported_windows = !windows.is_empty();
+        let mut losses = self.lookups.losses(&self.sources, &mut self.flow, differences);
+        losses.extend(windows.into_iter().chain(self.removed_stages()));
+        self.loss_check.has_losses = !losses.is_empty();
+        Ok(losses)
+    }
+
+    /// Fails if a window has closed since the comparison, and the swap would now cause a loss that was not accepted.
+    pub(super) fn check_new_losses(&mut self) -> Result<(), ServiceError> {
+        if self.loss_check.consent == Consent::Given || self.loss_check.has_reported_windows {
+            return Ok(());
+        }
+        let losses = self.window_losses()?;
+        if losses.is_empty() {
+            return Ok(());
+        }
+        Err(error(losses.join("; "), "pass `--yes` to rebuild the state anyway; nothing was changed"))
+    }
+
+    fn window_losses(&mut self) -> Result<Vec<String>, ServiceError> {
+        let mut losses = Vec::new();
+        for (changelog, window) in self.identities.changed_windows() {
+            let open = block_in_place(|| window.open_windows(changelog, &mut self.rows));
+            let open = open.map_err(|cause| spill_error(&cause))?;
+            let cause = format!("the window of stage `{}` has changed", window.stage);
+            for (sink, holder) in &self.loss_check.pending.holders {
+                if self.rows.has(sink) || !is_window_of(holder, changelog) {
+                    continue;
+                }
+                let lost = self.rows.latest_discarded(sink).map_or(0, |time| open.lost(time));
+                if lost > 0 {
+                    let results = counted(lost, "pending result");
+                    losses.push(format!("{cause}: records of up to {results} would never reach `{sink}`"));
+                }
+                if open.repeated() > 0 && self.was_written(sink)? {
+                    let results = counted(open.repeated(), "new result");
+                    losses
+                        .push(format!("{cause}: up to {results} would repeat records that `{sink}` already includes"));
+                }
+            }
+        }
+        Ok(losses)
+    }
+
+    /// The removed stages that held back results for a topic that the replay does not rewrite. Their changelogs are no
+    /// longer part of the flow, so the results are not counted.
+    fn removed_stages(&self) -> BTreeSet<String> {
+        let mut pending = self.loss_check.pending.clone();
+        pending.outputs.retain(|topic| !self.rows.has(topic));
+        self.recovered.iter().flat_map(|offset| pending.held_back(&offset.metadata)).collect()
+    }
+
+    fn was_written(&self, topic: &str) -> Result<bool, ServiceError> {
+        for partition in 0..self.driver.partition_counts.get(topic).copied().unwrap_or_default() {
+            if blocking(|| self.sources.end_of(topic, partition))? > 0 {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Whether a holder of pending results is the final window with this changelog.
+fn is_window_of(holder: &str, changelog: &str) -> bool {
+    let stage = holder.strip_prefix("a final window (stage `").and_then(|rest| rest.strip_suffix("`)"));
+    stage.is_some_and(|stage| changelog.ends_with(&format!("-{stage}{CHANGELOG_SUFFIX}")))
+}
+
+/// `1 row`, `2 rows`.
+pub(super) fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
