@@ -47,14 +47,20 @@ pub(crate) trait OfflineTask: Send {
     /// Marks a record as consumed, whether it succeeded or not.
     fn consume(&mut self, raw: &RawRecord<'_>);
 
+    /// See [`Punctuation::limit_watermarks`](super::task::Punctuation::limit_watermarks).
+    fn limit_watermarks(&mut self, reached: StoreWatermarks<'_>);
+
     /// See [`Punctuation::catch_up`](super::task::Punctuation::catch_up).
     fn catch_up<'a>(&'a mut self, reached: StoreWatermarks<'a>, acks: &'a mut AckTracker) -> Done<'a, Failure, bool>;
+
+    /// See [`Punctuation::missed_lookups`](super::task::Punctuation::missed_lookups).
+    fn missed_lookups(&mut self, changelog: &str) -> u64;
 
     /// Writes the state changes since the last call.
     fn finish<'a>(&'a mut self, partition: i32, acks: &'a mut AckTracker) -> Done<'a, ServiceError>;
 }
 
-/// Returns the watermark of a store, given the name of its changelog.
+/// Returns the watermark of a store, given the name of its changelog, or the watermark that was sent to a shuffle.
 pub(crate) type StoreWatermarks<'a> = &'a (dyn Fn(&'static str) -> Option<i64> + Sync);
 
 type Done<'a, E, T = ()> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;
@@ -84,6 +90,10 @@ impl<H: EngineTask> OfflineTask for OfflineRunner<H> {
         self.task.consume(raw, &mut self.task_state);
     }
 
+    fn limit_watermarks(&mut self, reached: StoreWatermarks<'_>) {
+        self.task.limit_watermarks(reached, &mut self.task_state);
+    }
+
     fn catch_up<'a>(&'a mut self, reached: StoreWatermarks<'a>, acks: &'a mut AckTracker) -> Done<'a, Failure, bool> {
         Box::pin(self.task.catch_up(reached, &mut self.task_state, acks))
     }
@@ -95,6 +105,10 @@ impl<H: EngineTask> OfflineTask for OfflineRunner<H> {
         acks: &'a mut AckTracker,
     ) -> Done<'a, Failure> {
         Box::pin(self.task.process(raw, context, &mut self.task_state, acks))
+    }
+
+    fn missed_lookups(&mut self, changelog: &str) -> u64 {
+        self.task.missed_lookups(changelog, &mut self.task_state)
     }
 
     fn finish<'a>(&'a mut self, partition: i32, acks: &'a mut AckTracker) -> Done<'a, ServiceError> {

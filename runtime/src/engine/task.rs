@@ -188,6 +188,14 @@ pub(crate) trait Punctuation: Task {
         ready(Ok(false))
     }
 
+    /// Keeps the watermarks from advancing beyond those of another task of this partition.
+    fn limit_watermarks(&self, _reached: offline::StoreWatermarks<'_>, _task_state: &mut Self::State) {}
+
+    /// How many lookups in the store with this changelog have found no row.
+    fn missed_lookups(&self, _changelog: &str, _task_state: &mut Self::State) -> u64 {
+        0
+    }
+
     /// Emits the results that are due up to the watermarks of another task of this partition. `reached` returns those
     /// watermarks by changelog. Returns whether any result was due.
     fn catch_up(

@@ -169,6 +169,12 @@ impl StateDiff {
         checkpoints.stored.as_ref().map_or(checkpoints.latest, |stored| stored.watermark)
     }
 
+    /// The watermark that the service's task of a partition has sent to a shuffle.
+    pub(super) fn sent_watermark(&self, shuffle: &str, partition: i32) -> Option<i64> {
+        let of_partition = self.checkpoints.iter().filter(|((_, number), _)| *number == partition);
+        of_partition.filter_map(|(_, both)| both.stored.as_ref()?.sent_watermark(shuffle)).min()
+    }
+
     /// A partition whose task stopped after emitting only some of its due results, if there is one.
     pub(super) fn interrupted(&self) -> Option<i32> {
         let mut all = self.checkpoints.iter();

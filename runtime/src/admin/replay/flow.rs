@@ -208,6 +208,18 @@ impl Flow {
         Ok(!self.runnable.is_empty())
     }
 
+    /// Treats the sources as if they ended at `offsets`, so that the last records are still merged by event time, and
+    /// results become due between them. No watermark passes the service's, so the unread records do not become late.
+    pub(super) fn end_at(&mut self, offsets: Offsets, rows: &StateDiff) {
+        for ((_, partition), task) in &mut self.tasks {
+            let reached = |topic: &'static str| {
+                rows.watermark(topic, *partition).or_else(|| rows.sent_watermark(topic, *partition))
+            };
+            task.offline_task.limit_watermarks(&reached);
+        }
+        self.set_cluster_ends(offsets);
+    }
+
     /// Stops waiting for lagging inputs: the next [`run`](Self::run) empties all queues.
     pub(super) fn force(&mut self) {
         for (key, task) in &mut self.tasks {
@@ -235,6 +247,11 @@ impl Flow {
         }
         self.distribute(rows);
         Ok(has_emitted)
+    }
+
+    /// How many lookups in the store with this changelog have found no row.
+    pub(super) fn missed_lookups(&mut self, changelog: &str) -> u64 {
+        self.tasks.values_mut().map(|task| task.offline_task.missed_lookups(changelog)).sum()
     }
 
     /// Routes produced records to an internal queue or to `rows`, which ignores stream output.

@@ -26,6 +26,7 @@ use crate::engine::watermark::Framing;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::checkpoint::{CheckpointRecord, Rewrite};
 use crate::streams::watermark::checkpoint;
+use crate::streams::watermark::ends::Offsets;
 
 /// The minimum transaction timeout. If this process dies, `read_committed` consumers are blocked until the timeout.
 const MIN_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(30);
@@ -58,11 +59,20 @@ impl Replay<'_> {
         self.catch_up().await?;
         self.check_due_results()?;
         self.check_in_flight().await?;
-        self.flow.force();
-        self.drain().await?;
+        self.process_last_records().await?;
         self.check_new_losses()?;
         let replaced = block_in_place(|| self.commit(&writer, &transaction, &lock))?;
         driver.send(&ReplayOutput::Replaced { replaced })
+    }
+
+    /// Processes the records that wait for source records beyond the group's offsets.
+    async fn process_last_records(&mut self) -> Result<(), ServiceError> {
+        let mut ends = Offsets::new();
+        self.sources.ends().for_each(|(topic, _, end)| ends.entry(topic).or_default().push(Some(end)));
+        self.flow.end_at(ends, &self.rows);
+        self.drain().await?;
+        self.flow.force();
+        self.drain().await
     }
 
     /// Creates a transactional writer. Fails if the difference is too large for one transaction.
@@ -106,7 +116,8 @@ impl Replay<'_> {
             Framing::Marker(marker) if marker.is_repeat => Ok(()),
             _ => Err(ProcessError::Fatal(error(
                 format!("the instances stopped with in-flight records whose results belong in `{stream}`"),
-                "run the command again when traffic is lower; nothing was changed",
+                "start the previous version, and run `topology replay` while it runs, or pause the producers until it has no \
+                 lag; nothing was changed",
             ))),
         };
         self.driver.read(&mut reader, Phase::Comparing, check).await

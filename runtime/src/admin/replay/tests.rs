@@ -255,3 +255,18 @@ async fn a_replay_keeps_the_windows_open_that_unread_records_belong_to() {
     drain(&mut flow, &mut rows).await;
     assert_eq!(minutes(&mut rows), [0, 3]);
 }
+
+#[tokio::test]
+async fn the_last_records_of_a_replay_close_only_the_windows_that_the_service_has_closed() {
+    for (watermark, expected) in [(20, [0, 3]), (70, [1, 2]), (130, [2, 1])] {
+        let (mut flow, mut rows) = replayed_minutes(&[(0, 10), (0, 70), (0, 130), (1, 20)], [3, 5]).await;
+        let mut stored = Checkpoint::default();
+        stored.watermark = Some(watermark);
+        let key = Some(checkpoint::KEY.to_vec());
+        let checkpoint = OwnedRecord { key, value: Some(stored.to_bytes()), ..OwnedRecord::default() };
+        rows.add_stored(MINUTES_CHANGELOG, &RawRecord::from_owned(&checkpoint));
+        flow.end_at(HashMap::from([(SALES.name(), vec![Some(3), Some(1)])]), &rows);
+        drain(&mut flow, &mut rows).await;
+        assert_eq!(minutes(&mut rows), expected);
+    }
+}

@@ -39,6 +39,20 @@ impl Punctuation for StreamTask {
         self.emit_due(task_state, acks, tick).await
     }
 
+    fn limit_watermarks(&self, reached: StoreWatermarks<'_>, task_state: &mut StreamTaskState) {
+        task_state.tracker.set_ceilings(&self.state_type.changelogs(), reached);
+    }
+
+    fn missed_lookups(&self, changelog: &str, task_state: &mut StreamTaskState) -> u64 {
+        let mut count = 0;
+        task_state.stores.state.each(&mut |name, store| {
+            if name == changelog {
+                count = store.missed_lookups();
+            }
+        });
+        count
+    }
+
     async fn catch_up(
         &self,
         reached: StoreWatermarks<'_>,

@@ -9,7 +9,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use super::channel::Progress;
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::pack::{PackProgress, PartlyProcessed};
-use crate::engine::watermark::TaskId;
+use crate::engine::watermark::{Marker, TaskId};
 use crate::streams::checkpoint::placement::{self, Placement};
 use crate::streams::checkpoint::{STORE_KEY, is_reserved};
 use crate::streams::erased::{AnyState, StateType};
@@ -95,6 +95,12 @@ impl Checkpoint {
         };
         let checkpoint = read(&mut cursor).map_err(|_| IncompatibleState)?;
         cursor.finish().map(|()| checkpoint).map_err(|_| IncompatibleState)
+    }
+
+    /// The watermark that the task has last sent to a shuffle.
+    pub(crate) fn sent_watermark(&self, shuffle: &str) -> Option<i64> {
+        let (_, (marker, _)) = self.markers.iter().find(|(topic, _)| topic == shuffle)?;
+        Some(Marker::read(marker)?.stamp.watermark)
     }
 
     /// Adapts the checkpoint for a task that starts at the end of its shuffles, as it does after a replay.

@@ -21,6 +21,7 @@ use super::plan::{Plan, Upstream};
 use super::report::Report;
 use super::skew::SkewGuard;
 use super::{UNBOUNDED, UNKNOWN};
+use crate::engine::offline::StoreWatermarks;
 use crate::engine::output::Output;
 use crate::engine::queue::merged::{Bound, Kind};
 use crate::engine::watermark::{Stamp, TaskId};
@@ -69,6 +70,8 @@ pub(crate) struct Tracker {
 struct StageState {
     /// How far the inputs let the watermark advance for the item in flight, before the stage's delay.
     target: i64,
+    /// The upper limit of `target`. Only a replay has one.
+    ceiling: i64,
     /// The next input watermark at which the stage has a result to emit.
     due: i64,
     /// `next` is the watermark including the item in flight, and `watermark` is the committed value.
@@ -79,6 +82,7 @@ struct StageState {
 #[derive(Clone, Debug)]
 struct OutputState {
     target: i64,
+    ceiling: i64,
     /// The progress that is reported downstream: `next` includes the item in flight, and `stamp` is committed.
     next: Stamp,
     stamp: Stamp,
@@ -90,9 +94,10 @@ impl Tracker {
         let StreamResources { ends, horizon, engine, .. } = resources;
         let output = |writer: u32| {
             let stamp = Stamp { task: TaskId { writer, partition }, time: UNKNOWN, watermark: UNKNOWN };
-            OutputState { target: UNKNOWN, next: stamp, stamp, sent: None }
+            OutputState { target: UNKNOWN, ceiling: UNBOUNDED, next: stamp, stamp, sent: None }
         };
-        let stage = StageState { target: UNKNOWN, due: UNBOUNDED, next: UNKNOWN, watermark: UNKNOWN };
+        let stage =
+            StageState { target: UNKNOWN, ceiling: UNBOUNDED, due: UNBOUNDED, next: UNKNOWN, watermark: UNKNOWN };
         let stores = plan.stages.iter().filter_map(|stage| stage.store).max().map_or(0, |last| last + 1);
         Self {
             plan: Arc::clone(plan),
@@ -186,13 +191,25 @@ impl Tracker {
         });
     }
 
+    /// Limits all later targets to the watermarks that another task has reached. One that it lacks stays where it is.
+    pub(crate) fn set_ceilings(&mut self, changelogs: &[&'static str], reached: StoreWatermarks<'_>) {
+        for (state, plan) in self.stages.iter_mut().zip(&self.plan.stages) {
+            let Some(store) = plan.store else { continue };
+            state.ceiling = reached(changelogs[store]).unwrap_or(UNKNOWN).saturating_add(plan.delay);
+        }
+        for (state, plan) in self.outputs.iter_mut().zip(&self.plan.outputs) {
+            state.ceiling = reached(plan.topic).unwrap_or(UNKNOWN);
+        }
+    }
+
     #[inline]
     fn set_targets(&mut self, target: impl Fn(&[InputProgress], &Upstream, Option<usize>) -> i64) {
         for (index, (state, plan)) in self.stages.iter_mut().zip(&self.plan.stages).enumerate() {
-            (state.target, state.next) = (target(&self.inputs, &plan.upstream, Some(index)), state.watermark);
+            (state.target, state.next) =
+                (target(&self.inputs, &plan.upstream, Some(index)).min(state.ceiling), state.watermark);
         }
         for (state, plan) in self.outputs.iter_mut().zip(&self.plan.outputs) {
-            (state.target, state.next) = (target(&self.inputs, &plan.upstream, None), state.stamp);
+            (state.target, state.next) = (target(&self.inputs, &plan.upstream, None).min(state.ceiling), state.stamp);
         }
     }
 
