@@ -5,6 +5,7 @@ mod encoding;
 #[cfg(feature = "admin")]
 pub mod adoption;
 pub mod bytes_root;
+pub mod savepoint;
 
 pub use encoding::{SchemaText, encode_identically};
 pub use tokens::Tokens;

@@ -13,7 +13,7 @@
 //! * [`failure`], [`failure_router`]: why a record failed, and its routing to a retry topic or the dead-letter topic.
 //! * [`enrich`], [`mod@header`]: external lookups and header access for flows. [`reply`]: replies to commands.
 //! * [`latency`]: processing-time metrics. [`flow_settings`]: the settings that user code sees.
-//!   [`mod@blocking`]: blocking work in a task.
+//!   [`mod@blocking`]: blocking work in a task. [`savepoint`]: the request to pause the sources.
 
 pub(crate) mod application;
 mod blocking;
@@ -36,6 +36,7 @@ pub(crate) mod queue;
 pub(crate) mod raw;
 pub(crate) mod reply;
 mod route;
+pub(crate) mod savepoint;
 pub(crate) mod stateless;
 pub(crate) mod task;
 pub(crate) mod transactions;

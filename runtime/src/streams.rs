@@ -6,6 +6,7 @@
 //! * [`state`]: state stores, changelogs, restoration and standby replicas.
 //! * [`watermark`]: event-time progress within a task and across repartition topics.
 //! * [`checkpoint`]: the input offsets that the state reflects, and what happens when either is lost.
+//! * [`savepoint`]: pausing the sources on request, so that the internal topics drain.
 //! * [`query`]: interactive queries.
 //! * [`mod@format`], [`output`]: what stages add to the formats and the output of the lower layers.
 
@@ -16,6 +17,7 @@ pub mod operator;
 mod output;
 pub mod query;
 pub(crate) mod resources;
+pub(crate) mod savepoint;
 pub(crate) mod state;
 pub(crate) mod sub_topology;
 mod task;

@@ -16,7 +16,7 @@ use kafka_protocol::protocol::StrBytes;
 use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
-use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::producer::{BaseProducer, FutureProducer, FutureRecord, Producer};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
@@ -219,6 +219,7 @@ fn exercise_services(cluster: &Listeners) {
         });
     }
     let [.., counter, fragile] = services;
+    request_savepoint(cluster, &counter);
     // The counter would stop at the record `panic`, which is not a number.
     drop(counter.stop());
     fragile.wait_for("handled 3 at", 1);
@@ -229,6 +230,22 @@ fn exercise_services(cluster: &Listeners) {
     });
     let writer = start("writer", "writer");
     writer.wait_for("written 100, refused 0, others 0", 1);
+}
+
+/// Renews a request for a savepoint until the counter has answered it.
+fn request_savepoint(cluster: &Listeners, counter: &Service) {
+    const GROUP: &str = "counters.savepoint";
+    let client: BaseConsumer = admin::client(&cluster.superuser, &[("group.id", GROUP)]);
+    poll::until("the counter answers the request", 90, || {
+        let mut request = TopicPartitionList::new();
+        for changelog in ["counters-orders-changelog", "counters-rates-changelog"] {
+            let mut element = request.add_partition(changelog, 0);
+            element.set_offset(Offset::Offset(0)).expect("the offset is valid");
+            element.set_metadata(format!("savepoint1=1,0,{}", fastrand::u64(..)));
+        }
+        client.commit(&request, CommitMode::Sync).map_err(|error| error.to_string())?;
+        admin::committed_offset(&cluster.superuser, GROUP, "orders", 0).ok_or_else(|| counter.output())
+    });
 }
 
 fn set_acl(cluster: &Listeners, acl: &Value, is_granted: bool) {

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use topology_tests::binary::{self, Outcome};
 use topology_tests::project;
@@ -29,6 +30,13 @@ pub(crate) fn run(folder: &Path, arguments: &[&str]) -> Outcome {
         ("MAVEN_OPTS", project::JVM_OPTIONS),
     ];
     binary::run_with(folder, arguments, &variables)
+}
+
+/// A command that may build the Rust project in `folder`, for a test that does not wait for it.
+pub(crate) fn command(folder: &Path) -> Command {
+    let mut command = binary::command();
+    command.current_dir(folder).env("CARGO_TARGET_DIR", artifacts()).env("CARGO_BUILD_BUILD_DIR", binary::target());
+    command
 }
 
 /// A separate target directory, because the examples run concurrently and have services with the same names.

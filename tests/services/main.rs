@@ -412,6 +412,11 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         the_printed_command_skips_one_record_of_a_pack,
         the_printed_command_skips_a_record_ahead_of_the_committed_offset,
     }
+    watermarks::savepoint as "watermarks::savepoint::" {
+        a_replay_under_traffic_changes_no_result(&admin::cluster()),
+        a_replay_under_traffic_changes_no_result_on_apache_kafka,
+        an_abandoned_savepoint_changes_no_result(&admin::cluster()),
+    }
     watermarks::standalone as "watermarks::standalone::" {
         a_denied_read_is_an_error,
         a_consumer_does_not_start_in_place_of_an_admin_command,

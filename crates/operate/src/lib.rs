@@ -6,7 +6,7 @@
 //! * [`local`]: the processes of `topology up`; [`instance`]: the HTTP API of a running service;
 //!   [`program`]: running a service's executable outside its consumer group; [`settings`]: checking its settings.
 //! * [`plan`]: planning changes to a cluster, with the safety checks of `topology plan`.
-//! * [`pause`]: stopping a consumer group for the duration of a change.
+//! * [`pause`]: stopping a consumer group for the duration of a change; `savepoint`: draining a processor before that.
 //! * [`topic`]: reading and writing records; [`processor`]: internal topics, watermarks and state resets.
 //! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
 //! * [`connectors`]: the status and the offsets of connectors, and pausing, resuming, restarting or resetting them.
@@ -30,6 +30,7 @@ pub mod program;
 pub mod settings;
 pub mod plan;
 pub mod pause;
+mod savepoint;
 pub mod topic;
 pub mod processor;
 pub mod offsets;

@@ -4,8 +4,9 @@
 //! user must stop any others.
 
 use std::net::IpAddr;
+use std::path::Path;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use launch::state::{Phase, ProcessRecord, State};
 use launch::supervisor::Action;
@@ -41,8 +42,33 @@ pub struct ChangeOptions<'a> {
 pub fn while_inactive<T: Send>(
     context: &ClusterContext,
     group: &Group,
+    options: ChangeOptions<'_>,
+    work: impl FnOnce() -> Result<T, Failure> + Send,
+) -> Result<T, Failure> {
+    while_stopped((context, group), options, work, |_| true)
+}
+
+/// Like [`while_inactive`], for `work` that prepares the state for `executable`, and returns whether it has. If it has
+/// not, instances of an earlier build stay stopped, because the supervisor would start the new build on the old state.
+pub(crate) fn while_replacing_state(
+    context: &ClusterContext,
+    (group, executable): (&Group, &Path),
+    options: ChangeOptions<'_>,
+    work: impl FnOnce() -> Result<bool, Failure> + Send,
+) -> Result<(), Failure> {
+    let built = executable.metadata().and_then(|metadata| metadata.modified()).ok();
+    let started = supervised(context, group)?.iter().filter_map(|process| process.started_at).min();
+    let is_new_build = started.is_some_and(|started| Some(UNIX_EPOCH + Duration::from_millis(started)) < built);
+    let may_start = |is_replaced: Option<&bool>| !is_new_build || is_replaced == Some(&true);
+    while_stopped((context, group), options, work, may_start).map(drop)
+}
+
+/// `may_start` decides from the result of `work`, if there is one, whether the instances are started again.
+fn while_stopped<T: Send>(
+    (context, group): (&ClusterContext, &Group),
     ChangeOptions { restart, observer, .. }: ChangeOptions<'_>,
     work: impl FnOnce() -> Result<T, Failure> + Send,
+    may_start: impl FnOnce(Option<&T>) -> bool + Send,
 ) -> Result<T, Failure> {
     let sink = context.sink_of(&group.owner).map(|sink| OwnedConnector::find(context, sink.name.as_str()));
     match sink.transpose()?.flatten() {
@@ -65,6 +91,14 @@ pub fn while_inactive<T: Send>(
     let (result, _) = interrupt::orderly(observer, |_| {
         local::control(folder, Action::Stop, &names, observer)?;
         let result = wait_until_empty(context, group).and_then(|()| work());
+        if !may_start(result.as_ref().ok()) {
+            observer.notify(Event::Warning(&format!(
+                "`{}` stays stopped, because its new build must not start on the old state; run `topology up` once this \
+                 command has succeeded, or after you have reverted the edit",
+                group.name()
+            )));
+            return result;
+        }
         let started = local::control(folder, Action::Start, &names, observer);
         result.and_then(|value| started.map(|_| value))
     })?;

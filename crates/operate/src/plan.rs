@@ -35,7 +35,7 @@ mod internal_partitions;
 pub(crate) mod state;
 mod truncated_sources;
 mod partitioning;
-mod abandoned;
+pub(crate) mod abandoned;
 mod growth;
 mod history;
 mod wire_format;

@@ -26,6 +26,7 @@ use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::pause::{self, ChangeOptions};
 use crate::program::{Progress, ServiceProgram};
+use crate::savepoint::{self, Savepoint};
 use crate::{FORMAT_VERSION, interrupt};
 
 /// A rebuild that has not started yet.
@@ -134,15 +135,28 @@ impl<'a> Rebuild<'a> {
                     Reply::Output(output) => report.update(output, program),
                 });
                 progress(None);
-                is_ready && report.is_accepted(confirmation, &is_cancelled)
+                (is_ready && report.is_accepted(confirmation, &is_cancelled), report.replaced.is_some())
             };
             let mut swap = || {
-                if !receive() {
+                let (is_ready, _) = receive();
+                if !is_ready {
                     return Ok(());
                 }
+                let savepoint = if needs_savepoint(topology, program.service) {
+                    savepoint::reach(context, name, options.observer)?
+                } else {
+                    Savepoint::default()
+                };
                 let group = pause::wait_for_external_members(context, name, options.observer, || handshake.is_closed());
                 let Some(group) = group? else { return Ok(()) };
-                pause::while_inactive(context, &group, options, || Ok(handshake.confirm() && receive())).map(drop)
+                pause::while_replacing_state(context, (&group, program.executable), options, || {
+                    drop(savepoint);
+                    if !handshake.confirm() {
+                        return Ok(false);
+                    }
+                    let (_, is_replaced) = receive();
+                    Ok(is_replaced)
+                })
             };
             let swapped = swap();
             handshake.close();
@@ -173,6 +187,13 @@ impl RebuildReport {
         }
         false
     }
+}
+
+/// Whether records in internal topics can have results for a topic that a rebuild does not write.
+fn needs_savepoint(topology: &Topology, service: &Service) -> bool {
+    let tables = topology.rebuilt_tables(service);
+    topology.flow_topics(service).iter().any(|topic| !topic.role.is_changelog())
+        && service.writes().any(|topic| !tables.contains(&topology[topic.value].name.as_str()))
 }
 
 /// The stage that writes a topic, and whether the topic is its `changelog` or an output `table`.

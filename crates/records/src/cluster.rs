@@ -77,6 +77,10 @@ impl Error {
         self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::OffsetMetadataTooLarge)
     }
 
+    pub(crate) fn is_group_unauthorized(&self) -> bool {
+        self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::GroupAuthorizationFailed)
+    }
+
     /// Whether the principal lacks an ACL on a topic.
     pub fn is_unauthorized(&self) -> bool {
         self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::TopicAuthorizationFailed)
@@ -99,7 +103,7 @@ impl Cluster {
         Self { credentials, ..self }
     }
 
-    fn config(&self) -> ClientConfig {
+    pub(crate) fn config(&self) -> ClientConfig {
         let mut config = ClientConfig::with_credentials(self.credentials.clone());
         config
             .set("client.id", "topology")

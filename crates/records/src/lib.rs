@@ -74,6 +74,7 @@ pub mod internal {
     pub use crate::deserializer::{Deserializer, Deserializers, UnknownDeserializer};
     pub use crate::document::{Described, describe, original_bytes, original_headers};
     pub use crate::filter::{Match, RecordFilter, Tally, literal_bytes};
+    pub use crate::offsets::group::{committed, delete_group, is_denied};
     pub use crate::partitioner::crc32_partition_of;
     pub use crate::protobuf::message_name;
     pub use crate::schema_header::{SchemaHeader, SchemaId};

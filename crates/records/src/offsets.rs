@@ -1,5 +1,6 @@
 //! Computes and commits new offsets for a consumer group. Only the commit contacts the cluster.
 
+pub(crate) mod group;
 mod metadata;
 
 use std::collections::BTreeMap;

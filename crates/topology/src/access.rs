@@ -198,6 +198,9 @@ fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
             collector.needs(Right::topic(*operation, &topic.name), activity, service.declared);
         }
     }
+    if let Some(group) = savepoint_group(topology, service) {
+        collector.needs(Right::group(Operation::Read, &group), "answers requests for a savepoint", place);
+    }
     for topic in own {
         let place =
             service.processor().map_or(service.declared, |processor| processor.stage(topic.role.stage()).declared);
@@ -211,6 +214,13 @@ fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
     if service.is_aggregate() {
         add_aggregate(collector);
     }
+}
+
+/// The group through which commands pause a stateful processor, if it has internal topics to drain.
+pub(crate) fn savepoint_group(topology: &Topology, service: &Service) -> Option<String> {
+    let group = service.group().filter(|_| service.processor().is_some_and(Processor::has_state))?;
+    let has_internal = topology.flow_topics(service).iter().any(|topic| !topic.role.is_changelog());
+    has_internal.then(|| codec::internal::savepoint::group(group.as_str()))
 }
 
 /// Adds the extra ACLs of an aggregate. It writes the commands that it receives over HTTP, and reads its own events to

@@ -15,6 +15,7 @@
 //! * [`retry`]: retries after a failed attempt.
 //! * [`on_error`]: stopping, skipping or dead-lettering after the last attempt.
 //! * [`idle`]: advancing time while the input is idle.
+//! * [`savepoint`]: pausing the sources on request.
 //! * [`rollback`]: a restart from the last commit.
 //! * [`batch_handler`]: calling batch handlers.
 //! * [`batch_wait`]: holding records until their batch is full or due.
@@ -26,6 +27,7 @@ mod commit;
 mod retry;
 mod on_error;
 mod idle;
+mod savepoint;
 mod rollback;
 mod backpressure;
 mod backlog;
@@ -57,6 +59,7 @@ use backlog::Backlog;
 use batch::PendingBatch;
 use batch_wait::HeldRecords;
 use idle::IdleTimer;
+use savepoint::SavepointWatch;
 
 /// The maximum number of records that are taken from the queue at once. During a backlog, it is `MAX_RECORDS`.
 const MAX_POLL_RECORDS: usize = 256;
@@ -97,6 +100,7 @@ pub(crate) struct Worker<H: EngineTask> {
     backlog: Backlog,
     /// `None` if stream time advances only with records.
     idle_timer: Option<IdleTimer>,
+    savepoint: SavepointWatch,
     /// Whether a batch could not be submitted or written, so that some processed records will not be committed.
     has_failed: bool,
     /// Set while the circuit breaker holds this task back.
@@ -149,6 +153,7 @@ impl<H: EngineTask> Worker<H> {
             inputs,
             record_queue: RecordQueue::closed(),
             held: HeldRecords::default(),
+            savepoint: SavepointWatch::new(&task_context),
             task_context,
             topics,
             context,
@@ -215,7 +220,7 @@ impl<H: EngineTask> Worker<H> {
         self.settle().await?;
         let awaits_readers = !self.backlog.reads_repartition()
             && self.task_context.transactions.as_ref().is_some_and(|transactions| transactions.awaits_readers());
-        let has_room = !awaits_readers && self.has_room();
+        let has_room = self.follow_savepoint() && !awaits_readers && self.has_room();
         if has_room && self.waits_for_batches() {
             if let Some(records) = self.take_due_batch()? {
                 return self.process_records(records).await;
@@ -246,6 +251,7 @@ impl<H: EngineTask> Worker<H> {
         if has_room
             && lingers.is_none()
             && batch_due.is_none()
+            && !self.savepoint.is_stopped()
             && (needs_checkpoint || self.has_moved_without_records() || self.task.needs_commit(&mut self.task_state))
         {
             Box::pin(self.commit_without_records()).await?;
@@ -264,6 +270,7 @@ impl<H: EngineTask> Worker<H> {
             () = self.settled.notified() => Ok(()),
             filled = self.record_queue.filled(), if has_room => filled.map_err(|_| Halted),
             () = self.task.query_arrived(&mut self.task_state) => Ok(()),
+            () = self.savepoint.changed() => Ok(()),
             () = self.partition_states[0].halted() => Err(Halted),
         }
     }

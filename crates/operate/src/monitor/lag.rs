@@ -31,7 +31,8 @@ pub(crate) async fn observe_backlogs(poller: &ClusterPoller, topology: Option<&T
     (Sample { processes: None, groups, written, delayed, took, failure: None }, report)
 }
 
-/// Clears the lag of groups that only store progress and consume nothing: outbox relays and dead-letter replays.
+/// Clears the lag of groups that only store progress and consume nothing: outbox relays, dead-letter replays and
+/// savepoints.
 fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus], report: &mut LagReport) {
     let relays: Vec<String> = topology.map(outbox_groups).unwrap_or_default();
     let dead_letters = FailureRole::DeadLetters.suffix();
@@ -39,8 +40,12 @@ fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus]
         let topic = status.group.strip_suffix("-replay").filter(|topic| topic.ends_with(&dead_letters));
         topic.is_some_and(|topic| status.members == 0 && status.partitions.iter().all(|found| found.topic == topic))
     };
+    let is_savepoint =
+        |status: &GroupStatus| status.members == 0 && status.group.ends_with(codec::internal::savepoint::GROUP_SUFFIX);
     let groups = groups.iter_mut().zip(&mut report.groups);
-    for (status, backlog) in groups.filter(|(status, _)| relays.contains(&status.group) || is_replay(status)) {
+    for (status, backlog) in
+        groups.filter(|(status, _)| relays.contains(&status.group) || is_replay(status) || is_savepoint(status))
+    {
         (status.lag, status.partitions, backlog.partitions) = (None, Vec::new(), Vec::new());
     }
 }

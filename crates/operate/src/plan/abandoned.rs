@@ -15,7 +15,7 @@ use topology::name::GroupId;
 use super::backlog;
 
 /// The suffixes of the internal topics that carry records from one sub-topology to another.
-const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
+pub(crate) const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
 
 /// An internal topic that exists on the cluster, but that its processor's flow no longer has.
 struct Abandoned<'a> {

@@ -34,6 +34,7 @@ use crate::engine::offset_metadata::OffsetMetadata;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::{OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
+use crate::engine::savepoint::SavepointExchange;
 use crate::engine::transactions::Transactions;
 use crate::engine::worker::TaskContext;
 use crate::librdkafka::{PartitionQueue, TopicId, TopicIds};
@@ -77,6 +78,7 @@ pub(crate) struct GroupHooks {
     pub(crate) handle: Arc<OnceLock<GroupHandle>>,
     /// Whether senders of commands find this instance by the metadata of its committed offsets.
     pub(crate) has_callers: bool,
+    pub(crate) savepoint: Option<Arc<SavepointExchange>>,
 }
 
 pub(crate) type Client = BaseConsumer<Member>;
@@ -152,6 +154,7 @@ impl Member {
                 width: membership.concurrency.map_or(1, NonZeroUsize::get),
                 permits: permits.clone(),
                 transactions: membership.transactions.clone(),
+                savepoint: membership.hooks.savepoint.clone(),
                 idle_time: None,
                 skip_reasons: None,
                 context: service.context(),
@@ -171,7 +174,7 @@ impl Member {
             checkpointer: membership.hooks.checkpointer,
             pending: membership.pending,
             flow_check: membership.flow_check,
-            offset_metadata: membership.offset_metadata,
+            offset_metadata: Arc::clone(&membership.offset_metadata),
             on_gap: service.settings().on_gap(),
             protocol: GroupProtocol::of(service.settings()),
             shutdown: service.shutdown().clone(),

@@ -21,6 +21,13 @@ pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
     /// Stops waiting for other inputs before releasing items. A replay calls this last, to drain repartition topics.
     fn force(&mut self);
 
+    /// Stops each input that is not `internal` at the event time `until`, or else at once, and stops the idle timeout.
+    /// Returns the latest event time that the task has written to or read from a shuffle.
+    fn pause_sources(&mut self, until: Option<i64>, internal: &[&str]) -> i64;
+
+    /// Undoes [`pause_sources`](Self::pause_sources).
+    fn resume_sources(&mut self);
+
     /// Takes up to `limit` items that are ready. Never waits.
     fn take(&mut self, limit: usize) -> MergedBatch;
 
@@ -95,7 +102,8 @@ pub(crate) enum Kind {
     Marker(Marker),
     /// A control record of a shuffle that is skipped.
     Skipped,
-    /// The end of an input. It has an event time if the input is idle and follows the event time of other partitions.
+    /// The end of an input. It has an event time if the input is idle and follows the event time of other partitions,
+    /// or if it has stopped for a savepoint.
     End,
     /// A record whose schema must be fetched before its event time is known. It is delivered again afterwards.
     Probe,

@@ -10,6 +10,7 @@ use crate::engine::failure_router::FailureRouter;
 use crate::engine::offset_metadata::skips::RequestedSkips;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::OnError;
+use crate::engine::savepoint::SavepointExchange;
 use crate::engine::transactions::Transactions;
 use crate::schema::registry::Registry;
 use crate::service::Shutdown;
@@ -32,6 +33,8 @@ pub(crate) struct TaskContext {
     pub(crate) permits: Option<Arc<Semaphore>>,
     /// Commits the offsets, if the service uses transactions instead of the consumer's auto-commit.
     pub(crate) transactions: Option<Arc<Transactions>>,
+    /// Set for a stateful processor with internal topics.
+    pub(crate) savepoint: Option<Arc<SavepointExchange>>,
     /// How long the input has been idle when a task starts. Only tests set it.
     pub(crate) idle_time: Option<Duration>,
     /// Receives the reason for each skipped record. Only tests set it.
@@ -59,6 +62,7 @@ impl TaskContext {
             width: 1,
             permits: None,
             transactions: None,
+            savepoint: None,
             idle_time: None,
             skip_reasons: None,
             yields: false,

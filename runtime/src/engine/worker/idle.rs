@@ -38,6 +38,10 @@ impl IdleTimer {
         self.since = Instant::now();
     }
 
+    pub(super) fn is_interrupted(&self) -> bool {
+        self.is_interrupted
+    }
+
     pub(super) fn next_tick(&self) -> Instant {
         if self.is_interrupted { self.last_tick } else { self.last_tick + TICK }
     }

@@ -25,6 +25,7 @@ use crate::streams::query::dispatch::{Queries, StoreCatalog};
 use crate::streams::query::routes as query_routes;
 use crate::streams::query::routes::QueryServer;
 use crate::streams::resources::StreamResources;
+use crate::streams::savepoint;
 use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
@@ -63,6 +64,10 @@ impl Processor {
         let config = for_bulk_reads(config::consumer_config(service, self.application.group));
         let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.shutdown()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
+        let savepoint = match self.layout() {
+            Some(layout) => savepoint::spawn(layout, &self.streams.event_time, &config, service.shutdown())?,
+            None => None,
+        };
         let formats = self.repartition_formats(service.settings().write_format());
         let Self { mut application, streams, .. } = self;
         let has_state = !streams.catalogs.is_empty() || !streams.globals.is_empty();
@@ -92,6 +97,7 @@ impl Processor {
             checkpointer: guard.clone().map(|guard| guard as _),
             handle: Arc::clone(&endpoints.queries.group),
             has_callers: calls.is_some(),
+            savepoint,
         };
         let (directory, mut globals) = (state_directory(service), streams.globals);
         if streams.has_globals_on_disk {

@@ -44,6 +44,8 @@ pub(super) struct Direct {
     /// `latest` is the latest event time of all items, and `latest_row` that of the items that were not deferred.
     pub(super) latest: i64,
     latest_row: i64,
+    /// The latest cut of a savepoint that was announced downstream.
+    pub(super) announced: i64,
     pub(super) recency: Recency,
     /// The snapshots that were reached: `catch_up` by the read position, and `processed` by the released position.
     pub(super) catch_up: CatchUp,
@@ -78,6 +80,7 @@ impl Direct {
             end: None,
             latest: UNKNOWN,
             latest_row: UNKNOWN,
+            announced: UNKNOWN,
             recency: Recency::after(0),
             catch_up: CatchUp::default(),
             processed: CatchUp::default(),
@@ -281,6 +284,14 @@ impl Direct {
     pub(super) fn follow(&mut self, time: i64) -> Option<Item> {
         let offset = self.position()?;
         self.latest = self.latest.max(time);
+        Some(Item { input: self.input, payload: Payload::None, kind: Kind::End, offset, time, resume: offset })
+    }
+
+    /// An item that advances the partition to `time`, which its next record has reached, without that record.
+    pub(super) fn announce(&mut self, time: i64) -> Option<Item> {
+        self.announced = time;
+        let offset = self.head()?.offset;
+        self.position = Some(offset);
         Some(Item { input: self.input, payload: Payload::None, kind: Kind::End, offset, time, resume: offset })
     }
 

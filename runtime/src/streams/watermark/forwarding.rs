@@ -7,6 +7,7 @@ use super::sequencer::Sequencer;
 use super::tracker::Tracker;
 use crate::client::producer::AckTracker;
 use crate::engine::output::Output;
+use crate::engine::queue::merged::{Kind, Sequenced};
 use crate::engine::queue::{RecordQueue, Records};
 use crate::engine::stateless::StatelessTask;
 use crate::engine::task::{Lifecycle, Punctuation, Requests};
@@ -72,6 +73,16 @@ impl Task for Forwarding {
             return self.source.process(raw, context, &mut task_state.output, acks).await;
         };
         if !raw.is_record() {
+            // The cut of a savepoint is the only end with an event time.
+            if raw
+                .sequence
+                .map(Sequenced::item)
+                .is_some_and(|item| item.kind == Kind::End && item.time != super::UNKNOWN)
+            {
+                tracker.set_item_targets(raw, super::UNKNOWN);
+                tracker.stamp(output.staged(), output).map_err(Failure::Handler)?;
+                tracker.commit_progress();
+            }
             return tracker.probe(raw);
         }
         if output.enrichment.needs_calls() {

@@ -5,10 +5,12 @@
 //!
 //! * `completion`: how far the task has processed all its sources, which its markers report.
 //! * `idle`: whether the task is idle, and how its watermarks then advance.
+//! * `savepoint`: stops the sources at an event time.
 //! * `waits`: reports what the task waits for.
 
 mod completion;
 mod idle;
+mod savepoint;
 mod waits;
 
 use std::future::{pending, poll_fn};
@@ -33,6 +35,7 @@ use crate::engine::partition_state::PartitionState;
 use crate::engine::queue::merged::{Bound, Item, Kind, MergedBatch, MergedInputs};
 use crate::engine::queue::{Closed, RecordQueue};
 use idle::Following;
+use savepoint::Cut;
 use waits::Waiting;
 
 /// How many bytes of each shuffle a task with a memory budget buffers at most.
@@ -49,6 +52,8 @@ pub(crate) struct Sequencer {
     waiting: Vec<Waiting>,
     /// Whether items are released without waiting. Watermarks still wait.
     is_forced: bool,
+    /// Set during a savepoint.
+    cut: Option<Cut>,
     /// The event time up to which the last item allowed all watermarks to advance.
     reached: i64,
 }
@@ -74,6 +79,8 @@ struct Candidate {
     /// `None` if the candidate is not a record, but advances an idle partition to the time of its peers.
     offsets: Option<Offsets>,
     is_unstamped: bool,
+    /// Whether it only announces the cut of a savepoint, and so precedes all records of its time.
+    is_cut: bool,
 }
 
 /// The position of an item in its partition, which shows when it was written.
@@ -109,6 +116,7 @@ impl Sequencer {
             report,
             waiting: Vec::new(),
             is_forced: false,
+            cut: None,
             reached: UNKNOWN,
         }
     }
@@ -144,6 +152,9 @@ impl Sequencer {
     /// The earliest item that may be released.
     #[inline]
     fn next(&self) -> Option<Candidate> {
+        if let Some(cut) = &self.cut {
+            return self.next_before(cut);
+        }
         let mut next: Option<Candidate> = None;
         for candidate in (0..self.inputs.len()).filter_map(|input| self.candidate(input)) {
             if next.is_some_and(|next| self.rank(next.input, next.time) < self.rank(candidate.input, candidate.time)) {
@@ -177,7 +188,7 @@ impl Sequencer {
                 (head.time, Some(Offsets { own: head.offset, first: head.first_offset }), head.is_unstamped())
             }
         };
-        Some(Candidate { input, time, offsets, is_unstamped })
+        Some(Candidate { input, time, offsets, is_unstamped, is_cut: false })
     }
 
     /// Whether `candidate` is settled in the snapshot that `input` has caught up with, and so may overtake `input`.
@@ -196,7 +207,10 @@ impl Sequencer {
     /// Whether an input can no longer deliver anything that sorts before an item.
     #[inline]
     fn allows(&self, input: usize, candidate: &Candidate) -> bool {
-        let is_later = |time: i64| self.rank(input, time) >= self.rank(candidate.input, candidate.time);
+        let is_later = |time: i64| {
+            self.rank(input, time) >= self.rank(candidate.input, candidate.time)
+                || (candidate.is_cut && time == candidate.time)
+        };
         match &self.inputs[input].reader {
             Reader::Direct(_) if input == candidate.input => true,
             Reader::Direct(direct) => {
@@ -206,7 +220,8 @@ impl Sequencer {
                 let is_settled = self.is_settled(candidate, input, shuffled.idle_in());
                 let awaited = shuffled.summary.awaited[usize::from(is_settled)];
                 // Equal times have no order, and a busy channel can stay at the same time for a long while.
-                let wins_ties = self.plan.inputs[input].rank < self.plan.inputs[candidate.input].rank;
+                let wins_ties =
+                    !candidate.is_cut && self.plan.inputs[input].rank < self.plan.inputs[candidate.input].rank;
                 let has_passed = awaited > candidate.time || (awaited == candidate.time && !wins_ties);
                 (has_passed || candidate.is_unstamped) && shuffled.summary.head.is_none_or(|head| is_later(head.time))
             }
@@ -272,7 +287,9 @@ impl Sequencer {
                 waiting.push(Box::pin(async move { *is_closed = record_queue.filled().await.is_err() }));
             }
         }
-        if waiting.is_empty() && (!needs_snapshots || self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_fixed))
+        if waiting.is_empty()
+            && self.cut.is_none()
+            && (!needs_snapshots || self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_fixed))
         {
             return Err(Closed);
         }
@@ -312,6 +329,14 @@ impl MergedInputs for Sequencer {
         self.is_forced = true;
     }
 
+    fn pause_sources(&mut self, until: Option<i64>, internal: &[&str]) -> i64 {
+        self.set_cut(until, internal)
+    }
+
+    fn resume_sources(&mut self) {
+        self.cut = None;
+    }
+
     fn take(&mut self, limit: usize) -> MergedBatch {
         let mut batch = MergedBatch { partition: self.partition, ..MergedBatch::default() };
         let is_new = self.observe();
@@ -338,6 +363,7 @@ impl MergedInputs for Sequencer {
             let (Input { reader, following, .. }, plan) = (&mut self.inputs[next.input], &self.plan.inputs[next.input]);
             let item = match (reader, following.time.take()) {
                 (Reader::Direct(direct), Some(time)) => direct.follow(time),
+                (Reader::Direct(direct), None) if next.is_cut => direct.announce(next.time),
                 (Reader::Direct(direct), None) => direct.pop(plan),
                 (Reader::Shuffled(shuffled), _) => shuffled.pop(),
             };
@@ -359,7 +385,7 @@ impl MergedInputs for Sequencer {
         if is_tracked && (is_new || batch.len() < limit) {
             self.report.set_holders((0..self.inputs.len()).map(|input| self.holder(input)));
         }
-        if is_new {
+        if is_new && self.cut.is_none() {
             self.report_waits();
         }
         batch

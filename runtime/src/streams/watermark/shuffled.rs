@@ -350,6 +350,16 @@ impl Shuffled {
         self.channels[self.summary.oldest_idle?].catch_up.reached()
     }
 
+    pub(super) fn is_marker_next(&self) -> bool {
+        let next = self.summary.head.and_then(|head| self.channels[head.channel].queue.front());
+        next.is_some_and(|next| matches!(next.kind, Kind::Marker(_)))
+    }
+
+    /// Whether an item with this event time or a later one has been released.
+    pub(super) fn has_released(&self, time: i64) -> bool {
+        self.channels.iter().any(|channel| channel.released.time >= time)
+    }
+
     /// Takes the next item.
     pub(super) fn pop(&mut self) -> Option<Item> {
         let input = self.input;

@@ -74,6 +74,7 @@ impl Resources {
             let has_outbox = matches!(&service.kind, ServiceKind::Producer(it) if it.outbox.is_some());
             let groups = (service.group().map(ToString::to_string).into_iter())
                 .chain(dead_letters.map(|(topic, _)| format!("{topic}-replay")))
+                .chain(crate::access::savepoint_group(topology, service))
                 .chain(has_outbox.then(|| topology.outbox_name(service)));
             for (resource, name) in topics.chain(groups.map(|name| (Resource::Group, name))) {
                 let target = Target::service(topology, id).part(&format!("{resource} `{name}`"));

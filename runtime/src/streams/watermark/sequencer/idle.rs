@@ -24,6 +24,9 @@ pub(super) struct Following {
 impl Sequencer {
     /// Whether the idle timeout may run: all inputs and their upstream tasks have processed their records.
     pub(super) fn is_idle(&self) -> bool {
+        if self.cut.is_some() {
+            return false;
+        }
         let is_current = self.snapshot.as_ref().is_some_and(|snapshot| snapshot.received.elapsed() < MAX_SNAPSHOT_AGE);
         // With several inputs, table rows wait until the streams are idle, so time must not advance before then.
         let is_alone = self.inputs.len() == 1 || self.snapshot.is_none();
@@ -79,6 +82,9 @@ impl Sequencer {
     pub(super) fn follow_peers(&mut self, input: usize) {
         let Input { reader: Reader::Direct(direct), following, .. } = &mut self.inputs[input] else { return };
         following.time = None;
+        if self.cut.is_some() {
+            return;
+        }
         let Some(now) = self.snapshot.as_ref().filter(|_| self.plan.inputs[input].has_hold).map(|it| it.at) else {
             return;
         };
@@ -95,7 +101,7 @@ impl Sequencer {
 }
 
 impl Input {
-    fn latest(&self) -> i64 {
+    pub(super) fn latest(&self) -> i64 {
         match &self.reader {
             Reader::Direct(direct) => direct.latest,
             Reader::Shuffled(shuffled) => shuffled.newest,

@@ -1,0 +1,105 @@
+//! The messages with which a command brings a running processor to a savepoint.
+//!
+//! They are the offset metadata of a [`group`] without members, because that needs no topic and no route to the
+//! instances. The [`Request`] is at partition 0 of every changelog, and each input partition has the [`Status`] of its
+//! task. Readers ignore further fields, and messages with another label.
+
+use std::str::FromStr;
+use std::time::Duration;
+
+/// Follows the processor's group id in the name of the [`group`].
+pub const GROUP_SUFFIX: &str = ".savepoint";
+/// Instances continue if the request has not been renewed for this long.
+pub const LEASE: Duration = Duration::from_secs(10);
+
+const REQUEST_LABEL: &str = "savepoint1=";
+const STATUS_LABEL: &str = "paused1=";
+
+/// The group that carries the messages for the processor with this group id.
+pub fn group(processor_group: &str) -> String {
+    format!("{processor_group}{GROUP_SUFFIX}")
+}
+
+/// Tells all tasks how far they may read their sources.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Request {
+    /// Identifies the request in a [`Status`].
+    pub round: i64,
+    /// Sources that are merged by event time stop at their first record with this time or a later one. All other
+    /// sources stop at once, and with `None` these do too.
+    pub until: Option<i64>,
+}
+
+/// The answer of a task, for one of its input partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Status {
+    /// The request that the task follows.
+    pub round: i64,
+    /// The latest event time that it has written to or read from an internal topic; `i64::MIN` if there is none.
+    pub time: i64,
+    /// Whether everything that it has processed is committed.
+    pub is_committed: bool,
+    /// Whether the partition belongs to an internal topic.
+    pub is_internal: bool,
+    /// The number of topics that the whole flow reads.
+    pub topics: usize,
+    /// How long `max_producer_delay` can hold up the drain of the whole flow.
+    pub delay: Duration,
+}
+
+impl Request {
+    /// Encodes the request. Another value of `renewal` renews its [`LEASE`].
+    pub fn to_metadata(self, renewal: u64) -> String {
+        format!("{REQUEST_LABEL}{},{},{renewal}", self.round, self.until.unwrap_or(i64::MIN))
+    }
+
+    /// Decodes a request.
+    pub fn parse(metadata: &str) -> Option<Self> {
+        let fields = &mut metadata.strip_prefix(REQUEST_LABEL)?.split(',');
+        Some(Self { round: next(fields)?, until: Some(next(fields)?).filter(|time| *time > i64::MIN) })
+    }
+}
+
+impl Status {
+    /// Encodes the status.
+    pub fn to_metadata(self) -> String {
+        let Self { round, time, is_committed, is_internal, topics, delay } = self;
+        format!("{STATUS_LABEL}{round},{time},{is_committed},{is_internal},{topics},{}", delay.as_millis())
+    }
+
+    /// Decodes a status.
+    pub fn parse(metadata: &str) -> Option<Self> {
+        let fields = &mut metadata.strip_prefix(STATUS_LABEL)?.split(',');
+        Some(Self {
+            round: next(fields)?,
+            time: next(fields)?,
+            is_committed: next(fields)?,
+            is_internal: next(fields)?,
+            topics: next(fields)?,
+            delay: Duration::from_millis(next(fields)?),
+        })
+    }
+}
+
+fn next<'a, T: FromStr>(fields: &mut impl Iterator<Item = &'a str>) -> Option<T> {
+    fields.next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn format_1_stays_readable() {
+        let request = Request { round: 7, until: Some(-5) };
+        assert_eq!(request.to_metadata(3), "savepoint1=7,-5,3");
+        for request in [request, Request { until: None, ..request }] {
+            assert_eq!(Request::parse(&request.to_metadata(3)), Some(request));
+        }
+        let delay = Duration::from_secs(2);
+        let status = Status { round: 7, time: 9, is_committed: true, is_internal: false, topics: 3, delay };
+        assert_eq!(status.to_metadata(), "paused1=7,9,true,false,3,2000");
+        assert_eq!(Status::parse("paused1=7,9,true,false,3,2000,1"), Some(status));
+        assert_eq!(["", "savepoint1=7", "savepoint2=7,5,3"].map(Request::parse), [None; 3]);
+    }
+}
