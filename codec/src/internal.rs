@@ -6,6 +6,8 @@ mod encoding;
 pub mod adoption;
 pub mod bytes_root;
 pub mod savepoint;
+#[cfg(feature = "admin")]
+pub mod migration;
 
 pub use encoding::{SchemaText, encode_identically};
 pub use tokens::Tokens;

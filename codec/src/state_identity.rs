@@ -28,6 +28,9 @@ const VERSION: u8 = 1;
 /// The property of an aggregation that is `true` if it can retract the last row of a group.
 pub const EMPTY_GROUPS: &str = "whether its groups can become empty";
 
+/// The property that a migration to a longer grace period records: the event time up to which windows had closed.
+pub(crate) const CLOSED_UNTIL: &str = "closed until";
+
 /// Property values, keyed by a description that names the property in error messages. When two identities are compared,
 /// a property that only one of them has is ignored.
 pub type Properties = BTreeMap<String, String>;
@@ -184,6 +187,9 @@ impl StateIdentity {
         let mut adopted = self.clone();
         if let Some(order) = self.order_of(recorded) {
             adopted.fields = reordered(&self.fields, &order);
+        }
+        if let Some(time) = recorded.properties.get(CLOSED_UNTIL) {
+            adopted.properties.insert(CLOSED_UNTIL.to_owned(), time.clone());
         }
         if !recorded.is_empty {
             self.check(recorded)?;

@@ -10,9 +10,11 @@
 //! the offset metadata.
 //!
 //! * `lineage`: the digests of the stages on a path.
+//! * `migratable`: which fields of an aggregation a migration may add or drop.
 //! * `properties`: the schema details that a store or an expression relies on.
 
 mod lineage;
+mod migratable;
 mod properties;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -192,6 +194,9 @@ impl<'t> Analysis<'t> {
                     }
                 }
             }
+        }
+        for (id, identity) in &mut all {
+            self.mark_migratable(*id, identity);
         }
         let has_names = |identity: &&mut StateIdentity| identity.dependencies.values().any(|one| one.names.is_some());
         if self.service.flow_reads_settings() {

@@ -3,6 +3,7 @@
 mod chains;
 mod random;
 mod sinks;
+mod verdicts;
 
 use std::io;
 

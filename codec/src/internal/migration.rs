@@ -1,0 +1,168 @@
+//! Decides whether a migration can convert a state store for an edited flow, and what happens to each stored field.
+//!
+//! `lint --against`, `plan`, `up` and the service all call [`verdict`]. It describes the state as it would be after the
+//! migration, and lets [`StateIdentity::adopt`] check that, so every other edit is still refused.
+//!
+//! * `fields`: matches the fields of two versions of an aggregation.
+
+mod fields;
+
+use serde::{Deserialize, Serialize};
+
+use crate::admin::Operation;
+use crate::state_identity::{CLOSED_UNTIL, Dependency, DependencyKind, IncompatibleEdit, StateIdentity};
+pub use fields::{FieldChange, Verb, field_changes, field_sources};
+
+/// The property of an aggregation that has fields, retracts nothing, and whose old rows no later stage computes again.
+pub const MIGRATABLE: &str = "its fields can be migrated";
+/// Precedes the name of a field in the property which says that the field has no value before its first record.
+pub const NEEDS_A_RECORD: &str = "needs a record: ";
+/// Precedes a primitive input type in a property of [`DependencyKind::Comparisons`].
+pub const COMPARED_TYPE: &str = "compares: ";
+
+/// What a migration does to one store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Migration {
+    /// The name of its stage.
+    pub stage: String,
+    /// The fields of the new version, followed by the dropped ones.
+    pub fields: Vec<FieldChange>,
+    /// The old and the new grace period in milliseconds, if the new one is longer.
+    pub longer_grace: Option<(u64, u64)>,
+}
+
+/// Converts the stores of a processor for the flow of the binary that receives the request.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct MigrateRequest {
+    /// Whether to only validate and count. Otherwise no instance may run.
+    pub dry_run: bool,
+}
+
+impl Operation for MigrateRequest {
+    const VARIABLE: &'static str = "TOPOLOGY_MIGRATE";
+    type Output = MigratedStore;
+}
+
+/// The partitions of a changelog that had the same migration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MigratedStore {
+    /// The changelog.
+    pub topic: String,
+    /// What has changed.
+    pub migration: Migration,
+    /// The number of rewritten accumulators.
+    pub entries: u64,
+}
+
+impl Migration {
+    /// Whether stored values are deleted.
+    pub fn loses_values(&self) -> bool {
+        self.fields.iter().any(|field| matches!(field.verb, Verb::Restart | Verb::Drop))
+    }
+
+    /// Whether every accumulator is written again.
+    pub fn rewrites_values(&self) -> bool {
+        self.fields.iter().any(|field| !matches!(field.verb, Verb::Keep | Verb::Continue))
+    }
+
+    /// The identity to record after this migration, in a partition whose store has reached `watermark`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first reason why results would be wrong despite the migration.
+    pub fn identity(
+        &self,
+        own: &StateIdentity,
+        recorded: &StateIdentity,
+        watermark: i64,
+    ) -> Result<StateIdentity, IncompatibleEdit> {
+        // A shorter grace period is recorded only once the new flow has run with it.
+        let grace = own.grace.max(recorded.grace);
+        let mut migrated = StateIdentity { grace, ..recorded.clone() };
+        if self.longer_grace.is_some() {
+            let closed = watermark.saturating_sub_unsigned(recorded.grace).max(closed_until(recorded));
+            migrated.properties.insert(CLOSED_UNTIL.to_owned(), closed.to_string());
+        }
+        if self.rewrites_values() && own.properties.contains_key(MIGRATABLE) && is_convertible(recorded) {
+            migrated.fields.clone_from(&own.fields);
+            self.accept_comparisons(own, &mut migrated);
+        } else if self.rewrites_values() {
+            return Err(own.adopt(&migrated).err().unwrap_or_else(|| self.refuse("its fields cannot be migrated")));
+        }
+        let adopted = own.adopt(&migrated)?;
+        self.check_empty_fields(own)?;
+        Ok(StateIdentity { grace, is_empty: recorded.is_empty, ..adopted })
+    }
+
+    /// One digest covers all functions that store hashes or ranks. It may change if those that remain are unchanged.
+    fn accept_comparisons(&self, own: &StateIdentity, migrated: &mut StateIdentity) {
+        fn types(dependency: &Dependency) -> impl Iterator<Item = &String> {
+            dependency.properties.keys().filter(|what| what.starts_with(COMPARED_TYPE))
+        }
+        if self.fields.iter().any(|field| field.verb == Verb::Continue) {
+            return;
+        }
+        for (name, new) in own.dependencies.iter().filter(|(_, new)| new.kind == DependencyKind::Comparisons) {
+            if let Some(old) = migrated.dependencies.get_mut(name).filter(|old| types(old).eq(types(new))) {
+                old.digests.clone_from(&new.digests);
+            }
+        }
+    }
+
+    /// An existing row can be read before its next record: by a query or a join, or when its window closes.
+    fn check_empty_fields(&self, own: &StateIdentity) -> Result<(), IncompatibleEdit> {
+        let mut empty = self.fields.iter().filter(|field| matches!(field.verb, Verb::Add | Verb::Restart));
+        match empty.find(|field| own.properties.contains_key(&format!("{NEEDS_A_RECORD}{}", field.name))) {
+            Some(FieldChange { name, .. }) => Err(self.refuse(&format!(
+                "existing rows would have no value for `{name}`; make that field nullable to migrate them instead"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    fn refuse(&self, reason: &str) -> IncompatibleEdit {
+        IncompatibleEdit { stage: self.stage.clone(), reason: reason.to_owned() }
+    }
+}
+
+/// The migration after which a store with the identity `own` can continue with `recorded` state; `None` if it needs none.
+///
+/// # Errors
+///
+/// Returns the first reason why the state has to be rebuilt.
+pub fn verdict(own: &StateIdentity, recorded: &StateIdentity) -> Result<Option<Migration>, IncompatibleEdit> {
+    if own.adopt(recorded).is_ok() {
+        return Ok(None);
+    }
+    let migration = Migration {
+        stage: own.stage.clone(),
+        fields: if recorded.is_empty { Vec::new() } else { field_changes(own, recorded) },
+        longer_grace: (own.grace > recorded.grace).then_some((recorded.grace, own.grace)),
+    };
+    migration.identity(own, recorded, i64::MIN)?;
+    Ok(Some(migration))
+}
+
+/// Like [`verdict`], but takes an encoded record value.
+///
+/// # Errors
+///
+/// Fails as `verdict` does, and if the record cannot be decoded.
+pub fn verdict_of_record(own: &StateIdentity, record: &[u8]) -> Result<Option<Migration>, IncompatibleEdit> {
+    match StateIdentity::read(record) {
+        Some(recorded) => verdict(own, &recorded),
+        None => own.adopt_record(record, None).map(|_| None),
+    }
+}
+
+/// The event time up to which windows had closed when their grace period was last extended; `i64::MIN` if it never was.
+pub fn closed_until(identity: &StateIdentity) -> i64 {
+    identity.properties.get(CLOSED_UNTIL).and_then(|time| time.parse().ok()).unwrap_or(i64::MIN)
+}
+
+/// Whether stored accumulators have fields and no retractions. Release 0.2.0 does not record [`MIGRATABLE`].
+fn is_convertible(recorded: &StateIdentity) -> bool {
+    let retracts = |one: &Dependency| one.kind == DependencyKind::Retractions && one.stage == recorded.stage;
+    recorded.fields.first().is_some_and(|field| !field.name.is_empty()) && !recorded.dependencies.values().any(retracts)
+}
