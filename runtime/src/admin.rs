@@ -8,6 +8,7 @@
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`. [`repartition`]: `topology processors repartition`. [`group_lock`] prevents
 //!   instances from running during an operation.
+//! * [`migrate`]: `topology migrate`.
 //! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
 //!   [`inactive_group`] checks that no instance runs.
 
@@ -20,6 +21,7 @@ mod adopt;
 mod history;
 mod replay;
 mod repartition;
+mod migrate;
 mod group_lock;
 mod arguments;
 mod standalone;
@@ -32,6 +34,7 @@ use serde_json::Value;
 use topology_codec::admin::internal::CheckedRequest;
 use topology_codec::admin::{HistoryRequest, Operation, RepartitionRequest, ReplayRequest};
 use topology_codec::internal::adoption::AdoptRequest;
+use topology_codec::internal::migration::MigrateRequest;
 
 use crate::processor::Processor;
 use crate::service::admin_arguments;
@@ -43,6 +46,7 @@ pub(crate) enum AdminMode {
     History(Value),
     Replay(Value),
     Repartition(Value),
+    Migrate(Value),
     /// The arguments after `admin`.
     Standalone(Vec<String>),
 }
@@ -55,6 +59,7 @@ impl AdminMode {
         let from_cli = history.or_else(|| request(ReplayRequest::VARIABLE).map(Self::Replay));
         let from_cli = from_cli.or_else(|| request(AdoptRequest::VARIABLE).map(Self::Adopt));
         let from_cli = from_cli.or_else(|| request(RepartitionRequest::VARIABLE).map(Self::Repartition));
+        let from_cli = from_cli.or_else(|| request(MigrateRequest::VARIABLE).map(Self::Migrate));
         from_cli.or_else(|| admin_arguments::get().map(Self::Standalone))
     }
 
@@ -70,6 +75,7 @@ impl AdminMode {
                 })
             }
             Self::Repartition(request) => driver::run(processor, request, repartition::run),
+            Self::Migrate(request) => driver::run(processor, request, migrate::run),
             Self::Standalone(arguments) => standalone::run(processor, &arguments),
         }
     }

@@ -1,6 +1,7 @@
 //! Changes the state schema, the partition count and a flow of `tests/fixtures/evolution` while its services run.
 
 pub(crate) mod edits;
+pub(crate) mod migrator;
 pub(crate) mod partitions;
 pub(crate) mod retractions;
 

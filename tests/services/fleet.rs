@@ -134,7 +134,13 @@ impl Fleet {
         self.output.extend(self.instances.drain(..).map(Service::kill));
     }
 
-    /// Starts `count` instances, after [`kill_all`](Self::kill_all).
+    /// Shuts all instances down gracefully. Their state directory stays.
+    pub(crate) fn stop_all(&mut self) {
+        self.instances.iter().for_each(Service::wait_ready);
+        self.output.extend(self.instances.drain(..).map(Service::stop));
+    }
+
+    /// Starts `count` instances, after [`kill_all`](Self::kill_all) or [`stop_all`](Self::stop_all).
     pub(crate) fn resume(&mut self, count: usize) {
         self.instances = (0..count).map(|instance| self.service(instance)).collect();
     }

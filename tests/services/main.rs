@@ -210,6 +210,12 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_aggregate_continues_with_a_new_schema,
     }
     evolution::edits as "evolution::" { an_edited_flow_stays_correct_or_is_refused_until_a_replay }
+    evolution::migrator as "migrator::" {
+        fields_are_kept_added_and_dropped_on_the_embedded_cluster,
+        fields_are_kept_added_and_dropped_on_apache_kafka,
+        a_longer_grace_reopens_no_window,
+        the_old_flow_continues_after_a_refused_or_killed_migration,
+    }
     evolution::partitions as "evolution::" {
         state_follows_its_keys_into_added_partitions_on_apache_kafka,
         the_derived_acls_suffice_to_move_state,

@@ -2,8 +2,10 @@
 
 use topology_codec::admin::{RepartitionRequest, TimelineRequest};
 use topology_codec::internal::adoption::AdoptRequest;
+use topology_codec::internal::migration::MigrateRequest;
 use topology_codec::{TimestampMillis, duration};
 
+use super::migrate::Losses;
 use super::terminal::OutputFormat;
 use crate::record::time;
 
@@ -11,6 +13,7 @@ pub(super) const USAGE: &str = "\
 Usage: SERVICE admin COMMAND [--format human|json]
 
 Stateful processors:
+  migrate [--dry-run] [--yes]                 Convert the state of an earlier flow for this one
   replay [--dry-run] [--yes]                  Rebuild the state from the source topics
   repartition [--dry-run] [--no-move]         Move the state into partitions that were added
 
@@ -31,6 +34,7 @@ const MAX_LIMIT: usize = 1_000_000;
 
 pub(super) enum AdminCommand {
     Help,
+    Migrate(MigrateRequest, Losses),
     Replay(ReplayMode),
     Repartition(RepartitionRequest),
     /// The request's `key` is the aggregate id as the operator typed it, not yet encoded.
@@ -64,6 +68,10 @@ pub(super) fn parse(arguments: &[String]) -> Result<(AdminCommand, OutputFormat)
         Some(other) => return Err(format!("`--format` takes `human` or `json`, not `{other}`")),
     };
     let command = match words.positional().ok_or("`admin` needs a command")? {
+        "migrate" => {
+            let losses = if words.flag("--yes") || words.flag("-y") { Losses::Accepted } else { Losses::Refused };
+            AdminCommand::Migrate(MigrateRequest { dry_run: words.flag("--dry-run") }, losses)
+        }
         "replay" => AdminCommand::Replay(replay(&mut words)?),
         "repartition" => AdminCommand::Repartition(RepartitionRequest {
             dry_run: words.flag("--dry-run"),

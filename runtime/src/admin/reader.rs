@@ -25,6 +25,9 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for records of a partition before polling again.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Chooses where the read of a partition with this end offset starts. Default: at its log start offset.
+type StartOffset<'f> = &'f dyn Fn((&str, i32), i64) -> Option<i64>;
+
 pub(super) struct MergingReader {
     client: Arc<StandaloneConsumer>,
     /// Fetches start and end offsets. Its isolation level decides whether they include open transactions.
@@ -56,7 +59,7 @@ impl MergingReader {
     ///
     /// Blocks, like every method that contacts the cluster except `next`.
     pub(super) fn open(config: &ClientConfig, partitions: &[(&'static str, i32)]) -> Result<Self, KafkaError> {
-        Self::with_isolation(config, partitions, "read_uncommitted", &[])
+        Self::with_isolation(config, partitions, "read_uncommitted", &|_, _| None)
     }
 
     /// Reads from a group's offsets to the current end offsets.
@@ -65,7 +68,22 @@ impl MergingReader {
         partitions: &[(&'static str, i32)],
         offsets: &[GroupOffset],
     ) -> Result<Self, KafkaError> {
-        let mut reader = Self::with_isolation(config, partitions, "read_uncommitted", offsets)?;
+        let start = |(topic, partition): (&str, i32), _| {
+            offsets.iter().find(|start| start.topic == topic && start.partition == partition)?.offset
+        };
+        let mut reader = Self::with_isolation(config, partitions, "read_uncommitted", &start)?;
+        reader.extend_to_ends()?;
+        Ok(reader)
+    }
+
+    /// Reads the last `length` offsets of each partition.
+    pub(super) fn open_tails(
+        config: &ClientConfig,
+        partitions: &[(&'static str, i32)],
+        length: i64,
+    ) -> Result<Self, KafkaError> {
+        let mut reader =
+            Self::with_isolation(config, partitions, "read_uncommitted", &|_, end| end.checked_sub(length))?;
         reader.extend_to_ends()?;
         Ok(reader)
     }
@@ -75,7 +93,7 @@ impl MergingReader {
         config: &ClientConfig,
         partitions: &[(&'static str, i32)],
     ) -> Result<Self, KafkaError> {
-        let mut reader = Self::with_isolation(config, partitions, "read_committed", &[])?;
+        let mut reader = Self::with_isolation(config, partitions, "read_committed", &|_, _| None)?;
         reader.extend_to_ends()?;
         Ok(reader)
     }
@@ -84,16 +102,14 @@ impl MergingReader {
         config: &ClientConfig,
         partitions: &[(&'static str, i32)],
         level: &str,
-        starts: &[GroupOffset],
+        start: StartOffset<'_>,
     ) -> Result<Self, KafkaError> {
         let offset_client = QuietContext::consumer(config.clone().set("isolation.level", level))?;
         let client = Arc::new(QuietContext::consumer(config)?);
         let (mut cursors, mut all) = (Vec::new(), TopicPartitionList::new());
         for &(topic, partition) in partitions {
             let (first, end) = offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
-            let start = starts.iter().find(|start| start.topic == topic && start.partition == partition);
-            let first =
-                start.and_then(|start| start.offset).filter(|start| (first..=end).contains(start)).unwrap_or(first);
+            let first = start((topic, partition), end).filter(|start| (first..=end).contains(start)).unwrap_or(first);
             let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
             all.add_partition_offset(topic, partition, Offset::Offset(first))?;
             let records = queue.take(1);

@@ -18,7 +18,7 @@ use super::arguments::{self, AdminCommand, ReplayMode, USAGE};
 use super::driver::{Driver, blocking, error, send_line};
 use super::reader::REQUEST_TIMEOUT;
 use super::terminal::{OutputFormat, Terminal, note};
-use super::{adopt, history, repartition, replay};
+use super::{adopt, history, migrate, repartition, replay};
 use crate::client::standalone::QuietContext;
 use crate::processor::Processor;
 use crate::processor::stateful::ReplayScope;
@@ -55,6 +55,10 @@ fn dispatch(processor: Processor, command: AdminCommand, format: OutputFormat) -
             let scope = replay_scope(&processor).map_err(|reason| format!("`{name}` {reason}"))?;
             execute(processor, format, async |processor, driver| checked_replay(processor, driver, scope, mode).await)
         }
+        AdminCommand::Migrate(request, losses) => execute(processor, format, async |processor, driver| {
+            note_target(&driver)?;
+            migrate::migrate(processor, request, losses, driver).await
+        }),
         AdminCommand::Repartition(request) => execute(processor, format, async |processor, driver| {
             note_target(&driver)?;
             repartition::run(processor, request, driver).await

@@ -8,6 +8,7 @@ use topology_codec::admin::{
     AggregateDiff, EventMetadata, HistoryOutput, MovedState, Progress, ReplayMessage, ReplayOutput, TimelineEvent,
     TopicDiff, VersionedState,
 };
+use topology_codec::internal::migration::{FieldChange, MigratedStore, Migration};
 
 use super::driver::send_line;
 use crate::service::ServiceError;
@@ -79,6 +80,17 @@ impl Printable for Progress {
             Self::Replaying { read, of } => format!("replayed {read} of {of} offsets"),
             Self::Comparing { compared, of } => format!("compared {compared} of {of} offsets"),
         }
+    }
+}
+
+impl Printable for MigratedStore {
+    fn text(&self) -> String {
+        let Self { migration: Migration { stage, fields, longer_grace }, entries, .. } = self;
+        let count = if self.migration.rewrites_values() { format!(": {entries} entries") } else { String::new() };
+        let fields = fields.iter().filter(|field| !field.name.is_empty());
+        let fields = fields.map(|FieldChange { name, verb, .. }| format!("  {name}: {verb}\n"));
+        let grace = longer_grace.map(|(old, new)| format!("  grace: {old} ms to {new} ms; closed windows stay closed"));
+        [format!("stage {stage}{count}\n")].into_iter().chain(fields).chain(grace).collect()
     }
 }
 

@@ -17,6 +17,7 @@
 //! * `recreated_sources`: the sources whose deleted topic has contributed to the state.
 //! * `cluster`: refuses state from another cluster; `copied` replaces its checkpoints.
 //! * `placement`: the partition count by which the state is distributed.
+//! * `unmigrated`: stops a service whose state needs a migration, before it writes anything.
 //! * `loss`: the errors with which the service stops.
 
 mod changelog_ids;
@@ -36,6 +37,7 @@ mod recreated_sources;
 mod rewrite;
 mod scan;
 mod task;
+mod unmigrated;
 
 pub(crate) use changelog_ids::ChangelogIds;
 pub(crate) use copied::CopiedCheckpoints;

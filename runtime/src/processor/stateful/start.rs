@@ -81,6 +81,11 @@ impl Processor {
             formats.start(producer, recovery);
         }
         let guard = CheckpointGuard::start(recovery.as_ref(), service).await?;
+        if let Some(recovery) = &recovery {
+            let settings = &application.enrich_config.settings;
+            let stores = streams.identities.iter().map(|store| (store.changelog, store.resolve(settings))).collect();
+            recovery.refuse_unmigrated(stores, service).await?;
+        }
         service.look_up_optional(&application.inputs).await?;
         let calls = match streams.commands {
             Some(commands) => Some(endpoints.accept_commands(commands, &streams.catalogs, service).await?),

@@ -51,6 +51,12 @@ impl Recovery {
         }))
     }
 
+    /// As [`Self::check_cluster`], but reads no changelog if the group's offsets show that the processor has run here.
+    pub(crate) fn check_cluster_if_unknown(&self) -> KafkaResult<Result<(), ServiceError>> {
+        let has_run = self.has_run_here(&self.changelog_ids()?, &self.probe.committed(&self.layout.inputs)?);
+        if has_run { Ok(Ok(())) } else { self.check_cluster() }
+    }
+
     /// Whether the group's offsets make [`Self::check_cluster`] unnecessary at startup. Those of an aggregate name no
     /// changelog, but all its tasks are stateful and check the cluster after their restore.
     pub(super) fn has_run_here(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> bool {

@@ -37,6 +37,11 @@ pub(super) struct Scan {
 }
 
 impl Scan {
+    /// A scan that skips the records before these offsets.
+    pub(super) fn starting_at(next: HashMap<ChangelogPartition, i64>) -> Self {
+        Self { next, ..Self::default() }
+    }
+
     /// Reads each partition up to its offset in `ends`. Blocks, and waits for open transactions before that offset.
     pub(super) fn read(
         &mut self,
@@ -76,6 +81,12 @@ impl Scan {
     pub(super) fn reserved_keys(&self) -> impl Iterator<Item = (&'static str, &[u8])> {
         let live = self.checkpoints.iter().filter(|(_, value)| !value.is_empty());
         live.map(|(((changelog, _), key), _)| (*changelog, key.as_slice()))
+    }
+
+    /// The last value of a key with the prefix of checkpoints, in each partition of a changelog.
+    pub(super) fn values<'s>(&'s self, changelog: &'s str, key: &'s [u8]) -> impl Iterator<Item = &'s [u8]> {
+        let found = self.checkpoints.iter().filter(move |(((topic, _), own), _)| *topic == changelog && own == key);
+        found.map(|(_, value)| value.as_slice())
     }
 
     /// The input offsets in the checkpoints of one changelog.

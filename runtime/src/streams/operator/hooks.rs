@@ -40,6 +40,11 @@ pub(crate) trait Operator {
         self.inner().due()
     }
 
+    /// See [`Store::close_until`].
+    fn end_grace(&mut self, time: i64) {
+        self.inner_mut().close_until(time);
+    }
+
     /// See [`Store::changes`].
     fn emit_changes(&mut self, sink: ChangeSink<'_>) {
         self.inner_mut().changes(sink);
@@ -183,6 +188,9 @@ macro_rules! store_methods {
             if !Self::HAS_OWN_CLOCK {
                 self.inner_mut().reset_clock(watermark);
             }
+        }
+        fn close_until(&mut self, time: i64) {
+            self.end_grace(time);
         }
         fn due(&self) -> Option<i64> {
             self.due_time()

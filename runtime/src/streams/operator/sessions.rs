@@ -59,6 +59,8 @@ pub struct SessionWindows {
 /// Values by key and session.
 pub struct Sessions<K, V> {
     gap: SessionWindows,
+    /// See [`Store::close_until`].
+    closed_until: i64,
     /// Sorted by the time of the session's first record. The timestamp of a value is that of its last record.
     store: TimeIndexedStore<i64, V>,
     /// The sessions that were merged into another session, in descending order of time.
@@ -73,7 +75,15 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, gap: SessionWindows) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |_, last| last);
-        Self { gap, store, merged: Vec::new(), near: Vec::new(), key: Vec::new(), keys: PhantomData }
+        Self {
+            gap,
+            closed_until: i64::MIN,
+            store,
+            merged: Vec::new(),
+            near: Vec::new(),
+            key: Vec::new(),
+            keys: PhantomData,
+        }
     }
 
     pub(super) fn fingerprint(&self) -> StateFingerprint {
@@ -133,7 +143,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
 
     /// Whether a record with this event time might have merged `window` with a session that has already closed.
     pub fn has_closed(&self, window: Window, time: i64) -> bool {
-        window.start.0 == time && time < self.store.now().saturating_sub(self.gap.grace)
+        window.start.0 == time && time < self.store.now().saturating_sub(self.gap.grace).max(self.closed_until)
     }
 
     /// Updates the value of a key in a session, starting from the default. Returns it with the time of the session's
@@ -166,7 +176,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
 
     /// The earliest time that the last record of an open session can have.
     fn open(&self) -> i64 {
-        self.store.now().saturating_sub(self.gap.grace).saturating_sub(self.gap.gap)
+        self.store.now().saturating_sub(self.gap.grace).max(self.closed_until).saturating_sub(self.gap.gap)
     }
 }
 
@@ -193,14 +203,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Operator for Se
         self.store.keep();
     }
 
+    fn end_grace(&mut self, time: i64) {
+        self.closed_until = time;
+    }
+
     fn due_time(&self) -> Option<i64> {
-        Some(
-            self.store
-                .first_due(i64::MIN)?
-                .saturating_add(self.gap.gap)
-                .saturating_add(self.gap.grace)
-                .saturating_add(1),
-        )
+        let end = self.store.first_due(i64::MIN)?.saturating_add(self.gap.gap).saturating_add(1);
+        Some(if end <= self.closed_until { end } else { end.saturating_add(self.gap.grace) })
     }
 }
 

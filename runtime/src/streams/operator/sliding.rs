@@ -56,6 +56,8 @@ pub struct SlidingWindows {
 /// Values by key and sliding window.
 pub struct Sliding<K, V> {
     reach: SlidingWindows,
+    /// See [`Store::close_until`].
+    closed_until: i64,
     /// Sorted by window start. The timestamp of a value is that of its last record. A closed window is retained as long
     /// as a new window may start as a copy of it.
     store: TimeIndexedStore<i64, V>,
@@ -83,7 +85,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, reach: SlidingWindows) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |start, _| start);
-        Self { reach, store, key: Vec::new(), keys: PhantomData }
+        Self { reach, closed_until: i64::MIN, store, key: Vec::new(), keys: PhantomData }
     }
 
     /// The windows that a record with this event time updates or creates; none if the record is late.
@@ -192,7 +194,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
 
     /// The earliest start of an open window.
     fn open(&self, now: i64) -> i64 {
-        now.saturating_sub(self.reach.grace).saturating_sub(self.reach.reach)
+        now.saturating_sub(self.reach.grace).max(self.closed_until).saturating_sub(self.reach.reach)
     }
 }
 
@@ -249,6 +251,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Operator for Sl
         let needed = self.open(self.store.now()).saturating_sub(2 * self.reach.reach);
         while self.store.next_due(needed).is_some() {}
         self.store.keep();
+    }
+
+    fn end_grace(&mut self, time: i64) {
+        self.closed_until = time;
     }
 
     fn due_time(&self) -> Option<i64> {

@@ -27,6 +27,8 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 /// Values by key and window.
 pub struct Windows<K, V> {
     grid: WindowGrid,
+    /// Windows that close up to this stream time are closed, whatever the clock says. See [`Store::close_until`].
+    closed_until: i64,
     /// The windows by their start. The first ones may have closed already, if the limit has delayed their removal.
     open: BTreeMap<i64, KeyedStore<V>>,
     /// The files of the store if it is on disk, with a section for each window.
@@ -75,6 +77,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     pub fn new(fingerprint: u32, windows: TimeWindows) -> Self {
         Self {
             grid: WindowGrid { windows, local: LocalTime::default() },
+            closed_until: i64::MIN,
             open: BTreeMap::new(),
             disk: None,
             closed: Vec::new(),
@@ -112,13 +115,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
-        let (grid, now) = (self.grid, self.clock.observe(time));
+        let (grid, now) = (self.grid, self.clock.observe(time).max(self.closed_until));
         grid.containing(time).filter(move |window| grid.close_time(*window) > now)
     }
 
     /// Whether a window that contains this event time has closed.
     pub fn has_closed(&self, time: i64) -> bool {
-        let (grid, now) = (self.grid, self.clock.now());
+        let (grid, now) = (self.grid, self.clock.now().max(self.closed_until));
         time < now.saturating_sub(grid.windows.grace)
             && grid.containing(time).next().is_some_and(|first| grid.close_time(first) <= now)
     }
@@ -177,7 +180,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     }
 
     fn is_over(&self, start: i64) -> bool {
-        self.grid.close_time(self.grid.starting(start)) <= self.clock.now()
+        self.grid.close_time(self.grid.starting(start)) <= self.clock.now().max(self.closed_until)
     }
 
     /// The windows that accept records.
@@ -329,9 +332,14 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         self.logged = watermark;
     }
 
+    fn close_until(&mut self, time: i64) {
+        self.closed_until = time.saturating_add(self.grid.windows.grace);
+    }
+
     fn due(&self) -> Option<i64> {
         let (start, _) = self.open.iter().find(|(_, slots)| !slots.is_empty())?;
-        Some(self.grid.close_time(self.grid.starting(*start)))
+        let due = self.grid.close_time(self.grid.starting(*start));
+        Some(if due <= self.closed_until { due.min(self.clock.now()) } else { due })
     }
 
     fn now(&self) -> Option<i64> {

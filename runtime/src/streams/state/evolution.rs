@@ -12,11 +12,14 @@
 //! * [`declaration`], [`function`]: the schemas that generated code declares for a store.
 //! * [`conversion`]: rewrites the rows inside one value.
 //! * [`order`]: reorders the functions of an accumulator between manifest order and changelog order.
+//! * [`migration`]: adds and drops the functions of an accumulator. [`shape`] finds their boundaries.
 
 mod conversion;
 mod declaration;
 mod function;
+mod migration;
 mod order;
+mod shape;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -32,6 +35,7 @@ use conversion::Conversion;
 pub use declaration::StoreSchema;
 pub use function::StoredFunction;
 use function::measure;
+pub(crate) use migration::FieldMigration;
 use order::FunctionOrder;
 
 /// The schemas that a store declares, and the schemas that one partition of its changelog has recorded.

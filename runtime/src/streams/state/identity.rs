@@ -11,6 +11,7 @@
 
 use std::sync::Once;
 
+use topology_codec::internal::migration::{closed_until, verdict_of_record};
 pub(crate) use topology_codec::state_identity::KEY;
 use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, SettingValue, StateIdentity};
 
@@ -28,7 +29,7 @@ pub(crate) const LOCAL_ORDER_KEY: &[u8] = b"\xff\xfftopology-order\x01";
 /// The identity is rewritten at this interval, in offsets, so that `plan` finds it near the end of the changelog.
 const REPEAT_INTERVAL: usize = 100;
 /// How many offsets at the end of a changelog are searched for the identity before a restore.
-pub(super) const TAIL_LENGTH: i64 = 1000;
+pub(crate) const TAIL_LENGTH: i64 = 1000;
 /// The offsets that a commit uses in addition to its changes: checkpoints, the schema id, and the transaction marker.
 const OFFSETS_PER_COMMIT: usize = 4;
 
@@ -165,6 +166,10 @@ impl IdentityRecord {
         Some(self.recorded.insert(adopted.to_bytes()))
     }
 
+    fn migration_error(&self, service: &str, settings: &FlowSettings) -> Option<ServiceError> {
+        migration_error(service, self.own.changelog, &self.own.resolve(settings), self.recorded.as_deref()?)
+    }
+
     fn use_order(&mut self, order: Vec<usize>, catalog: &mut Option<SchemaCatalog>) {
         if order != self.order {
             catalog.iter_mut().for_each(|catalog| catalog.reorder(&order));
@@ -186,7 +191,10 @@ impl Checkpointed {
             let Some(identity) = identity else { continue };
             let (own, topic) = (identity.own.resolve(settings), identity.own.changelog);
             let adopted = if let Some(recorded) = &identity.recorded {
-                own.adopt_record(recorded, Some(size == 0)).map_err(|edit| refusal(service, topic, &edit))?
+                let refuse = |edit| {
+                    identity.migration_error(service, settings).unwrap_or_else(|| refusal(service, topic, &edit))
+                };
+                own.adopt_record(recorded, Some(size == 0)).map_err(refuse)?
             } else {
                 if size > 0 {
                     warn_of_adoption(service, topic, &own);
@@ -195,7 +203,16 @@ impl Checkpointed {
             };
             (identity.adopted, identity.offsets_since_record) = (Some(adopted), REPEAT_INTERVAL);
         }
+        let mut adopted = self.identities.iter().map(|identity| identity.as_ref()?.adopted.as_ref());
+        self.state.each(&mut |_, store| store.close_until(adopted.next().flatten().map_or(i64::MIN, closed_until)));
         Ok(())
+    }
+
+    /// Replaces the error of a restore that found the values of another flow, if a migration would convert them.
+    pub(crate) fn explain(&self, error: ServiceError, service: &str, settings: &FlowSettings) -> ServiceError {
+        let ServiceError::Foreign { topic } = &error else { return error };
+        let identity = self.identities.iter().flatten().find(|one| one.own.changelog == topic.as_str());
+        identity.and_then(|identity| identity.migration_error(service, settings)).unwrap_or(error)
     }
 
     /// Emits the changes of each store in changelog form, with the index of the store.
@@ -298,6 +315,24 @@ fn warn_of_adoption(service: &str, topic: &str, own: &StateIdentity) {
             "an existing group may keep a result although it has no rows; run `topology replay {service}` to delete such groups"
         );
     }
+}
+
+/// The error for state with this identity `record`, if it needs a migration.
+pub(crate) fn migration_error(
+    service: &str,
+    changelog: &str,
+    own: &StateIdentity,
+    record: &[u8],
+) -> Option<ServiceError> {
+    let migration = verdict_of_record(own, record).ok()??;
+    let what = if migration.rewrites_values() { "other fields" } else { "a shorter grace period" };
+    Some(ServiceError::Record {
+        record: format!("stage `{}` has to be migrated: its state has {what}", migration.stage),
+        help: format!(
+            "run `topology migrate {service}` with this version, or stop all instances and run this binary with the arguments \
+             `admin migrate`; or roll back to the flow that wrote `{changelog}`"
+        ),
+    })
 }
 
 fn refusal(service: &str, changelog: &str, edit: &IncompatibleEdit) -> ServiceError {

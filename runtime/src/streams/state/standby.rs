@@ -3,8 +3,8 @@
 //! An instance with `standby` follows the changelogs of all partitions that are not assigned to it. When a partition is
 //! assigned, its task starts from the replica, and reads only the remaining changelog records.
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::collections::{HashMap, HashSet};
 use std::mem::replace;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -64,7 +64,10 @@ pub(crate) struct Replica {
     pub(crate) state: Checkpointed,
     pub(crate) positions: RestorePositions,
     /// The changelogs that were already searched for schemas. As in a restore, an unreadable value starts a search.
-    pub(crate) searched: Vec<&'static str>,
+    searched: Vec<&'static str>,
+    /// For each changelog, the keys whose latest values are unreadable. After a migration or a replay, later records
+    /// replace them. Until then, no restore may start from the replica.
+    incompatible: HashMap<&'static str, HashSet<Vec<u8>>>,
 }
 
 /// Marks a partition as active in this instance until it is dropped.
@@ -88,6 +91,9 @@ impl StandbyReplicas {
             Some(ReplicaSlot::Standby(replica)) => Some(replica),
             _ => None,
         };
+        // Closing the files of a replica can block.
+        drop(slots);
+        let replica = replica.filter(|replica| replica.incompatible.values().all(HashSet::is_empty));
         (ActivePartition { replicas: Arc::clone(self), partition, generation }, replica)
     }
 }
@@ -299,6 +305,10 @@ impl StandbyFollower {
 }
 
 impl Replica {
+    pub(crate) fn new(state: Checkpointed, positions: RestorePositions) -> Self {
+        Self { state, positions, searched: Vec::new(), incompatible: HashMap::new() }
+    }
+
     /// Opens a replica, starting from the checkpoints of its on-disk stores.
     fn open(replicas: &StandbyReplicas, partition: i32, changelogs: &[LogExtent]) -> Result<Self, ServiceError> {
         let open = |changelogs| {
@@ -307,7 +317,7 @@ impl Replica {
                 Some(directory) => state.open_disks(directory, partition, changelogs).map_err(ServiceError::Disk)?,
                 None => RestorePositions::new(),
             };
-            Ok(Self { state, positions, searched: Vec::new() })
+            Ok(Self::new(state, positions))
         };
         open(changelogs).or_else(|_| open(&[]))
     }
@@ -315,8 +325,7 @@ impl Replica {
     /// Empties the replica, which then reads its changelogs again with the schemas and identities found so far.
     fn restart(&mut self, replicas: &StandbyReplicas, log: &FollowedLog) -> Result<(), ServiceError> {
         self.state.discard_disks();
-        *self =
-            Self { state: self.state.restarted(log.topic), positions: RestorePositions::new(), searched: Vec::new() };
+        *self = Self::new(self.state.restarted(log.topic), RestorePositions::new());
         let Some(directory) = &replicas.cluster.directory else { return Ok(()) };
         self.state.open_disks(directory, log.partition, &[]).map(drop).map_err(ServiceError::Disk)
     }
@@ -329,6 +338,7 @@ impl Replica {
             self.positions.len() - 1
         });
         let (next, mut is_at_end) = (&mut self.positions[index].1.next, false);
+        let incompatible = self.incompatible.entry(topic).or_default();
         of_store(&mut self.state, topic, |store| {
             for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
                 match record.error() {
@@ -338,9 +348,11 @@ impl Replica {
                             describes_values(key).then(|| store.restore(key, record.value(), time).ok());
                             continue;
                         }
+                        *next = record.offset() + 1;
                         match store.restore(key, record.value(), time) {
-                            Ok(()) => *next = record.offset() + 1,
-                            Err(error) if self.searched.contains(&topic) => return Err(error),
+                            Ok(()) if incompatible.is_empty() => {}
+                            Ok(()) => drop(incompatible.remove(key)),
+                            Err(_) if self.searched.contains(&topic) => drop(incompatible.insert(key.to_vec())),
                             Err(_) => (*next, log.is_searching) = (record.offset(), true),
                         }
                     }
@@ -351,6 +363,12 @@ impl Replica {
             }
             Ok(())
         })?;
+        let is_readable = incompatible.is_empty();
+        if is_readable {
+            incompatible.shrink_to_fit();
+        } else if is_at_end && !self.state.is_misread(topic) {
+            return Err(ServiceError::Foreign { topic: topic.to_owned() });
+        }
         let has_searched = log.is_searching && self.searched.contains(&topic);
         if has_searched {
             self.state.end_schema_search(topic);
@@ -358,7 +376,7 @@ impl Replica {
         if is_at_end {
             self.state.mark_complete(topic);
         }
-        let position = position_of(&self.positions, topic);
+        let position = position_of(&self.positions, topic).filter(|_| is_readable);
         self.state.seal_due(|changelog| (changelog == topic).then_some(position)).into_iter().for_each(Sealed::flush);
         self.state.check_disks().map(|()| is_at_end || has_searched).map_err(service_error)
     }
@@ -376,7 +394,7 @@ mod tests {
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
         let state_type = StateType::of::<Stateless>();
         let replicas = Arc::new(StandbyReplicas { state_type, cluster, shutdown: Shutdown::new(), slots });
-        let replica = Replica { state: Checkpointed::new(state_type), positions, searched: Vec::new() };
+        let replica = Replica::new(Checkpointed::new(state_type), positions);
         assert!(replicas.take(0).0.leave(replica).is_none());
         replicas.take(0).1.is_some()
     }

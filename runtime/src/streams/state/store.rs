@@ -85,6 +85,12 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn start_no_new_format(&mut self) {}
 
+    /// How many lookups have found no row since the store was created.
+    #[doc(hidden)]
+    fn missed_lookups(&self) -> u64 {
+        0
+    }
+
     /// Whether its content depends on stream time.
     #[doc(hidden)]
     fn has_clock(&self) -> bool {
@@ -114,6 +120,10 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// Sets its clock to the watermark of a checkpoint, after a restore.
     #[doc(hidden)]
     fn reset_clock(&mut self, _watermark: i64) {}
+
+    /// Treats the grace period as over for all event times up to `time`, because a shorter one had already passed.
+    #[doc(hidden)]
+    fn close_until(&mut self, _time: i64) {}
 
     /// A lower bound for the watermark at which the store next emits. Emitting due entries moves it forward.
     #[doc(hidden)]

@@ -62,20 +62,23 @@ impl Lifecycle for StreamTask {
         let (active, replica) = self.replicas.as_ref().map(|replicas| replicas.take(partition)).unzip();
         task_state.active = active;
         task_state.output.attach(task_context, partition);
-        let mut restored = restore::restore(
+        let restored = restore::restore(
             &self.resources.changelogs,
             replica.flatten(),
             &mut task_state.stores,
             partition_state,
             task_context,
         )
-        .await?;
+        .await;
+        let service = task_context.context.service().name;
+        let mut restored =
+            restored.map_err(|error| task_state.stores.explain(error, service, self.resources.engine.settings()))?;
         task_state.positions = restored.positions;
         if let Some(transactions) = task_context.transactions.as_ref().filter(|_| task_state.stores.has_disks()) {
             transactions.memory.restrict();
         }
         if let Changelogs::Cluster(cluster) = &self.resources.changelogs {
-            let repair = Repair { service: task_context.context.service().name, is_aggregate: self.events.is_some() };
+            let repair = Repair { service, is_aggregate: self.events.is_some() };
             if let Some(guard) = &cluster.guard
                 && TaskCheckpoint::may_be_copied(&task_state.stores, &restored.logs)
             {
@@ -281,7 +284,7 @@ impl Lifecycle for StreamTask {
         if task_state.stores.check_disks().is_err() {
             return;
         }
-        let replica = Replica { state: task_state.stores, positions, searched: Vec::new() };
+        let replica = Replica::new(task_state.stores, positions);
         let replica = match task_state.active {
             Some(active) => active.leave(replica),
             None => Some(replica),

@@ -1,6 +1,7 @@
 //! Each kind of store converts its values to the exact bytes that it would have written with the new schema.
 
 mod aggregations;
+mod migrations;
 
 use topology_codec::state_schema::Layout;
 use topology_codec::{Cursor, Decode, DecodeError, Encode, Record};

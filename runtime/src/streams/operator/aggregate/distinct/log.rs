@@ -124,6 +124,36 @@ impl DistinctLogs {
     }
 }
 
+/// A migration can drop any function of a log, whose bit then stays unused. A function that it adds gets no bit, and
+/// spills into a hash table.
+impl CountDistinct {
+    pub(crate) fn shares_log(&self) -> bool {
+        self.member.is_some()
+    }
+
+    pub(crate) fn holds_log(&self) -> bool {
+        self.log().is_some()
+    }
+
+    /// The element names that the chunks of its log have under `owner`.
+    pub(crate) fn log_chunks(&self, owner: Owner<'_>) -> Vec<Vec<u8>> {
+        let Some(log) = self.log() else { return Vec::new() };
+        let prefix = owner.prefix(log.origin);
+        (0..log.chunks).map(|number| chunk_name(&prefix, number)).collect()
+    }
+
+    /// Takes the log that it shares with `holder`.
+    pub(crate) fn take_over_log(&mut self, holder: Self) {
+        if let Some((own, other)) = self.member.as_mut().zip(holder.member) {
+            own.log = other.log;
+        }
+    }
+
+    fn log(&self) -> Option<&Log> {
+        self.member.as_ref()?.log.as_deref()
+    }
+}
+
 /// Visits the `count_distinct` functions of an accumulator, each with its position among the collections.
 fn each_set(value: &mut impl Accumulator, mut visit: impl FnMut(&mut CountDistinct, i32)) {
     let mut position = 0;

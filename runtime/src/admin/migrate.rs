@@ -1,0 +1,142 @@
+//! Converts the state of an earlier flow for the flow of this build, for `topology migrate`.
+//!
+//! All stores are converted in one transaction, while the group is locked. Every entry of a converted store is written
+//! again, so a restore arrives at the new state from any snapshot. Other stores, watermarks and offsets stay as they are.
+//!
+//! * [`survey`]: finds the changelog partitions that need a migration.
+//! * [`partition`]: collects the entries of one of them, and converts them.
+//! * [`transaction`]: locks the group, and commits.
+
+mod survey;
+mod partition;
+mod transaction;
+
+use std::env::temp_dir;
+use std::fmt::Display;
+use std::io;
+use std::path::Path;
+
+use tokio::task::block_in_place;
+use topology_codec::internal::migration::{MigrateRequest, MigratedStore};
+
+use super::driver::{Driver, Phase, ProcessError, blocking, error};
+use super::reader::MergingReader;
+use super::terminal::note;
+use super::writer::StateWriter;
+use crate::engine::RawRecord;
+use crate::processor::Processor;
+use crate::service::ServiceError;
+use crate::streams::checkpoint::Recovery;
+use crate::streams::state::disk::budget::Budget;
+use crate::streams::state::disk::directory::StateDirectory;
+use partition::PartitionMigration;
+use transaction::LockedGroup;
+
+/// Whether a migration may delete the stored values of a field.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Losses {
+    Accepted,
+    Refused,
+}
+
+/// Runs a request of the CLI, which has asked about the losses itself.
+pub(super) async fn run(
+    processor: Processor,
+    request: MigrateRequest,
+    driver: Driver<MigrateRequest>,
+) -> Result<(), ServiceError> {
+    migrate(processor, request, Losses::Accepted, driver).await
+}
+
+pub(super) async fn migrate(
+    processor: Processor,
+    request: MigrateRequest,
+    losses: Losses,
+    driver: Driver<MigrateRequest>,
+) -> Result<(), ServiceError> {
+    let layout = processor.layout().filter(|layout| !layout.repair.is_aggregate);
+    let layout = layout.ok_or_else(|| error("the service has no state to migrate", "name a stateful processor"))?;
+    // This names a changelog that does not exist yet.
+    driver.partitions(&layout.changelogs)?;
+    blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown())?.check_cluster_if_unknown())??;
+    let group = if request.dry_run { None } else { Some(LockedGroup::join(&processor, layout, &driver)?) };
+    let mut partitions = survey::outdated(&processor, &driver).await?;
+    if partitions.is_empty() {
+        if driver.terminal.is_some() {
+            note("no store needs a migration");
+        }
+        return Ok(());
+    }
+    if let Some(group) = &group {
+        if let Some(lossy) = partitions.iter().find(|one| losses == Losses::Refused && one.migration.loses_values()) {
+            return Err(error(
+                format!("the migration deletes stored values of stage `{}`", lossy.migration.stage),
+                "see the fields with `--dry-run`, and pass `--yes` to migrate anyway; nothing was changed",
+            ));
+        }
+        group.check_drained().await?;
+    }
+    read(&mut partitions, &driver).await?;
+    // A first pass writes nothing, so an unreadable value opens no transaction, and the size of that is known.
+    let (stores, size) = block_in_place(|| convert(&partitions, None, &driver))?;
+    if let Some(group) = group {
+        partitions.iter().try_for_each(PartitionMigration::check_due_results)?;
+        group.commit(size.timeout(), |writer| convert(&partitions, Some(writer), &driver).map(drop))?;
+    }
+    stores.iter().try_for_each(|store| driver.send(store))
+}
+
+/// Reads the partitions to their ends. Their entries share the memory budget of the stores on disk.
+async fn read(partitions: &mut [PartitionMigration], driver: &Driver<MigrateRequest>) -> Result<(), ServiceError> {
+    let settings = driver.service.settings();
+    let path = settings.state_dir().map_or_else(temp_dir, Path::to_owned);
+    let directory = StateDirectory::new(path, Budget::new(settings.state_memory()));
+    partitions.iter_mut().try_for_each(|one| one.open(&directory)).map_err(disk_error)?;
+    let names: Vec<(&'static str, i32)> = partitions.iter().map(|one| (one.store.changelog, one.partition)).collect();
+    let mut reader = blocking(|| MergingReader::open_unread(&driver.config, &names, &[]))?;
+    let observe = |topic, raw: &RawRecord<'_>| match names.iter().position(|name| *name == (topic, raw.partition)) {
+        Some(index) => partitions[index].observe(raw).map_err(ProcessError::Fatal),
+        None => Ok(()),
+    };
+    driver.read(&mut reader, Phase::Comparing, observe).await
+}
+
+/// Converts all partitions, and writes the records if there is a `writer`. Blocks.
+fn convert(
+    partitions: &[PartitionMigration],
+    writer: Option<&StateWriter>,
+    driver: &Driver<MigrateRequest>,
+) -> Result<(Vec<MigratedStore>, transaction::Size), ServiceError> {
+    let mut stores: Vec<MigratedStore> = Vec::new();
+    let mut size = transaction::Size::default();
+    for partition in partitions {
+        let entries = partition.convert(&mut |record| {
+            driver.check_interrupt()?;
+            size.add(&record);
+            writer.map_or(Ok(()), |writer| writer.write(record)).map_err(not_migrated)
+        })?;
+        let topic = partition.store.changelog.to_owned();
+        match stores.iter_mut().find(|store| store.topic == topic && store.migration == partition.migration) {
+            Some(store) => store.entries += entries,
+            None => stores.push(MigratedStore { topic, migration: partition.migration.clone(), entries }),
+        }
+    }
+    // An empty partition has no fields, and says nothing that the others do not.
+    let with_fields = stores.iter().filter(|store| !store.migration.fields.is_empty());
+    let with_fields: Vec<String> = with_fields.map(|store| store.topic.clone()).collect();
+    stores.retain(|store| !store.migration.fields.is_empty() || !with_fields.contains(&store.topic));
+    Ok((stores, size))
+}
+
+fn needs_rebuild(reason: impl Display) -> ServiceError {
+    error(reason, "revert that edit, or rebuild the state with `topology replay`; nothing was changed")
+}
+
+fn not_migrated(cause: impl Display) -> ServiceError {
+    error(format!("cannot migrate the state: {cause}"), "run the command again; nothing was changed")
+}
+
+/// Reports a failure of the temporary files, unless it wraps the error of a visitor of their entries.
+fn disk_error(cause: io::Error) -> ServiceError {
+    cause.downcast().unwrap_or_else(ServiceError::Disk)
+}

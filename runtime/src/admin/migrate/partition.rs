@@ -1,0 +1,182 @@
+//! Migrates one changelog partition: collects the latest value of each key in a temporary store, and converts those.
+//!
+//! Records keep their timestamps, which are part of the state.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use topology_codec::internal::migration::{Migration, field_sources};
+use topology_codec::state_identity::{self, StateIdentity};
+use topology_codec::state_schema::{SCHEMA_KEY, StateSchema, WRITER_KEY};
+
+use super::{disk_error, needs_rebuild};
+use crate::admin::driver::error;
+use crate::admin::writer::StateRecord;
+use crate::engine::RawRecord;
+use crate::service::ServiceError;
+use crate::streams::state::disk::directory::StateDirectory;
+use crate::streams::state::disk::scratch::ScratchStore;
+use crate::streams::state::elements::ElementStore;
+use crate::streams::state::evolution::{FieldMigration, StoreSchema};
+use crate::streams::state::key::KeyLayout;
+use crate::streams::state::store::RESERVED_PREFIX;
+use crate::streams::watermark::checkpoint::{self, Checkpoint};
+
+/// A store as this build declares it.
+#[derive(Clone)]
+pub(super) struct DeclaredStore {
+    pub(super) changelog: &'static str,
+    pub(super) identity: StateIdentity,
+    pub(super) schema: Option<StoreSchema>,
+    pub(super) keys: Option<KeyLayout>,
+}
+
+pub(super) struct PartitionMigration {
+    pub(super) store: DeclaredStore,
+    pub(super) partition: i32,
+    pub(super) migration: Migration,
+    recorded: StateIdentity,
+    content: StoredContent,
+}
+
+/// The content of a changelog partition, as far as it has been read.
+#[derive(Default)]
+struct StoredContent {
+    /// The accumulators and elements, each preceded by its timestamp; `None` unless they are rewritten.
+    entries: Option<ScratchStore>,
+    has_elements: bool,
+    schemas: BTreeMap<Vec<u8>, StateSchema>,
+    last_fingerprint: Option<u32>,
+    checkpoint: Checkpoint,
+    /// The latest timestamp of an accumulator, which is the stream time of a store without a watermark.
+    stream_time: Option<i64>,
+}
+
+type RecordSink<'s> = &'s mut dyn FnMut(StateRecord<'_>) -> Result<(), ServiceError>;
+
+impl PartitionMigration {
+    pub(super) fn new(store: DeclaredStore, partition: i32, recorded: StateIdentity, migration: Migration) -> Self {
+        Self { store, partition, migration, recorded, content: StoredContent::default() }
+    }
+
+    /// Creates the temporary store, if one is needed. Call it before the first record.
+    pub(super) fn open(&mut self, directory: &StateDirectory) -> io::Result<()> {
+        if self.migration.rewrites_values() {
+            let name = format!("{}-{}.migrate", self.store.changelog, self.partition);
+            self.content.entries = Some(ScratchStore::open(directory, &name)?);
+        }
+        Ok(())
+    }
+
+    pub(super) fn observe(&mut self, raw: &RawRecord<'_>) -> Result<(), ServiceError> {
+        let key = raw.key.unwrap_or_default();
+        if key == checkpoint::KEY {
+            let checkpoint = raw.value.map(Checkpoint::read).transpose().map_err(|_| self.unreadable())?;
+            self.content.checkpoint = checkpoint.unwrap_or_default();
+        } else if key.starts_with(SCHEMA_KEY) {
+            self.content.schemas.remove(key);
+            self.content.schemas.extend(raw.value.and_then(StateSchema::read).map(|schema| (key.to_vec(), schema)));
+        } else if ElementStore::owns(key) {
+            self.content.has_elements = true;
+            self.content.put(key, raw);
+        } else if !key.starts_with(RESERVED_PREFIX) {
+            let fingerprint = raw.value.and_then(<[u8]>::first_chunk).map(|bytes| u32::from_be_bytes(*bytes));
+            self.content.last_fingerprint = fingerprint.or(self.content.last_fingerprint);
+            self.content.stream_time = self.content.stream_time.max(raw.timestamp);
+            self.content.put(key, raw);
+        }
+        Ok(())
+    }
+
+    /// Fails if windows have closed whose results the old flow has yet to emit.
+    pub(super) fn check_due_results(&self) -> Result<(), ServiceError> {
+        if !self.content.checkpoint.is_interrupted {
+            return Ok(());
+        }
+        Err(error(
+            format!("the instances stopped while they emitted the due results of partition {}", self.partition),
+            "run the previous version until it has emitted them, then run the command again; nothing was changed",
+        ))
+    }
+
+    /// Passes the records of the migration to `sink`, and returns the number of accumulators among them.
+    pub(super) fn convert(&self, sink: RecordSink<'_>) -> Result<u64, ServiceError> {
+        let mut count = 0;
+        if let Some(entries) = &self.content.entries {
+            let own = self.store.schema.as_ref().ok_or_else(|| self.unreadable())?;
+            self.content.schemas.keys().try_for_each(|key| sink(self.record(key, None, None)))?;
+            sink(self.record(&own.key(), Some(&own.to_record()), None))?;
+            count = self.convert_entries(entries, own, sink)?;
+            sink(self.record(WRITER_KEY, Some(&own.id.to_be_bytes()), None))?;
+        }
+        let watermark = self.content.checkpoint.watermark.or(self.content.stream_time).unwrap_or(i64::MIN);
+        let identity = self.migration.identity(&self.store.identity, &self.recorded, watermark);
+        sink(self.record(state_identity::KEY, Some(&identity.map_err(needs_rebuild)?.to_bytes()), None))?;
+        Ok(count)
+    }
+
+    fn convert_entries(
+        &self,
+        entries: &ScratchStore,
+        own: &StoreSchema,
+        sink: RecordSink<'_>,
+    ) -> Result<u64, ServiceError> {
+        let sources = field_sources(&self.store.identity, &self.recorded);
+        let mut fields = FieldMigration::new(own, sources, &self.content.schemas, self.content.last_fingerprint);
+        // The tombstones come first, because an element can move to the old key of another.
+        if self.content.has_elements {
+            each_entry(entries, |key, _, time| {
+                let is_obsolete = ElementStore::owns(key) && fields.element_key(key).as_deref() != Some(key);
+                if is_obsolete { sink(self.record(key, None, Some(time))) } else { Ok(()) }
+            })?;
+        }
+        let mut count = 0;
+        each_entry(entries, |key, value, time| {
+            if ElementStore::owns(key) {
+                let Some(key) = fields.element_key(key) else { return Ok(()) };
+                let value = fields.element(&key, value).ok_or_else(|| self.unreadable())?;
+                return sink(self.record(&key, Some(&value), Some(time)));
+            }
+            let record_key = self.store.keys.and_then(|layout| layout.record_key(key)).unwrap_or_default();
+            let (value, moved) = fields.accumulator(record_key, value).ok_or_else(|| self.unreadable())?;
+            for (old, new) in moved {
+                let (time, element) =
+                    entries.get(&old, decode).map_err(disk_error)?.ok_or_else(|| self.unreadable())?;
+                sink(self.record(&new, Some(&element), Some(time)))?;
+            }
+            count += 1;
+            sink(self.record(key, Some(&value), Some(time)))
+        })?;
+        Ok(count)
+    }
+
+    fn record<'r>(&self, key: &'r [u8], value: Option<&'r [u8]>, timestamp: Option<i64>) -> StateRecord<'r> {
+        StateRecord { topic: self.store.changelog, partition: Some(self.partition), key, value, timestamp }
+    }
+
+    fn unreadable(&self) -> ServiceError {
+        needs_rebuild(format!(
+            "cannot migrate stage `{}`: partition {} of `{}` has a value whose schema is unknown or has changed incompatibly",
+            self.migration.stage, self.partition, self.store.changelog
+        ))
+    }
+}
+
+impl StoredContent {
+    fn put(&self, key: &[u8], raw: &RawRecord<'_>) {
+        let Some(entries) = &self.entries else { return };
+        let time = raw.timestamp.unwrap_or_default().to_be_bytes();
+        entries.put(key, raw.value.map(|value| [&time[..], value].concat()).as_deref());
+    }
+}
+
+fn each_entry(
+    entries: &ScratchStore,
+    mut visit: impl FnMut(&[u8], &[u8], i64) -> Result<(), ServiceError>,
+) -> Result<(), ServiceError> {
+    entries.each(decode, |key, (time, value)| visit(key, &value, time).map_err(io::Error::other)).map_err(disk_error)
+}
+
+fn decode(entry: &[u8]) -> Option<(i64, Vec<u8>)> {
+    entry.split_first_chunk().map(|(time, value)| (i64::from_be_bytes(*time), value.to_vec()))
+}

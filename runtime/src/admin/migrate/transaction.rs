@@ -1,0 +1,150 @@
+//! Locks the group for a migration, checks that nothing is in flight, and commits the migration in one transaction.
+
+use std::time::Duration;
+
+use rdkafka::consumer::Consumer as _;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::task::block_in_place;
+use topology_codec::internal::migration::MigrateRequest;
+
+use super::not_migrated;
+use crate::admin::driver::{Driver, Phase, ProcessError, blocking, error};
+use crate::admin::group_lock::GroupLock;
+use crate::admin::reader::{MergingReader, REQUEST_TIMEOUT};
+use crate::admin::writer::{StateRecord, StateWriter};
+use crate::client::config;
+use crate::client::producer::TransactionWriter;
+use crate::client::standalone::QuietContext;
+use crate::engine::RawRecord;
+use crate::engine::watermark::Framing;
+use crate::processor::Processor;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::ServiceError;
+use crate::streams::checkpoint::{Layout, Recovery};
+
+/// If this process dies, a restore waits until its transaction times out, so the timeout depends on the size.
+const MIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// By default brokers allow 15 minutes (`transaction.max.timeout.ms`).
+const MAX_TIMEOUT: Duration = Duration::from_mins(15);
+/// The write throughput that every cluster is assumed to reach.
+const BYTES_PER_SECOND: u64 = 1 << 20;
+const RECORDS_PER_SECOND: u64 = 10_000;
+
+/// The size of a transaction.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Size {
+    records: u64,
+    bytes: u64,
+}
+
+/// The group of a processor, while this process is its only member.
+pub(super) struct LockedGroup<'d> {
+    driver: &'d Driver<MigrateRequest>,
+    layout: Layout,
+    outputs: Vec<TopicSchemas>,
+    lock: GroupLock,
+}
+
+impl Size {
+    pub(super) fn add(&mut self, record: &StateRecord<'_>) {
+        self.records += 1;
+        self.bytes += (record.key.len() + record.value.map_or(0, <[u8]>::len)) as u64;
+    }
+
+    pub(super) fn timeout(self) -> Duration {
+        let writing = Duration::from_secs(self.bytes / BYTES_PER_SECOND + self.records / RECORDS_PER_SECOND);
+        (MIN_TIMEOUT + writing).min(MAX_TIMEOUT)
+    }
+}
+
+impl<'d> LockedGroup<'d> {
+    pub(super) fn join(
+        processor: &Processor,
+        layout: Layout,
+        driver: &'d Driver<MigrateRequest>,
+    ) -> Result<Self, ServiceError> {
+        driver.require_inactive_group()?;
+        let count = driver.partitions(&layout.inputs)?.len();
+        let lock =
+            block_in_place(|| GroupLock::join(&driver.config, &layout.inputs, count, driver.service.shutdown()))?;
+        let group = Self { driver, layout, outputs: processor.application.outputs(), lock };
+        // This aborts the transaction of a run that was killed, for which the reads would otherwise wait.
+        group.connect(MIN_TIMEOUT)?;
+        Ok(group)
+    }
+
+    /// Fails if an internal topic has unread records, which may be partial aggregates of the old functions.
+    pub(super) async fn check_drained(&self) -> Result<(), ServiceError> {
+        let Driver { config, service, .. } = self.driver;
+        let mut partitions = self.driver.partitions(&self.layout.inputs)?;
+        partitions.retain(|(topic, _)| self.layout.internal.contains(topic));
+        if partitions.is_empty() {
+            return Ok(());
+        }
+        let offsets = blocking(|| Recovery::new(self.layout.clone(), config, service.shutdown())?.offsets())?;
+        let mut unread = blocking(|| MergingReader::open_unread(config, &partitions, &offsets))?;
+        let check = |topic: &str, raw: &RawRecord<'_>| match Framing::of(raw) {
+            Framing::Marker(_) => Ok(()),
+            _ => Err(ProcessError::Fatal(error(
+                format!(
+                    "partition {} of `{topic}` has records in flight, which the new flow may misread",
+                    raw.partition
+                ),
+                "start the previous version and run `topology migrate`, which drains them; or pause the producers until \
+                 that version has no lag. Nothing was changed",
+            ))),
+        };
+        self.driver.read(&mut unread, Phase::Comparing, check).await
+    }
+
+    /// Commits the records that `write` produces, or none of them. `write` may block.
+    pub(super) fn commit(
+        self,
+        timeout: Duration,
+        write: impl FnOnce(&StateWriter) -> Result<(), ServiceError>,
+    ) -> Result<(), ServiceError> {
+        let (offset, metadata) = self.any_offset()?;
+        let (writer, transaction) = self.connect(timeout)?;
+        block_in_place(|| {
+            transaction.open().map_err(not_migrated)?;
+            let written = write(&writer).and_then(|()| transaction.flush().map_err(not_migrated));
+            written.and_then(|()| self.driver.check_interrupt()).inspect_err(|_| drop(transaction.abort()))?;
+            // One offset is committed unchanged, so that brokers reject the transaction if the lock was lost.
+            let Err(cause) = transaction.commit(&[offset], &metadata, &self.lock.metadata) else { return Ok(()) };
+            if transaction.abort().is_ok() {
+                return Err(not_migrated(cause));
+            }
+            Err(error(
+                format!("cannot determine whether the state was migrated: {cause}"),
+                "the state was migrated completely or not at all; run the command again",
+            ))
+        })
+    }
+
+    /// One committed offset, with its complete metadata.
+    fn any_offset(&self) -> Result<((&'static str, i32, i64), String), ServiceError> {
+        let partitions = self.driver.partitions(&self.layout.inputs)?;
+        let mut list = TopicPartitionList::new();
+        for (topic, partition) in &partitions {
+            list.add_partition(topic, *partition);
+        }
+        let committed =
+            blocking(|| QuietContext::consumer(&self.driver.config)?.committed_offsets(list, REQUEST_TIMEOUT))?;
+        let found = partitions.into_iter().find_map(|(topic, partition)| {
+            let element = committed.find_partition(topic, partition)?;
+            let Offset::Offset(offset) = element.offset() else { return None };
+            Some(((topic, partition, offset), element.metadata().to_owned()))
+        });
+        let help = "run the previous version until it has committed an offset; nothing was changed";
+        found.ok_or_else(|| error(format!("group `{}` has no committed offsets", self.driver.group), help))
+    }
+
+    fn connect(&self, timeout: Duration) -> Result<(StateWriter, TransactionWriter), ServiceError> {
+        let mut config = config::transactional_config(&self.driver.service, &self.outputs, self.driver.group);
+        let timeout = timeout.as_millis().to_string();
+        config.set("transaction.timeout.ms", &timeout).set("message.timeout.ms", &timeout);
+        let writer = StateWriter::connect(&config, &self.outputs, &self.driver.service)?;
+        let transaction = block_in_place(|| TransactionWriter::begin(writer.producer.clone())).map_err(not_migrated)?;
+        Ok((writer, transaction))
+    }
+}
