@@ -10,6 +10,7 @@ mod dlq;
 mod env;
 mod export;
 mod groups;
+mod migrate;
 mod offsets;
 mod package;
 mod processors;
@@ -45,6 +46,7 @@ pub(crate) use self::cost::CostArgs;
 pub(crate) use self::dlq::{DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs};
 pub(crate) use self::env::{ClientKind, EnvArgs, EnvFormat};
 pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput, ExportPrevious};
+pub(crate) use self::migrate::MigrateArgs;
 pub(crate) use self::offsets::{OffsetChangeArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::package::{PackageArgs, PackageLanguage};
 pub(crate) use self::processors::{
@@ -183,6 +185,8 @@ pub(crate) enum Command {
     Replay(ReplayArgs),
     /// Inspect or reset the state of a stream processor
     Processors(ProcessorsArgs),
+    /// Move a processor to its edited flow, and keep its state
+    Migrate(MigrateArgs),
     /// Query the state stores of a running processor (interactive queries)
     Query(QueryArgs),
     /// Show the events of an aggregate and its state after each one

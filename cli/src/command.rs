@@ -32,6 +32,7 @@ pub(crate) mod offsets;
 pub(crate) mod connectors;
 pub(crate) mod replay;
 pub(crate) mod processors;
+pub(crate) mod migrate;
 pub(crate) mod query;
 pub(crate) mod history;
 pub(crate) mod aggregates;
@@ -93,6 +94,7 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Connectors(args) => connectors::run(args.command, &scope),
         Command::Replay(args) => replay::run(&args, &scope),
         Command::Processors(args) => processors::run(args.command, &scope),
+        Command::Migrate(args) => migrate::run(&args, &scope),
         Command::Query(args) => query::run(&args, &scope),
         Command::History(args) => history::run(&args, &scope),
         Command::Aggregates(args) => aggregates::run(args.command, &scope),

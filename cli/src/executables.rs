@@ -1,5 +1,7 @@
 //! Builds the services for commands that run one outside its consumer group.
 
+use std::path::Path;
+
 use codegen::crates::service_crates;
 use launch::proc::identity::RunId;
 use operate::internal::local::services::{self, Instance};
@@ -47,12 +49,20 @@ impl<'p> Executables<'p> {
 
     pub(crate) fn program<'a>(&'a self, service: &'a Service) -> Result<ServiceProgram<'a>, Failure> {
         let Self { project, topology, environment, run, built } = self;
-        let crates = service_crates(topology.as_declared()).into_iter().find(|crates| crates.service == service.name);
-        let binary = crates.map(|crates| crates.binary).unwrap_or_default();
-        let executable =
-            built.executables.get(&binary).ok_or_else(|| services::no_executable(&service.name, &binary))?;
+        let executable = executable(topology, built, service)?;
         Ok(ServiceProgram { executable, root: &project.root, topology, service, environment, run })
     }
+}
+
+/// The path of a built service.
+pub(crate) fn executable<'b>(
+    topology: &Topology,
+    built: &'b BuildOutput,
+    service: &Service,
+) -> Result<&'b Path, Failure> {
+    let crates = service_crates(topology.as_declared()).into_iter().find(|crates| crates.service == service.name);
+    let binary = crates.map(|crates| crates.binary).unwrap_or_default();
+    Ok(built.executables.get(&binary).ok_or_else(|| services::no_executable(&service.name, &binary))?)
 }
 
 /// Every instance of every service that `up` runs.

@@ -126,6 +126,7 @@ impl FlowRecord {
     #[cfg(feature = "admin")]
     pub fn add_identity(&mut self, (changelog, group): (&str, &str), identity: StateIdentity) {
         let mut dependencies = identity.dependencies;
+        dependencies.retain(|name, _| !crate::internal::reported::is_part(name));
         dependencies.retain(|_, one| matches!(one.kind, DependencyKind::Deletions | DependencyKind::Topic));
         if let Some(store) = changelog.strip_prefix(group).filter(|_| !dependencies.is_empty())
             && let Ok(json) = serde_json::to_string(&StateIdentity { dependencies, ..StateIdentity::default() })

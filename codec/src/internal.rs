@@ -8,6 +8,8 @@ pub mod bytes_root;
 pub mod savepoint;
 #[cfg(feature = "admin")]
 pub mod migration;
+#[cfg(feature = "admin")]
+pub mod reported;
 
 pub use encoding::{SchemaText, encode_identically};
 pub use tokens::Tokens;

@@ -26,6 +26,7 @@ mod librdkafka;
 mod lint;
 mod manifest_schema;
 mod mermaid;
+mod migrations;
 mod open_files;
 mod package;
 mod package_versions;

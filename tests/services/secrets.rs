@@ -79,7 +79,7 @@ const CONNECTING: &str = "plan --format json; plan --format markdown; apply --ye
     dlq replay log --dry-run; dlq purge log --yes; replay log --from earliest; \
     schema check order.avsc --against registry --subject sales-value";
 /// These commands fail early, because running them in full would require compiling a processor.
-const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; query log; \
+const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; migrate log; query log; \
     aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a; processors adopt log --to latest";
 const CONNECTORS: &str = "connectors status; connectors offsets copy; connectors pause copy; connectors resume copy; \
     connectors restart copy; connectors reset copy --yes";

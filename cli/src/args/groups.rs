@@ -17,7 +17,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         &["plan", "apply", "drift", "runs", "undo", "adopt", "release", "destroy", "access", "doctor"],
     ),
     ("Operations commands", &["console", "topic", "offsets", "dlq", "replay", "connectors"]),
-    ("Stream processing and event sourcing commands", &["processors", "query", "aggregates", "history"]),
+    ("Stream processing and event sourcing commands", &["processors", "migrate", "query", "aggregates", "history"]),
     ("Schema commands", &["schema", "registry"]),
     ("Other commands", &["export", "graph", "cost", "lsp", "manifest-schema", "completions", "man", HELP]),
 ];

@@ -10,6 +10,7 @@ mod update;
 mod detach;
 mod startup;
 mod worker;
+mod migrate;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -207,6 +208,7 @@ impl Job<'_> {
                     | Notice::StateOutdated { .. }
                     | Notice::StageOutdated { .. }
                     | Notice::RebuildRequired { .. }
+                    | Notice::StoreChanged { .. }
                     | Notice::ResultsStranded { .. }
                     | Notice::RecordsRepeated { .. }
                     | Notice::StateIdentityNotChecked { .. }
@@ -228,6 +230,7 @@ impl Job<'_> {
         for notice in plan.notices.iter().filter(|notice| is_urgent(notice) || is_in_use(notice)) {
             self.terminal.info(&format!("     attention: {notice}"));
         }
+        self.show_new_stores(&plan);
         // `up` never changes an external cluster; that requires an explicit `apply`.
         if !plan.steps.is_empty() && is_external {
             self.terminal.report(&plan.to_text(self.terminal.color));

@@ -10,6 +10,7 @@
 //! * [`offsets`]: skipping one record of a pack.
 //! * [`adoption`]: `topology processors adopt`.
 //! * [`remedy`]: the checks before a replay or a reset.
+//! * [`migrate`]: the steps of `topology migrate`.
 //! * [`registry_export`]: the files of `topology registry export`.
 //! * [`import`]: the input of `topology import`; [`throughput`]: the measurement of `topology cost`.
 
@@ -41,6 +42,13 @@ pub mod git {
 
 pub mod offsets {
     pub use crate::offsets::skip_request::request_skip;
+}
+
+pub mod migrate {
+    pub use crate::migrate::{
+        MigrationReport, ProcessorMigration, StoreReport, candidates, needs_conversion, needs_savepoint,
+        require_applied, require_no_rebuild,
+    };
 }
 
 pub mod plan {

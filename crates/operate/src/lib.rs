@@ -11,6 +11,7 @@
 //! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
 //! * [`connectors`]: the status and the offsets of connectors, and pausing, resuming, restarting or resetting them.
 //! * [`replay`]: reprocessing records; [`rebuild`]: rebuilding the state of a processor.
+//! * `migrate`: moving a processor to an edited flow with its state.
 //! * [`aggregates`]: the history of event-sourced aggregates, and verifying or rebuilding their state.
 //! * [`replicas`]: leader elections and partition reassignments.
 //! * [`testing`]: the tests that a manifest declares.
@@ -38,6 +39,7 @@ pub mod dlq;
 pub mod connectors;
 pub mod replay;
 pub mod rebuild;
+mod migrate;
 pub mod aggregates;
 pub mod replicas;
 pub mod testing;

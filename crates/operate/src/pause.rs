@@ -146,7 +146,7 @@ pub fn describe_members(members: &[GroupMember]) -> String {
 }
 
 /// The processes of the service under this project's `up`, except those that the user has stopped.
-fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<ProcessRecord>, Failure> {
+pub(crate) fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<ProcessRecord>, Failure> {
     let state = context.folder.as_ref().map(local::state).transpose()?.flatten();
     let state = state.filter(|state| has_same_groups(context, state));
     let processes = state.into_iter().flat_map(|state| state.processes.into_values());
@@ -183,7 +183,7 @@ fn client_id(group: &Group, process: &ProcessRecord) -> Option<String> {
     Some(format!("{}-{}", group.name(), local::number_of(&process.name, service)? - 1))
 }
 
-fn wait_until_empty(context: &ClusterContext, group: &Group) -> Result<(), Failure> {
+pub(crate) fn wait_until_empty(context: &ClusterContext, group: &Group) -> Result<(), Failure> {
     let deadline = Instant::now() + LEAVE_TIMEOUT;
     loop {
         let members = context.group_status(&group.owner.group)?.consumers;

@@ -42,7 +42,7 @@ mod wire_format;
 mod key_versions;
 pub(crate) mod encoding;
 mod sample;
-mod backlog;
+pub(crate) mod backlog;
 mod read;
 mod origin;
 pub(crate) mod inputs;

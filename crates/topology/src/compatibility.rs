@@ -22,6 +22,7 @@ mod pending;
 mod reprocessing;
 mod committed_offsets;
 mod state;
+mod store_change;
 mod stored;
 mod topics;
 mod upgrade;
@@ -55,7 +56,8 @@ pub use upgrade::edits_with_upgrade;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::compatibility::package::{PackageChanges, version_findings};
-    pub use crate::compatibility::reprocessing::{sinks_from, stores_downstream, table_lookups};
+    pub use crate::compatibility::reprocessing::{TableLookup, sinks_from, stores_downstream, table_lookups};
+    pub use crate::compatibility::store_change::StoreChange;
 }
 
 /// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.

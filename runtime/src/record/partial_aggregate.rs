@@ -15,8 +15,7 @@ impl Unmergeable {
         format!(
             "keep the edited flow, and run `topology replay {processor} --restart` if all its sinks are compacted, or else \
              `topology processors reset {processor} --restart`, which repeats earlier results. Both rebuild the state from \
-             the records that the sources still have. To avoid this, set TOPOLOGY_WRITE_FORMAT=plain before such an edit, \
-             and wait until this topic has no lag"
+             the records that the sources still have. To avoid this, deploy such an edit with `topology migrate {processor}`"
         )
     }
 }

@@ -105,7 +105,8 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     terminal.step("Topics", &format!("and schemas ready in {}", seconds(apply_began.elapsed())));
 
     let services_began = Instant::now();
-    let specs = job.services(&built, &infrastructure, &ports)?;
+    let mut specs = job.services(&built, &infrastructure, &ports)?;
+    let is_migrated = job.migrate_or_omit(&planned, (&built, supervisor.run_id()), &mut specs)?;
     let changes = supervisor.reconcile(specs.clone(), Others::Keep).await.map_err(cannot)?;
     let mut readiness = if job.is_detached {
         supervisor.wait_stable(&changes.started, &changes, job.ready_timeout).await
@@ -120,6 +121,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
         }
     }
     match &readiness {
+        Ok(()) if !is_migrated => {}
         Ok(()) if specs.is_empty() => {
             terminal.step("Services", "none: there is nothing to launch");
         }
@@ -127,10 +129,11 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
         // Healthy processes keep running; the next `up` restarts only the fixed service.
         Err(error) => terminal.report(&unready(error).render(terminal.color)),
     }
-    if readiness.is_ok() || !job.is_detached {
+    let startup = if is_migrated && readiness.is_ok() { Startup::Ready } else { Startup::Unready };
+    if startup == Startup::Ready || !job.is_detached {
         announce(job, &infrastructure.endpoints, ports.get(console::PROCESS), &specs, began.elapsed());
     }
-    readiness.map_or(Startup::Unready, |()| Startup::Ready).record(supervisor.project())?;
+    startup.record(supervisor.project())?;
     std::future::pending().await
 }
 

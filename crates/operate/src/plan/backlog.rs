@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use provision::Connection;
+use records::Record;
 use records::partitions::{Bounds, PartitionId};
 use topology::name::GroupId;
 
@@ -18,8 +19,18 @@ pub(super) async fn unread(
     partitions: &[PartitionId],
     connection: &Connection,
 ) -> Result<Option<i64>, String> {
+    unread_where(group, partitions, connection, |record| !record.is_watermark()).await
+}
+
+/// The lag of the group in these partitions, if any unread record matches.
+pub(crate) async fn unread_where(
+    group: &GroupId,
+    partitions: &[PartitionId],
+    connection: &Connection,
+    matches: fn(&Record) -> bool,
+) -> Result<Option<i64>, String> {
     let committed = committed(group, connection).await?;
-    let unread = tokio::time::timeout(READ_TIMEOUT, search(partitions, &committed, connection)).await;
+    let unread = tokio::time::timeout(READ_TIMEOUT, search(partitions, &committed, connection, matches)).await;
     unread
         .map_err(|_| format!("it was not read within {} s", READ_TIMEOUT.as_secs()))?
         .map_err(|error| error.to_string())
@@ -39,6 +50,7 @@ async fn search(
     partitions: &[PartitionId],
     committed: &BTreeMap<PartitionId, i64>,
     connection: &Connection,
+    matches: fn(&Record) -> bool,
 ) -> Result<Option<i64>, records::Error> {
     let mut offsets = 0;
     let mut reader = read::open(partitions, connection, |partition, Bounds { first, end }| {
@@ -48,7 +60,7 @@ async fn search(
         from
     })?;
     while let Some(record) = reader.next().await? {
-        if !record.is_watermark() {
+        if matches(&record) {
             return Ok(Some(offsets));
         }
     }

@@ -83,6 +83,7 @@ pub(super) fn restrict(request: &PlanRequest<'_>, selection: &Selection, plan: &
         | Notice::RecordsRepeated { processor, .. }
         | Notice::PathNotRecorded { processor, .. }
         | Notice::RebuildRequired { processor, .. }
+        | Notice::StoreChanged { processor, .. }
         | Notice::StateMustMove { processor, .. } => is_affected(processor),
         Notice::StateSchemaChanged { service, .. } => registers || is_affected(service),
         Notice::EncodingChanges { topic, .. } => registers || selection.has_topic(topic),

@@ -5,9 +5,11 @@ mod marks;
 mod pending;
 mod recorded;
 
+use codec::flow_record::CHANGELOG_SUFFIX;
 use codec::state_schema::WRITER_KEY;
 use codegen::services::{Store, stores};
-use provision::plan::Notice;
+use provision::internal::store_changed;
+use provision::plan::{Change, Notice};
 use provision::{Connection, Observed, Plan};
 use records::Record;
 use topology::Topology;
@@ -32,9 +34,18 @@ pub(super) async fn outdated(
     let (recorded, mut notices) = (Box::pin(identity::recorded(&latest, observed, connection)).await, Vec::new());
     for store in &stores {
         let own = identities.get(store.changelog.as_str());
-        let edit = own
-            .zip(recorded.get(store.changelog.as_str()))
-            .and_then(|(own, records)| identity::check(store, own, records));
+        let compared = own.zip(recorded.get(store.changelog.as_str()));
+        let edit = compared.and_then(|(own, records)| identity::check(store, own, records));
+        if let Some(change) =
+            compared.filter(|_| edit.is_none()).and_then(|(own, records)| identity::change(own, records))
+        {
+            let is_rewritten = change.rewrites_values();
+            notices.push(store_changed(store.service.name.as_str(), store.stage.name.as_str(), change));
+            // The migration checks the schemas of the fields that it keeps.
+            if is_rewritten {
+                continue;
+            }
+        }
         let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
         let tails = partitions.map(|records| ChangelogTail::of(records));
         let mut values = tails.clone().filter_map(|tail| tail.value);
@@ -94,7 +105,7 @@ pub fn refuse_conflicts(topology: &Topology, plan: &Plan) -> Result<(), Failure>
     if reasons.is_empty() {
         return Ok(());
     }
-    let help = format!("revert the edit. To keep the edit, {}", remedies.join(". Also "));
+    let help = format!("{}revert the edit. To keep the edit, {}", rename_hint(plan), remedies.join(". Also "));
     Err(Failure::findings(reasons.join("; ")).help(help))
 }
 
@@ -134,6 +145,15 @@ fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), F
         "make the schema change compatible; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{service}`, and run `topology apply` \
          and `topology {command} {service}` before you deploy it"
     )))
+}
+
+/// The start of a remedy if the plan creates a changelog, as it does after a rename without `was`.
+fn rename_hint(plan: &Plan) -> &'static str {
+    let has_new_store = plan
+        .steps
+        .iter()
+        .any(|step| matches!(&step.change, Change::CreateTopic(new) if new.topic.as_str().ends_with(CHANGELOG_SUFFIX)));
+    if has_new_store { "if you renamed a stage or a processor, give it `was: OLD-NAME`. Otherwise " } else { "" }
 }
 
 /// The fields of a notice about a flow that conflicts with an earlier one.
@@ -188,7 +208,8 @@ pub fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
     if let Some(FlowConflict { processor, consequence, remedy, .. }) = notices.find_map(conflict) {
         let message = format!("the new version of `{processor}` {consequence}; nothing was changed or restarted");
         return Err(Failure::findings(message).help(format!(
-            "add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`. Then {remedy}"
+            "{}add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`. Then {remedy}",
+            rename_hint(plan)
         )));
     }
     let repair = plan.notices.iter().find_map(|notice| match notice {

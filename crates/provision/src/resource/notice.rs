@@ -1,6 +1,6 @@
 //! The information in a plan that needs no step. `text` has the wording.
 
-mod methods;
+pub(crate) mod methods;
 mod text;
 
 use serde::{Deserialize, Serialize};
@@ -494,6 +494,20 @@ pub enum Notice {
         topic: String,
         /// The subject that gets a new version.
         subject: Subject,
+    },
+    /// An edit of a flow affects a state store, and needs no rebuild.
+    #[non_exhaustive]
+    StoreChanged {
+        /// The processor.
+        processor: String,
+        /// The stage.
+        stage: String,
+        /// A line for each field, such as `cents: keep`, and for each other effect.
+        verbs: Vec<String>,
+        /// Whether the new flow does not start until `topology migrate` has converted the store.
+        needs_migration: bool,
+        /// Whether `topology migrate` must stop the old flow at a savepoint.
+        needs_savepoint: bool,
     },
     /// A DENY ACL overrides an ACL that the manifest needs.
     RightDenied {

@@ -12,13 +12,16 @@
 //! * `lineage`: the digests of the stages on a path.
 //! * `migratable`: which fields of an aggregation a migration may add or drop.
 //! * `properties`: the schema details that a store or an expression relies on.
+//! * `reported`: the details whose edits are reported, but never refused.
 
 mod lineage;
 mod migratable;
 mod properties;
+mod reported;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use codec::internal::migration::verdict;
 use codec::offset_metadata::rows_of;
 use codec::state_identity::{
     AccumulatorField, Dependency, DependencyKind, FunctionIndex, IncompatibleEdit, Properties, SettingValue,
@@ -26,6 +29,7 @@ use codec::state_identity::{
 };
 use schema::avro::NamedKind;
 
+use super::store_change::StoreChange;
 use crate::case::snake_case;
 use crate::ir::{
     Aggregate, Environment, FlowRole, Input, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind,
@@ -107,7 +111,8 @@ pub(super) fn incompatible_edits<'t>(new: &'t Topology, old: &Topology) -> Vec<(
             let recorded = old.resolved_identities(earlier, Some(then), |setting| setting.default.clone());
             for (id, own) in new.resolved_identities(service, Some(environment), |setting| setting.default.clone()) {
                 let recorded = same_stage(before, processor.stage(id)).and_then(|id| recorded.get(&id));
-                if let Some(Err(IncompatibleEdit { stage, reason })) = recorded.map(|recorded| own.adopt(recorded)) {
+                if let Some(Err(IncompatibleEdit { stage, reason })) = recorded.map(|recorded| verdict(&own, recorded))
+                {
                     reasons.entry(stage).or_insert(reason);
                 }
             }
@@ -115,6 +120,20 @@ pub(super) fn incompatible_edits<'t>(new: &'t Topology, old: &Topology) -> Vec<(
         found.extend(
             processor.flow.iter().filter_map(|stage| Some((service, stage, reasons.remove(stage.name.as_str())?))),
         );
+    }
+    found
+}
+
+/// The stores that an accepted edit affects.
+pub(super) fn store_changes<'t>(new: &'t Topology, old: &Topology) -> Vec<(&'t Stage, StoreChange)> {
+    let mut found = Vec::new();
+    for (service, processor) in new.processors() {
+        let Some((earlier, before)) = predecessor(old, processor) else { continue };
+        let recorded = old.state_identities(earlier, None);
+        found.extend(new.state_identities(service, None).into_iter().filter_map(|(id, own)| {
+            let stage = processor.stage(id);
+            Some((stage, StoreChange::between(&own, recorded.get(&same_stage(before, stage)?)?)?))
+        }));
     }
     found
 }
@@ -204,6 +223,7 @@ impl<'t> Analysis<'t> {
                 identity.settings = self.service.settings.iter().map(declared).collect();
             }
         }
+        self.add_reported(&mut all);
         all
     }
 

@@ -16,6 +16,7 @@ use schema::compatibility::Direction;
 use serde_json::Value;
 
 use super::identity;
+use super::store_change::StoreChange;
 use super::stored::{LOSSY, RowSchemas, Unreadable};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
@@ -62,28 +63,25 @@ fn is_allowed_at(topology: &Topology, place: Location) -> bool {
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let accepted = identity::store_changes(new, old);
     let (mut edits, old) = (identity::incompatible_edits(new, old), identity::aligned(old, new));
     let (now, before) = (stateful_stages(new), stateful_stages(&old));
     let left: Vec<&StatefulStage<'_>> =
         before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, stateful)| stateful).collect();
-    let finding = |(name, stateful): (&TopicName, &StatefulStage<'_>)| match before.get(name) {
-        Some(earlier) => {
-            let checks = [
-                StatefulStage::moved,
-                StatefulStage::incompatible,
-                StatefulStage::unconvertible,
-                StatefulStage::changed,
-                StatefulStage::evolved,
-            ];
-            // The last two checks are skipped for a stage that is already reported as needing a rebuild.
-            let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == stateful.stage.declared);
-            checks.iter().take(if is_refused { 3 } else { checks.len() }).find_map(|check| check(stateful, earlier))
-        }
-        None => {
-            left.iter().find(|earlier| stateful.may_have_been(earlier)).map(|earlier| stateful.left_behind(earlier))
+    let findings = |(name, stateful): (&TopicName, &StatefulStage<'_>)| {
+        let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == stateful.stage.declared);
+        let change = accepted.iter().find(|(stage, _)| stage.declared == stateful.stage.declared);
+        match before.get(name) {
+            Some(earlier) if is_refused => Vec::from_iter(stateful.moved_or_unreadable(earlier)),
+            Some(earlier) => stateful.accepted(earlier, change.map(|(_, change)| change)),
+            None => match left.iter().find(|earlier| stateful.may_have_been(earlier)) {
+                Some(earlier) => vec![stateful.left_behind(earlier)],
+                None if is_refused || identity::predecessor(&old, stateful.processor).is_none() => Vec::new(),
+                None => vec![super::store_change::new_store(stateful.service, stateful.stage)],
+            },
         }
     };
-    let mut found: Vec<Diagnostic> = now.iter().filter_map(finding).collect();
+    let mut found: Vec<Diagnostic> = now.iter().flat_map(findings).collect();
     for error in found.iter().filter(|finding| finding.severity == Severity::Error) {
         edits.retain(|(_, stage, _)| error.labels.iter().all(|label| label.location != stage.declared));
     }
@@ -118,6 +116,27 @@ fn stateful_stages(topology: &Topology) -> BTreeMap<TopicName, StatefulStage<'_>
 }
 
 impl StatefulStage<'_> {
+    fn moved_or_unreadable(&self, earlier: &Self) -> Option<Diagnostic> {
+        [Self::moved, Self::incompatible, Self::unconvertible].iter().find_map(|check| check(self, earlier))
+    }
+
+    /// The findings for a stage whose identity needs no rebuild.
+    fn accepted(&self, earlier: &Self, change: Option<&StoreChange>) -> Vec<Diagnostic> {
+        let found = if change.is_some_and(StoreChange::rewrites_values) {
+            self.moved(earlier)
+        } else {
+            self.moved_or_unreadable(earlier).or_else(|| self.changed(earlier)).or_else(|| self.evolved(earlier))
+        };
+        match (found, change) {
+            (Some(found), _) if found.severity == Severity::Error => vec![found],
+            (Some(found), Some(change)) if !change.needs_savepoint => {
+                let note = format!("{} {}", found.note.as_deref().unwrap_or_default(), change.note());
+                vec![found.note(note)]
+            }
+            (found, change) => found.into_iter().chain(change.map(|it| it.finding(self.service, self.stage))).collect(),
+        }
+    }
+
     /// Reports a changed partition count, which moves keys to other partitions but leaves their state behind.
     fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
         let (now, before) = self.partitions.zip(earlier.partitions).filter(|(now, before)| now != before)?;

@@ -22,7 +22,8 @@ pub(super) const RULES: &[Rule] = &[
         why: "The existing state was written by the earlier flow. An edit that would make results wrong is an error, \
               and the service refuses to start until `topology replay` has rebuilt the state. That includes removing, \
               bypassing or renaming a stage that buffers results, or whose rows are written to a compacted topic. \
-              `allow` can suppress this error. An edit that applies only to later records is a warning. A compatible \
+              `allow` can suppress this error. An edit that `topology migrate` covers is a warning, and one that \
+              applies only to later records is a warning or advice. Both list a verb for each stored field. A compatible \
               change of a stored schema needs no rebuild.",
         example: "",
         fix: "",
@@ -32,7 +33,7 @@ pub(super) const RULES: &[Rule] = &[
         severity: Severity::Warning,
         summary: "A new stateful stage that appears to be a removed stage under another name.",
         why: "A state store is identified by the name of its stage, so the stage starts with empty state. `was: \
-              OLD-NAME` keeps the existing state.",
+              OLD-NAME` keeps the existing state. Any other new stateful stage is reported as advice.",
         example: "",
         fix: "",
     },

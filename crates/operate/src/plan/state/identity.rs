@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use codec::internal::migration::verdict_of_record;
 use codec::state_identity::{KEY, StateIdentity};
 use codegen::services::Store;
 use provision::plan::Notice;
@@ -9,6 +10,7 @@ use provision::{Connection, Observed};
 use records::Record;
 use topology::Topology;
 use topology::compatibility::StateIdentities;
+use topology::compatibility::internal::StoreChange;
 use topology::ir::Environment;
 
 use crate::plan::sample::{self, CHECKPOINT, Sample};
@@ -33,8 +35,9 @@ pub(super) fn declared<'s>(
     all
 }
 
-/// The last identity record in each sampled partition, by changelog. A service repeats that record often enough for the
-/// sample to have it, unless only other tasks write to the changelog; then the first partition is searched.
+/// The last identity record in each sampled partition, by changelog and oldest first. A service repeats that record often
+/// enough for the sample to have it, unless only other tasks write to the changelog; then the first partition is
+/// searched.
 pub(super) async fn recorded(
     latest: &Sample,
     observed: &Observed,
@@ -44,7 +47,9 @@ pub(super) async fn recorded(
     for (topic, partitions) in latest {
         let last =
             partitions.values().filter_map(|tail| tail.iter().rfind(|record| record.key.as_deref() == Some(KEY)));
-        all.insert(topic.clone(), last.filter_map(|record| record.value.clone()).collect::<Vec<_>>());
+        let mut last: Vec<&Record> = last.collect();
+        last.sort_by_key(|record| record.timestamp);
+        all.insert(topic.clone(), last.into_iter().filter_map(|record| record.value.clone()).collect::<Vec<_>>());
     }
     let unknown = latest.iter().filter(|(topic, partitions)| all[*topic].is_empty() && sample::is_partial(partitions));
     let found = sample::search(KEY, unknown.map(|(topic, _)| topic.as_str()).collect(), observed, connection).await;
@@ -66,8 +71,22 @@ pub(super) fn adoption(store: &Store<'_>, own: &StateIdentity) -> Vec<Notice> {
     notices
 }
 
+/// What an accepted edit does to a store. Any partition can need a migration. Other edits are compared with the newest
+/// record, because an idle partition still has the identity of an earlier flow.
+pub(super) fn change(own: &StateIdentity, records: &[Vec<u8>]) -> Option<StoreChange> {
+    let mut recorded: Vec<StateIdentity> = records.iter().filter_map(|record| StateIdentity::read(record)).collect();
+    let changes = recorded.iter().filter_map(|recorded| StoreChange::between(own, recorded));
+    let migration = changes.filter(|change| change.migration.is_some()).max_by_key(StoreChange::rewrites_values);
+    migration.or_else(|| {
+        let is_empty = recorded.iter().all(|recorded| recorded.is_empty);
+        let newest = recorded.pop()?;
+        let with_entries = StoreChange::between(own, &StateIdentity { is_empty, ..newest.clone() });
+        with_entries.filter(|change| change.migration.is_none()).or_else(|| StoreChange::between(own, &newest))
+    })
+}
+
 /// The notice for the first recorded identity that the store cannot continue from.
 pub(super) fn check(store: &Store<'_>, own: &StateIdentity, records: &[Vec<u8>]) -> Option<Notice> {
-    let edit = records.iter().find_map(|record| own.adopt_record(record, None).err())?;
+    let edit = records.iter().find_map(|record| verdict_of_record(own, record).err())?;
     Some(Notice::RebuildRequired { processor: store.service.name.to_string(), stage: edit.stage, reason: edit.reason })
 }

@@ -1,7 +1,20 @@
 //! Creates the notices that other crates report, and classifies notices.
 
+use topology::compatibility::internal::StoreChange;
+
 use super::Notice;
 use crate::resource::acl::model::NO_AUTHORIZER;
+
+/// Creates a [`Notice::StoreChanged`].
+pub fn store_changed(processor: &str, stage: &str, change: StoreChange) -> Notice {
+    Notice::StoreChanged {
+        processor: processor.to_owned(),
+        stage: stage.to_owned(),
+        verbs: change.verbs,
+        needs_migration: change.migration.is_some(),
+        needs_savepoint: change.needs_savepoint,
+    }
+}
 
 impl Notice {
     /// Creates a [`Notice::EncodingsNotChecked`].

@@ -139,6 +139,15 @@ impl Display for Notice {
             "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \
              when you deploy this change (add `--restart` under `topology up`)"
         ),
+        Notice::StoreChanged { processor, stage, verbs, needs_savepoint: false, .. } => {
+            format!("Stage `{stage}` of processor {processor} continues with its existing state:\n    {}", verbs.join("\n    "))
+        }
+        Notice::StoreChanged { processor, stage, verbs, needs_migration, .. } => format!(
+            "Stage `{stage}` of processor {processor} needs a {}:\n    {}\n    Run `topology migrate {processor}` before the new \
+             version starts. On a local cluster, `topology up` does that",
+            if *needs_migration { "migration" } else { "savepoint" },
+            verbs.join("\n    ")
+        ),
         Notice::ResultsStranded { processor, reason, remedy } => {
             format!("Processor {processor} will not start, because {reason}. Revert the edit, or {remedy}")
         }

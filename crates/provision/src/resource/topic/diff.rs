@@ -89,7 +89,7 @@ fn empty_state_risk(changelog: &TopicName, desired: &Desired, observed: &Observe
     let renamed = removed_stage(reader, desired, observed)
         .map(|stage| format!(" If the stage was renamed from `{stage}`, add `was: {stage}`."));
     Some(format!(
-        "This stage starts with empty state, without the records that processor `{service}` has already consumed. \
+        "New store: from now (starts empty). The stage starts with empty state, without the records that processor `{service}` has already consumed. \
          `topology {command} {service}` reprocesses them.{until_then}{}",
         renamed.unwrap_or_default()
     ))

@@ -118,7 +118,6 @@ fn an_edit_that_would_corrupt_state_is_an_error_that_names_the_stage_and_the_cau
         ),
         ("-> i32", "-> i64", "buckets", "`bucket` in `functions` has changed"),
         ("bucket(event)", "event", "buckets", "cannot be compared"),
-        ("grace: 5s", "grace: 6s", "minutes", "closed windows would reopen"),
         ("tumbling: 1m", "tumbling: 2m", "minutes", "its window has changed"),
         ("sum(event * 3)", "max(event * 3)", "minutes", "other aggregate functions"),
         ("clicks: { key: string", "clicks: { key: long", "minutes", "its key type has changed"),
@@ -132,6 +131,19 @@ fn an_edit_that_would_corrupt_state_is_an_error_that_names_the_stage_and_the_cau
             "{new}: {errors:#?}"
         );
     }
+}
+
+#[test]
+fn an_accepted_edit_is_reported_with_its_verbs() {
+    for (old, new, severity, verb) in [
+        ("grace: 5s", "grace: 6s", Severity::Warning, "grace of 6s: from now"),
+        ("event > 7", "event > 8", Severity::Advice, "the edit of `recent` applies to new records"),
+        ("filter: event > 7", "peek: event", Severity::Advice, "value: from now (continues)"),
+    ] {
+        let found = after(&[(old, new)], &[Severity::Error, severity]);
+        assert!(!found.is_empty() && found.iter().all(|finding| finding.contains(verb)), "{new}: {found:#?}");
+    }
+    assert_eq!(after(&[("recent", "latest"), ("event > 7", "event>7")], &[Severity::Advice]), [""; 0]);
 }
 
 #[test]

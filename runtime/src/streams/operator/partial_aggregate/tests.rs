@@ -232,7 +232,7 @@ fn every_version_is_merged_and_other_functions_stop_the_service() {
     }
     assert_eq!(Vec::from_iter(harness.written(&SUMS).into_iter().map(|record| record.value)), [1, 11, 13, 18]);
     let outcome = format!("{:?}", harness.send_bytes(&BY_KEY, Some(b"a"), Some(b"\xffsum\x02\0\0\0\x08\0\x02")));
-    assert!(outcome.starts_with("Stop") && outcome.contains("TOPOLOGY_WRITE_FORMAT=plain"), "{outcome}");
+    assert!(outcome.starts_with("Stop") && outcome.contains("`topology migrate sums`"), "{outcome}");
 }
 
 /// Checks each format in which an earlier release may read the topic.

@@ -1,0 +1,30 @@
+//! Arguments of `migrate`.
+
+use clap::Args;
+
+use super::{Endpoints, OffsetChangeArgs};
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Builds the flow in this directory, and prints what happens to each stored field: keep, from now or \
+                  drop. The running instances then drain their internal topics and stop at a savepoint, while \
+                  producers keep writing. The state is converted in one transaction, and the new version continues \
+                  from the same offsets.\n\n\
+                  Run `topology apply` first. The command tells you when to stop the instances that `topology up` does \
+                  not run. On a local cluster, `topology up` migrates by itself."
+)]
+pub(crate) struct MigrateArgs {
+    /// Processor. Default: all that need a migration, upstream first.
+    #[arg(value_name = "PROCESSOR")]
+    pub(crate) processor: Option<String>,
+    /// Do not prompt when the stored values of a field are deleted.
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+    /// Build with optimizations. Use this under `topology up --release`.
+    #[arg(long)]
+    pub(crate) release: bool,
+    #[command(flatten)]
+    pub(crate) change: OffsetChangeArgs,
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+}

@@ -1,0 +1,34 @@
+//! The parts of a store's identity that are recorded only so that an edit of them can be reported.
+//!
+//! Each is a [`Dependency`] with a constant digest, so no release refuses state because of it. Only its steps differ.
+
+use crate::state_identity::{Dependency, DependencyKind, Properties, StateIdentity};
+
+/// The stages that compute the records of a store, each with a digest of its expressions.
+pub const UPSTREAM: &str = "upstream stages";
+
+/// What the partial aggregates of an aggregation depend on, beyond its state. Absent if it cannot get any.
+pub const PARTIALS: &str = "partial aggregates";
+
+/// Records pairs of a name and a value as one of these parts.
+pub fn record(identity: &mut StateIdentity, part: &str, steps: Vec<(String, String)>) {
+    let dependency = Dependency {
+        kind: DependencyKind::Topic,
+        stage: String::new(),
+        digests: vec![String::new()],
+        steps,
+        properties: Properties::new(),
+        names: None,
+    };
+    identity.dependencies.insert(part.to_owned(), dependency);
+}
+
+/// The pairs of a part; `None` if the identity lacks it, as those of release 0.2.0 do.
+pub fn steps<'i>(identity: &'i StateIdentity, part: &str) -> Option<&'i [(String, String)]> {
+    Some(&identity.dependencies.get(part)?.steps)
+}
+
+/// Whether the name of a dependency is that of one of these parts.
+pub fn is_part(name: &str) -> bool {
+    [UPSTREAM, PARTIALS].contains(&name)
+}

@@ -1,0 +1,220 @@
+//! Moves a processor to an edited flow, and keeps its state.
+//!
+//! The new build first converts the state without writing it, so that a refusal leaves the old instances running. They
+//! then stop at a savepoint, and the new build converts the stores in one transaction. An edit that only changes the
+//! format of partial aggregates needs the savepoint, but no conversion.
+//!
+//! * `preconditions`: what a plan must show before a migration, and the order of several.
+
+mod preconditions;
+
+use std::cmp::Reverse;
+use std::sync::atomic::Ordering;
+
+use codec::admin::Reply;
+use codec::internal::migration::{MigrateRequest, MigratedStore};
+use codec::partial_aggregate::MARK;
+use launch::folder::Project as StateFolder;
+use launch::supervisor::Action;
+use provision::Plan;
+use provision::plan::Notice;
+use records::Record;
+use serde::Serialize;
+use topology::compatibility::internal::StoreChange;
+
+pub use self::preconditions::{candidates, needs_conversion, needs_savepoint, require_applied, require_no_rebuild};
+use crate::context::ClusterContext;
+use crate::event::{Event, Observer};
+use crate::failure::Failure;
+use crate::pause::{self, ChangeOptions};
+use crate::plan::backlog;
+use crate::program::ServiceProgram;
+use crate::{FORMAT_VERSION, interrupt, local, savepoint};
+
+/// The report of `topology migrate`.
+#[derive(Debug, Serialize)]
+pub struct MigrationReport {
+    format_version: u32,
+    /// Whether nothing was changed.
+    pub dry_run: bool,
+    /// The stores that need a migration or a savepoint, upstream processors first.
+    pub stores: Vec<StoreReport>,
+}
+
+/// What a migration does to one state store.
+#[derive(Clone, Debug, Serialize)]
+pub struct StoreReport {
+    /// The processor.
+    pub processor: String,
+    /// The stage.
+    pub stage: String,
+    /// A line for each field, such as `cents: keep`.
+    pub verbs: Vec<String>,
+    /// Whether the stored values of a field are deleted.
+    pub loses_values: bool,
+}
+
+/// The migration of one processor, which has been checked but not started.
+#[derive(Debug)]
+pub struct ProcessorMigration<'a> {
+    context: &'a ClusterContext,
+    program: ServiceProgram<'a>,
+    /// What it will do.
+    pub stores: Vec<StoreReport>,
+}
+
+impl MigrationReport {
+    /// What these migrations do.
+    pub fn new(migrations: &[ProcessorMigration<'_>], options: ChangeOptions<'_>) -> Self {
+        let stores = migrations.iter().flat_map(|migration| migration.stores.clone()).collect();
+        Self { format_version: FORMAT_VERSION, dry_run: options.dry_run, stores }
+    }
+}
+
+impl<'a> ProcessorMigration<'a> {
+    /// Has the new build check all state, beside the running instances; `None` if a rolling restart is enough.
+    pub fn prepare(
+        context: &'a ClusterContext,
+        program: ServiceProgram<'a>,
+        plan: &Plan,
+    ) -> Result<Option<Self>, Failure> {
+        let name = program.service.name.as_str();
+        let mut prepared = Self { context, program, stores: Vec::new() };
+        let report = |stage: &str, verbs| StoreReport {
+            processor: name.to_owned(),
+            stage: stage.to_owned(),
+            verbs,
+            loses_values: false,
+        };
+        // A plan only samples the changelogs, so the service decides what is converted.
+        let mut stores = prepared.convert(MigrateRequest { dry_run: true })?;
+        // The partitions of a store can differ, for example if some are empty. The largest change is reported.
+        stores.sort_by_key(|it| (it.topic.clone(), !it.migration.loses_values(), Reverse(it.migration.fields.len())));
+        stores.dedup_by(|one, other| one.topic == other.topic);
+        for MigratedStore { migration, .. } in stores {
+            let verbs = StoreChange::lines(&migration.fields, migration.longer_grace);
+            prepared
+                .stores
+                .push(StoreReport { loses_values: migration.loses_values(), ..report(&migration.stage, verbs) });
+        }
+        for notice in &plan.notices {
+            let Notice::StoreChanged { processor, stage, verbs, needs_savepoint: true, .. } = notice else { continue };
+            if processor != name {
+                continue;
+            }
+            match prepared.stores.iter_mut().find(|store| store.stage == *stage) {
+                // Only the plan reports the edits upstream of a store.
+                Some(store) if store.verbs.len() < verbs.len() => store.verbs.clone_from(verbs),
+                Some(_) => {}
+                None => prepared.stores.push(report(stage, verbs.clone())),
+            }
+        }
+        Ok((!prepared.stores.is_empty()).then_some(prepared))
+    }
+
+    /// The name of the processor.
+    pub fn processor(&self) -> &'a str {
+        self.program.service.name.as_str()
+    }
+
+    /// Fails if `topology up` runs instances that `options` does not allow to stop, or that would restart with the old
+    /// flow.
+    pub fn check(&self, options: ChangeOptions<'_>) -> Result<(), Failure> {
+        let name = self.processor();
+        let group = self.context.group(name)?;
+        let instances = pause::supervised(self.context, &group)?;
+        if !options.restart && !instances.is_empty() {
+            return Err(Failure::environment(format!("cannot migrate `{name}` while `topology up` runs it"))
+                .help("pass `--restart` to stop the service and start it again afterwards; nothing was changed"));
+        }
+        let running = instances.iter().filter_map(|process| process.identity).filter(|identity| identity.is_alive());
+        let mut programs = running.filter_map(|identity| host::current().command_line(identity.pid));
+        let built = self.program.executable.to_string_lossy();
+        let Some(other) = programs.find(|program| program.trim() != built) else { return Ok(()) };
+        Err(Failure::usage(format!("`{name}` would restart with its old flow in `{other}`, not with `{built}`"))
+            .help("use the same `--release` and CARGO_TARGET_DIR as for `topology up`; nothing was changed"))
+    }
+
+    /// Migrates the processor, and starts the instances of `topology up` again.
+    pub fn run(&self, observer: &dyn Observer) -> Result<(), Failure> {
+        let stopped = self.stop_and_convert(observer)?;
+        self.control(Action::Start, &stopped, observer)
+    }
+
+    /// Migrates the processor, and returns the instances of `topology up` that it has stopped. They also stay stopped
+    /// after a failure, because their executable is already the new build.
+    pub fn stop_and_convert(&self, observer: &dyn Observer) -> Result<Vec<String>, Failure> {
+        let name = self.processor();
+        let savepoint = savepoint::reach(self.context, name, observer)?;
+        self.require_no_partial_aggregates()?;
+        if pause::supervised(self.context, &self.context.group(name)?)?.is_empty() {
+            observer.notify(Event::Notice(&format!("after the migration, start only the new version of `{name}`")));
+        }
+        let (group, signal) = interrupt::orderly(observer, |stop| {
+            pause::wait_for_external_members(self.context, name, observer, || stop.load(Ordering::Relaxed))
+        })?;
+        let (Some(group), None) = (group?, signal) else {
+            return Err(
+                Failure::interrupt(signal.unwrap_or("a signal")).help(format!("the state of `{name}` is unchanged"))
+            );
+        };
+        let instances = pause::supervised(self.context, &group)?;
+        let instances: Vec<String> = instances.into_iter().map(|process| process.name).collect();
+        self.control(Action::Stop, &instances, observer)?;
+        let converted = pause::wait_until_empty(self.context, &group).and_then(|()| {
+            drop(savepoint);
+            self.require_no_partial_aggregates()?;
+            self.convert(MigrateRequest { dry_run: false })
+        });
+        converted.map(|_| instances).map_err(|failure| {
+            let remedy = failure.remedy().unwrap_or("run the command again").to_owned();
+            failure.help(format!("{remedy}. `{name}` is stopped, and either all of its stores were migrated or none"))
+        })
+    }
+
+    fn control(&self, action: Action, instances: &[String], observer: &dyn Observer) -> Result<(), Failure> {
+        let Some(folder) = self.context.folder.as_ref().filter(|_| !instances.is_empty()) else { return Ok(()) };
+        local::control(folder, action, instances, observer).map(drop)
+    }
+
+    fn convert(&self, request: MigrateRequest) -> Result<Vec<MigratedStore>, Failure> {
+        let process = self.program.admin_process(&self.context.connection, request);
+        // The converted state may not fit in memory.
+        let state = StateFolder::new(self.program.root).environment(self.program.environment.name.as_str()).state();
+        let process = process.env("TOPOLOGY_STATE_DIR", &state).env("TOPOLOGY_STATE_FOLDER", &state);
+        let mut stores = Vec::new();
+        interrupt::block_on(self.program.wait::<MigratedStore>(process, |reply| {
+            if let Reply::Output(store) = reply {
+                stores.push(store);
+            }
+        }))?;
+        Ok(stores)
+    }
+
+    /// Instances that were already stopped, or are of release 0.2.0, have not drained their repartition topics.
+    fn require_no_partial_aggregates(&self) -> Result<(), Failure> {
+        let name = self.processor();
+        let group = self.context.group(name)?;
+        let is_internal = |topic: &str| !group.reads(topic) && codec::pack::may_hold_packs(topic);
+        let partitions: Vec<_> = group.positions.keys().filter(|(topic, _)| is_internal(topic)).cloned().collect();
+        if partitions.is_empty() {
+            return Ok(());
+        }
+        let search =
+            backlog::unread_where(&group.owner.group, &partitions, &self.context.connection, has_partial_aggregate);
+        match interrupt::block_on(async { Ok(search.await) })? {
+            Ok(None) => Ok(()),
+            Ok(Some(_)) => Err(Failure::findings(format!(
+                "`{name}` is not at a savepoint: it has unread partial aggregates, which the new flow may be unable to read"
+            ))
+            .help("start the previous flow, built with this release, and deploy the edit while it is running")),
+            Err(why) => Err(Failure::environment(format!("cannot read the repartition topics of `{name}`: {why}"))
+                .help("check that this principal has Read on them, and run the command again")),
+        }
+    }
+}
+
+/// Whether a record is a partial aggregate, or a pack that may contain one.
+fn has_partial_aggregate(record: &Record) -> bool {
+    record.value.as_deref().is_some_and(|value| value.windows(MARK.len()).any(|bytes| bytes == MARK))
+}

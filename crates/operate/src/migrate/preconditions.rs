@@ -1,0 +1,79 @@
+//! Reads from a plan which processors need a migration, and whether their new flows could start after it.
+//!
+//! The old flow cannot run on migrated state, so every other reason to refuse the new flow must be found first.
+
+use provision::Plan;
+use provision::plan::{Change, Notice};
+use topology::Topology;
+use topology::ir::{Operation, Service};
+use topology::name::GroupId;
+
+use crate::failure::Failure;
+
+/// The processors that have an aggregation, upstream first.
+pub fn candidates(topology: &Topology) -> Vec<&Service> {
+    let mut remaining: Vec<&Service> = topology.processors().map(|(service, _)| service).collect();
+    let mut ordered = Vec::new();
+    let feeds = |writer: &Service, reader: &Service| {
+        writer.name != reader.name
+            && writer.writes().any(|sink| reader.reads().any(|source| source.value == sink.value))
+    };
+    while !remaining.is_empty() {
+        let first = remaining.iter().position(|reader| !remaining.iter().any(|writer| feeds(writer, reader)));
+        // Any order is correct, so a cycle can start anywhere.
+        ordered.push(remaining.remove(first.unwrap_or(0)));
+    }
+    ordered.retain(|service| {
+        let mut stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
+        stages.any(|stage| matches!(stage.operation, Operation::Aggregate(_)))
+    });
+    ordered
+}
+
+/// Whether the old flow of a processor must stop at a savepoint.
+pub fn needs_savepoint(plan: &Plan, service: &Service) -> bool {
+    plan.notices.iter().any(|notice| {
+        matches!(notice, Notice::StoreChanged { processor, needs_savepoint: true, .. } if processor == service.name.as_str())
+    })
+}
+
+/// Whether the new flow of a processor does not start until its state is converted.
+pub fn needs_conversion(plan: &Plan, service: &Service) -> bool {
+    plan.notices.iter().any(|notice| {
+        matches!(notice, Notice::StoreChanged { processor, needs_migration: true, .. } if processor == service.name.as_str())
+    })
+}
+
+/// Fails if a topic of a processor, or a subject that is named after one, has a problem or has yet to be created.
+pub fn require_applied(plan: &Plan, topology: &Topology, service: &Service) -> Result<(), Failure> {
+    let declared = service.reads().chain(service.writes()).map(|topic| topology[topic.value].name.as_str());
+    let prefixes: Vec<&str> = declared.chain(service.group().map(GroupId::as_str)).collect();
+    let is_used = |id: &str| prefixes.iter().any(|prefix| id.contains(&format!("/{prefix}")));
+    if let Some(problem) = plan.problems.iter().find(|problem| is_used(&problem.about)) {
+        return Err(Failure::findings(format!("cannot migrate: {}", problem.what)).help(problem.help.clone()));
+    }
+    let mut steps = plan.steps.iter().filter(|step| is_used(&step.id));
+    let missing = steps.find(|step| matches!(step.change, Change::CreateTopic(_) | Change::RegisterSchema(_)));
+    missing.map_or(Ok(()), |step| {
+        Err(Failure::findings(format!("cannot migrate before step `{}` is applied: the new flow may need it", step.id))
+            .help("run `topology apply` first; nothing was changed"))
+    })
+}
+
+/// Fails if a processor also has an edit that no migration covers.
+pub fn require_no_rebuild(plan: &Plan, service: &Service) -> Result<(), Failure> {
+    let refusal = plan.notices.iter().find(|notice| match notice {
+        Notice::ResultsStranded { processor, .. }
+        | Notice::RecordsRepeated { processor, .. }
+        | Notice::RebuildRequired { processor, .. }
+        | Notice::StageOutdated { processor, .. }
+        | Notice::StateOutdated { aggregate: processor }
+        | Notice::StateSchemaChanged { service: processor, incompatibility: Some(_), .. } => {
+            processor == service.name.as_str()
+        }
+        _ => false,
+    });
+    let Some(notice) = refusal else { return Ok(()) };
+    Err(Failure::findings(format!("no migration covers the edit of `{}`; nothing was changed", service.name))
+        .help(notice.to_string()))
+}

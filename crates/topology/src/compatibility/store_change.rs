@@ -1,0 +1,132 @@
+//! Describes what an accepted edit does to a state store: a verb for each field, and how the edit must be deployed.
+//!
+//! `lint --against`, `plan`, `apply`, `up` and `migrate` all print this description. Whether an edit is accepted is
+//! decided by [`verdict`], not here.
+
+use std::time::Duration;
+
+use codec::internal::migration::{FieldChange, Migration, Verb, field_changes, verdict};
+use codec::internal::reported::{PARTIALS, UPSTREAM, steps};
+use codec::state_identity::{DependencyKind, StateIdentity};
+
+use super::STATE_LEFT_BEHIND;
+use crate::diagnostic::Diagnostic;
+use crate::ir::{Service, Stage, format_duration};
+use crate::rule::STATE_CHANGED;
+
+/// What an accepted edit does to one state store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoreChange {
+    /// A line for each field, such as `cents: keep`, and for each other effect.
+    pub verbs: Vec<String>,
+    /// The conversion without which the new flow does not start.
+    pub migration: Option<Migration>,
+    /// Whether the old flow must stop at a savepoint. Every migration needs that.
+    pub needs_savepoint: bool,
+}
+
+impl StoreChange {
+    /// Compares the identity of a store with the recorded one; `None` if the edit has no effect, or is refused.
+    pub fn between(own: &StateIdentity, recorded: &StateIdentity) -> Option<Self> {
+        let migration = verdict(own, recorded).ok()?;
+        let mut fields = field_changes(own, recorded);
+        let needs_savepoint = migration.is_some() || breaks_partial_aggregates(own, recorded, &fields);
+        let edited = if recorded.is_empty { Vec::new() } else { edited_stages(own, recorded) };
+        let is_unchanged = fields.iter().all(|field| field.verb == Verb::Keep && field.was.is_none());
+        if !needs_savepoint && edited.is_empty() && (is_unchanged || recorded.is_empty) {
+            return None;
+        }
+        if fields.is_empty() {
+            fields.push(FieldChange { name: String::new(), verb: Verb::Keep, was: None });
+        }
+        for field in fields.iter_mut().filter(|field| field.verb == Verb::Keep && !edited.is_empty()) {
+            field.verb = Verb::Continue;
+        }
+        let mut verbs = Self::lines(&fields, migration.as_ref().and_then(|migration| migration.longer_grace));
+        if !edited.is_empty() {
+            let stages = edited.join("`, `");
+            verbs.push(format!(
+                "the edit of `{stages}` applies to new records; existing state keeps its keys and values"
+            ));
+        }
+        Some(Self { verbs, migration, needs_savepoint })
+    }
+
+    /// The lines for these fields, and for a grace period that grows from the first number of milliseconds to the second.
+    pub fn lines(fields: &[FieldChange], longer_grace: Option<(u64, u64)>) -> Vec<String> {
+        let line = |FieldChange { name, verb, was }: &FieldChange| {
+            let name = if name.is_empty() { "value" } else { name };
+            let was = was.as_ref().map(|was| format!(" (was `{was}`)")).unwrap_or_default();
+            format!("{name}{was}: {verb}")
+        };
+        let grace = longer_grace.map(|(_, new)| {
+            format!("grace of {}: from now (closed windows stay closed)", format_duration(Duration::from_millis(new)))
+        });
+        fields.iter().map(line).chain(grace).collect()
+    }
+
+    /// Whether the stored values get another format, so that their current one says nothing about the new flow.
+    pub fn rewrites_values(&self) -> bool {
+        self.migration.as_ref().is_some_and(Migration::rewrites_values)
+    }
+
+    /// The verbs as the note of a finding.
+    pub(super) fn note(&self) -> String {
+        format!("The effect on its state is:\n    {}", self.verbs.join("\n    "))
+    }
+
+    pub(super) fn finding(&self, Service { name: service, .. }: &Service, stage: &Stage) -> Diagnostic {
+        let subject = format!("stage `{}` of `{service}`", stage.name);
+        let finding = if self.needs_savepoint {
+            let need = if self.migration.is_some() { "migration" } else { "savepoint" };
+            Diagnostic::warning(STATE_CHANGED, format!("{subject} needs a {need}")).help(format!(
+                "run `topology apply` and `topology migrate {service}` before the new version starts; on a local \
+                 cluster, `topology up` does both"
+            ))
+        } else {
+            Diagnostic::advice(STATE_CHANGED, format!("{subject} continues with its existing state"))
+                .help(format!("to apply the edit to earlier records too, run `topology replay {service}`"))
+        };
+        finding.label(stage.declared, "this stage is stateful").note(self.note())
+    }
+}
+
+/// The finding for a new store in an existing processor.
+pub(super) fn new_store(service: &Service, stage: &Stage) -> Diagnostic {
+    Diagnostic::advice(STATE_LEFT_BEHIND, format!("stage `{}` of `{}` is new: {}", stage.name, service.name, Verb::Add))
+        .label(stage.declared, "this stage is stateful")
+        .note("Its state will not include the records that the processor has already consumed.")
+        .help("if the stage was renamed, write `was: OLD-NAME` to keep its state")
+}
+
+/// The upstream stages that were added, edited or removed. A renamed stage has the same digest.
+fn edited_stages<'i>(own: &'i StateIdentity, recorded: &'i StateIdentity) -> Vec<&'i str> {
+    let Some((now, before)) = steps(own, UPSTREAM).zip(steps(recorded, UPSTREAM)) else { return Vec::new() };
+    let count = |steps: &[(String, String)], digest: &str| steps.iter().filter(|(_, other)| other == digest).count();
+    let edited = now
+        .iter()
+        .chain(before)
+        .filter(|step| count(now, &step.1) != count(before, &step.1) && !(now.contains(step) && before.contains(step)));
+    let mut names: Vec<&str> = edited.map(|(name, _)| name.as_str()).collect();
+    names.sort_unstable();
+    names.dedup();
+    names
+}
+
+/// Whether the new flow may be unable to read the partial aggregates of the old one. They identify a function by its
+/// field name and its exact type, and they can be in flight while the store is empty.
+fn breaks_partial_aggregates(own: &StateIdentity, recorded: &StateIdentity, fields: &[FieldChange]) -> bool {
+    let Some(details) = steps(own, PARTIALS) else { return false };
+    let has_alias = |was: &String| own.fields.iter().any(|field| field.aliases.contains(was));
+    let is_found =
+        |field: &FieldChange| matches!(field.verb, Verb::Keep | Verb::Continue) && field.was.iter().all(has_alias);
+    let compared = |identity: &StateIdentity| {
+        let dependency = identity.dependencies.values().find(|one| one.kind == DependencyKind::Comparisons);
+        dependency.and_then(|dependency| dependency.digests.first().cloned())
+    };
+    let has_changed = |(name, value): &(String, String)| {
+        let name = fields.iter().find(|field| field.name == *name).and_then(|field| field.was.as_ref()).unwrap_or(name);
+        steps(recorded, PARTIALS).unwrap_or_default().iter().any(|(other, old)| other == name && old != value)
+    };
+    !fields.iter().all(is_found) || compared(own) != compared(recorded) || details.iter().any(has_changed)
+}

@@ -1,0 +1,110 @@
+//! Makes the edits that the manual shows, and checks what the commands print and what happens to the state.
+
+mod running;
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use codec::state_identity::KEY;
+use rdkafka::ClientConfig;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use serde_json::json;
+use topology_tests::binary::{self, assert_contains};
+use topology_tests::cluster::Cluster;
+use topology_tests::registry::Registry;
+
+use crate::docs::manual::Page;
+use crate::folder::{commit_all, folder, write};
+
+const MANIFEST: &str = include_str!("../fixtures/migrations/topology.yaml");
+
+/// A section of the manual.
+struct Edit {
+    heading: String,
+    before: String,
+    after: String,
+    output: String,
+}
+
+fn edits() -> Vec<Edit> {
+    let blocks = Page::read("docs/reference/changing-a-flow.md").blocks;
+    assert!(blocks[0].text.lines().all(|line| MANIFEST.contains(line)), "the manual shows the flow of the fixture");
+    let edits = blocks.windows(2).filter(|pair| pair[0].language == "diff").map(|pair| {
+        let [before, after] = ["+ ", "- "].map(|other| {
+            let lines = pair[0].text.lines().filter(|line| !line.starts_with(other));
+            lines.map(|line| &line[2..]).collect::<Vec<_>>().join("\n      ")
+        });
+        assert!(MANIFEST.contains(&before), "{}", pair[0].location);
+        Edit { heading: pair[0].section.clone(), before, after, output: pair[1].text.clone() }
+    });
+    edits.collect()
+}
+
+/// Writes a manifest, and a schema with the fields that it computes.
+fn declare(project: &Path, manifest: &str) {
+    let names =
+        ["cents", "revenue", "orders", "large"].into_iter().filter(|name| manifest.contains(&format!(" {name}: ")));
+    let fields: Vec<_> = names.map(|name| json!({"name": name, "type": "long", "default": 0})).collect();
+    write(project, "total.avsc", &json!({"type": "record", "name": "Total", "fields": fields}).to_string());
+    write(project, "topology.yaml", manifest);
+}
+
+fn producer(servers: &str) -> BaseProducer {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", servers).set("partitioner", "murmur2_random").set("enable.idempotence", "true");
+    config.create().expect("the configuration is valid")
+}
+
+/// Writes the identities to the changelogs as the service would, so that nothing has to be compiled.
+fn record_identities(project: &Path, servers: &str) {
+    let read = |path: &str| fs::read(project.join(path));
+    let topology = topology::load("topology.yaml", MANIFEST, &read).topology.expect("the manifest is valid");
+    let producer = producer(servers);
+    for identity in topology.state_identities(&topology.services[0], None).values() {
+        let changelog = format!("stall-summary-{}-changelog", identity.stage);
+        let value = identity.to_bytes();
+        producer.send(BaseRecord::to(&changelog).partition(0).key(KEY).payload(&value)).expect("the queue has room");
+    }
+    producer.flush(Duration::from_mins(1)).expect("the cluster is running");
+}
+
+fn words(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
+    let data = folder(&[]);
+    let cluster = Cluster::in_memory(data.path());
+    let registry = Registry::start(&cluster.servers);
+    let project = folder(&[]);
+    let variables =
+        [("TOPOLOGY_BOOTSTRAP_SERVERS", &*cluster.servers), ("TOPOLOGY_SCHEMA_REGISTRY_URL", &*registry.url)];
+    let run = |arguments: &[&str]| binary::run_with(project.path(), arguments, &variables);
+    declare(project.path(), MANIFEST);
+    commit_all(project.path());
+    run(&["apply", "--yes"]).expect_code(0);
+    run(&["offsets", "reset", "summary", "--to", "earliest"]).expect_code(0);
+    record_identities(project.path(), &cluster.servers);
+    assert!(!run(&["plan"]).expect_code(0).stdout.contains("Stage `"));
+
+    let edits = edits();
+    assert_eq!(edits.len(), 8);
+    for Edit { before, after, output, .. } in &edits {
+        declare(project.path(), &MANIFEST.replace(before, after));
+        assert_contains(&words(&run(&["plan"]).expect_code(0).stdout), &[&words(output)]);
+        let mut verbs: Vec<&str> = output.lines().filter_map(|line| line.strip_prefix("    ")).collect();
+        verbs.extend(verbs.is_empty().then_some("from now (starts empty)"));
+        assert_contains(&run(&["lint", "--against", "HEAD", "--format", "json"]).expect_code(0).stdout, &verbs);
+    }
+
+    // These refusals come before the build.
+    let added = MANIFEST.replace(&edits[0].before, &edits[0].after);
+    declare(project.path(), &added);
+    assert_contains(&run(&["migrate", "sumary"]).expect_code(2).stderr, &["did you mean `summary`?"]);
+    assert_contains(&run(&["migrate"]).expect_code(1).stderr, &["run `topology apply` first"]);
+    assert_contains(&run(&["apply", "--yes"]).expect_code(0).stdout, &[&edits[0].output]);
+    declare(project.path(), &added.replace("tumbling: 1h", "tumbling: 2h"));
+    assert_contains(&run(&["migrate"]).expect_code(1).stderr, &["no migration covers", "its window has changed"]);
+}
