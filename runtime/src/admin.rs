@@ -68,10 +68,12 @@ impl AdminMode {
             Self::Adopt(request) => driver::run(processor, request, adopt::run),
             Self::History(request) => driver::run(processor, request, history::run),
             Self::Replay(request) => {
-                let asks = serde_json::from_value(request.clone()).is_ok_and(|all: CheckedRequest| all.confirms_losses);
+                let checked: Option<CheckedRequest> = serde_json::from_value(request.clone()).ok();
+                let skip_failed = checked.as_ref().is_some_and(|checked| checked.skip_failed);
+                let asks = checked.is_some_and(|checked| checked.confirms_losses);
                 let consent = if asks { replay::Consent::Prompted } else { replay::Consent::Given };
                 driver::run(processor, request, async move |processor, request, driver| {
-                    replay::run(processor, request, driver, consent).await
+                    replay::run(processor, request, driver, replay::ReplayOptions { consent, skip_failed }).await
                 })
             }
             Self::Repartition(request) => driver::run(processor, request, repartition::run),

@@ -93,6 +93,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
             .run(),
         "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),
         "counter on standby" => counts::counter(info("counter")).standby().run(),
+        "shuffled counter" => crate::packs::shuffled_counter(info("counters")).run(),
         "account" | "account on disk" => accounts::account(info("account")),
         "till" => commands::till(info("till")),
         "transfers" => accounts::transfers(info("transfers")),

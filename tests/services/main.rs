@@ -168,6 +168,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     packs as "packs::" {
         a_poison_record_in_a_pack_fails_alone,
         a_skip_request_survives_commits_and_drops_only_a_failed_record,
+        the_printed_command_skips_a_packed_record_in_event_time_order,
+        the_printed_command_skips_a_single_record_in_event_time_order,
         packs_follow_a_checkpoint_that_earlier_releases_refuse,
     }
     embedding as "embedding::" {
@@ -413,10 +415,6 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     watermarks::rolling as "watermarks::rolling::" {
         no_record_is_late_through_an_upgrade_and_an_election_on_apache_kafka,
-    }
-    watermarks::skips as "watermarks::skips::" {
-        the_printed_command_skips_one_record_of_a_pack,
-        the_printed_command_skips_a_record_ahead_of_the_committed_offset,
     }
     watermarks::savepoint as "watermarks::savepoint::" {
         a_replay_under_traffic_changes_no_result(&admin::cluster()),

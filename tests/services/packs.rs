@@ -1,8 +1,12 @@
 //! Packs in a repartition topic: they wait for their reader, and only a poison record or the rest of a truncated pack fails.
 
+use std::process::Command;
+
 use codec::pack::{self, PackWriter, PackedRecord};
 use rdkafka::message::{Header, Message as _, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use runtime::stream::{Shuffle, Writer};
+use runtime::{Processor, ServiceInfo};
 use topology_tests::{binary, poll};
 
 use crate::admin::{self, Servers};
@@ -104,6 +108,61 @@ pub(crate) fn a_skip_request_survives_commits_and_drops_only_a_failed_record() {
     producer.send(partial).expect("the queue has room");
     producer.flush(std::time::Duration::from_secs(30)).expect("the record is written");
     expect_stop("`topology replay counter --restart`");
+}
+
+/// A counter that processes its repartition topic in event-time order.
+pub(crate) fn shuffled_counter(info: ServiceInfo) -> Processor {
+    let writers = &[Writer { inputs: &["orders"], after: &[] }];
+    let shuffle = Shuffle { topic: BY_CUSTOMER.name(), writers, is_timed: false };
+    counts::counter(info).holds_back(&[]).shuffle(shuffle).replay_scope(&[], &[])
+}
+
+pub(crate) fn the_printed_command_skips_a_packed_record_in_event_time_order() {
+    skip_with_printed_commands("auto");
+}
+
+pub(crate) fn the_printed_command_skips_a_single_record_in_event_time_order() {
+    skip_with_printed_commands("plain");
+}
+
+fn skip_with_printed_commands(write_format: &str) {
+    let cluster = admin::cluster();
+    counts::create_topics(&cluster);
+    counts::write_rates(&cluster);
+    for partition in [2, 0, 1] {
+        let mut orders: Vec<String> = (0..200).map(|number| (partition * 200 + number).to_string()).collect();
+        orders.insert(100, POISON.to_owned());
+        admin::write(&cluster, "orders", partition, &orders);
+    }
+    let directory = tempfile::tempdir().expect("a temporary directory can be created");
+    let environment = |instance| {
+        [
+            ("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms"),
+            ("TOPOLOGY_WRITE_FORMAT", write_format),
+            ("TOPOLOGY_INSTANCE", instance),
+        ]
+    };
+    for _ in 0..3 {
+        let mut service = Service::start("shuffled counter", &cluster, &environment("1"));
+        assert_eq!(service.wait_exit(), 1);
+        let log = service.final_output();
+        let printed = log.split('`').find_map(|quoted| quoted.strip_prefix("topology offsets skip ")).expect(&log);
+        let command = format!("offsets skip {printed} --bootstrap-servers {}", cluster.servers());
+        let skipped = binary::run(directory.path(), &command.split(' ').collect::<Vec<_>>()).expect_code(0);
+        binary::assert_contains(&skipped.stdout, &["will skip"]);
+    }
+    let instances = ["1", "2"].map(|instance| Service::start("shuffled counter", &cluster, &environment(instance)));
+    instances.iter().for_each(Service::wait_ready);
+    expect_counts(&cluster, 600, &instances[0]);
+    drop(instances.map(Service::stop));
+
+    for (flag, code, text) in [("--yes", 3, "pass `--skip-failed`"), ("--skip-failed", 0, "lacks 3 failed records")] {
+        let mut command = Command::new(std::env::current_exe().expect("the test has a path"));
+        let role = [(crate::process::ROLE, "shuffled counter")];
+        let mut replay = Service::start_command(command.args(["admin", "replay", "--dry-run", flag]), &cluster, &role);
+        assert_eq!(replay.wait_exit(), code, "{}", replay.output());
+        binary::assert_contains(&replay.final_output(), &[text]);
+    }
 }
 
 /// An earlier release would dead-letter a whole pack, but cannot restore version 3 of the checkpoint.

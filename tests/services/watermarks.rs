@@ -9,7 +9,6 @@
 //! * [`moved`]: a move to another cluster.
 //! * [`producers`]: batching, pauses, transactions and wrong clocks.
 //! * [`rolling`]: Java and librdkafka producers that batch, through a rolling upgrade and a leader election.
-//! * [`skips`]: skipping single records that fail.
 //! * [`savepoint`]: `replay` under traffic.
 //! * [`standalone`]: admin commands of the binaries, without the CLI.
 //! * [`upgrade`]: state and repartition topics that each release has written.
@@ -23,7 +22,6 @@ pub(crate) mod manifest;
 pub(crate) mod moved;
 pub(crate) mod producers;
 pub(crate) mod rolling;
-pub(crate) mod skips;
 pub(crate) mod savepoint;
 pub(crate) mod standalone;
 pub(crate) mod upgrade;

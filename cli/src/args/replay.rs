@@ -39,6 +39,9 @@ pub(crate) struct ReplayArgs {
     /// Rebuild the state with an optimised build, which takes longer to compile but reads large sources faster.
     #[arg(long, conflicts_with = "from")]
     pub(crate) release: bool,
+    /// Rebuild the state without the records that fail, such as those that you have skipped with `offsets skip`.
+    #[arg(long, conflicts_with = "from")]
+    pub(crate) skip_failed: bool,
     #[command(flatten)]
     pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]

@@ -43,6 +43,7 @@ fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Fa
     let (project, topology) = session.checked(terminal)?;
     let prompt = RebuildPrompt::new(terminal);
     let mut rebuild = Rebuild::plan(&session.context, topology, &args.service)?;
+    rebuild.skip_failed = args.skip_failed;
     for warning in &rebuild.warnings {
         terminal.info(&format!("warning: {warning}"));
     }
@@ -63,7 +64,7 @@ fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Fa
     let executables = Executables::build_with(Profile::from_release(args.release), project, &[rebuild.service], scope)?;
     let (program, mut progress) = (executables.program(rebuild.service)?, ProgressLine::new(terminal));
     let report = rebuild.run(&program, options, |current| progress.update(current))?;
-    if !prompt.finish(&report)? {
+    if prompt.was_declined()? {
         terminal.info("nothing was changed");
         return Ok(());
     }

@@ -13,6 +13,9 @@ pub struct CheckedRequest {
     /// Whether the user confirms the reported losses, so that the swap must not cause others.
     #[serde(default)]
     pub confirms_losses: bool,
+    /// Whether records that fail are skipped, regardless of `on_error`.
+    #[serde(default)]
+    pub skip_failed: bool,
 }
 
 impl Operation for CheckedRequest {

@@ -39,6 +39,8 @@ pub struct Rebuild<'a> {
     pub service: &'a Service,
     /// The reasons why the rebuilt state may differ from the current one.
     pub warnings: Vec<String>,
+    /// Whether records that fail are skipped, regardless of `on_error`. Default: false.
+    pub skip_failed: bool,
 }
 
 /// The report of a rebuild.
@@ -88,7 +90,7 @@ impl<'a> Rebuild<'a> {
         let mut warnings = warnings(topology, service, &truncated(&group));
         let recreated = recreated_sources::find(context, topology, service)?;
         warnings.extend(recreated.iter().map(|topic| codec::source_ids::replay_warning(topic)));
-        Ok(Self { context, group, confirmation: None, service, warnings })
+        Ok(Self { context, group, confirmation: None, service, warnings, skip_failed: false })
     }
 
     /// Fails if the final swap would have to stop instances of `topology up`, and `options` does not allow that.
@@ -107,7 +109,8 @@ impl<'a> Rebuild<'a> {
         let tables = topology.rebuilt_tables(self.service).into_iter().map(str::to_owned).collect();
         let confirmation = self.confirmation;
         let request = ReplayRequest { tables, swap: !options.dry_run };
-        let request = CheckedRequest { request, confirms_losses: confirmation.is_some() };
+        let request =
+            CheckedRequest { request, confirms_losses: confirmation.is_some(), skip_failed: self.skip_failed };
         let process = program.admin_process(&context.connection, request);
         // The process needs a state directory to spill to, because the rebuilt state may not fit in memory.
         let state = StateFolder::new(program.root).environment(program.environment.name.as_str()).state();
@@ -132,7 +135,10 @@ impl<'a> Rebuild<'a> {
                         progress(Some(current));
                         false
                     }
-                    Reply::Output(output) => report.update(output, program),
+                    Reply::Output(output) => {
+                        confirmation::announce(&output, options.observer);
+                        report.update(output, program)
+                    }
                 });
                 progress(None);
                 (is_ready && report.is_accepted(confirmation, &is_cancelled), report.replaced.is_some())

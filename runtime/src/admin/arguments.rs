@@ -14,7 +14,7 @@ Usage: SERVICE admin COMMAND [--format human|json]
 
 Stateful processors:
   migrate [--dry-run] [--yes]                 Convert the state of an earlier flow for this one
-  replay [--dry-run] [--yes]                  Rebuild the state from the source topics
+  replay [--dry-run] [--yes] [--skip-failed]  Rebuild the state from the source topics
   repartition [--dry-run] [--no-move]         Move the state into partitions that were added
 
 Aggregates:
@@ -35,13 +35,19 @@ const MAX_LIMIT: usize = 1_000_000;
 pub(super) enum AdminCommand {
     Help,
     Migrate(MigrateRequest, Losses),
-    Replay(ReplayMode),
+    Replay(ReplayArguments),
     Repartition(RepartitionRequest),
     /// The request's `key` is the aggregate id as the operator typed it, not yet encoded.
     History(TimelineRequest),
     Verify,
     Rebuild,
     Adopt(AdoptRequest),
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct ReplayArguments {
+    pub(super) mode: ReplayMode,
+    pub(super) skip_failed: bool,
 }
 
 /// Whether a replay replaces the state.
@@ -72,7 +78,10 @@ pub(super) fn parse(arguments: &[String]) -> Result<(AdminCommand, OutputFormat)
             let losses = if words.flag("--yes") || words.flag("-y") { Losses::Accepted } else { Losses::Refused };
             AdminCommand::Migrate(MigrateRequest { dry_run: words.flag("--dry-run") }, losses)
         }
-        "replay" => AdminCommand::Replay(replay(&mut words)?),
+        "replay" => AdminCommand::Replay(ReplayArguments {
+            mode: replay(&mut words)?,
+            skip_failed: words.flag("--skip-failed"),
+        }),
         "repartition" => AdminCommand::Repartition(RepartitionRequest {
             dry_run: words.flag("--dry-run"),
             no_move: words.flag("--no-move"),

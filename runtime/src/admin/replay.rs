@@ -62,15 +62,23 @@ const ROUND_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of records between flushes. Unflushed state changes must fit in memory.
 const RECORDS_PER_FLUSH: usize = 100 * RECORDS_PER_BATCH;
 
+/// What the operator has allowed a replay to do.
+#[derive(Clone, Copy)]
+pub(super) struct ReplayOptions {
+    pub(super) consent: Consent,
+    pub(super) skip_failed: bool,
+}
+
 pub(super) async fn run(
     processor: Processor,
     request: ReplayRequest,
     mut driver: Driver<ReplayRequest>,
-    consent: Consent,
+    ReplayOptions { consent, skip_failed }: ReplayOptions,
 ) -> Result<(), ServiceError> {
     // Progress is always reported, because every CLI release understands the progress messages of a replay.
     driver.reports_progress = true;
     let mut replay = Replay::open(processor, &request.tables, &driver, consent).await?;
+    replay.flow.skip_failed = skip_failed;
     let difference = replay.compare().await?;
     let is_outdated = difference.differing_rows() > 0
         || replay.schemas.has_obsolete()
@@ -143,6 +151,10 @@ impl<'d> Replay<'d> {
             blocking(|| MergingReader::open(config, &partitions))
         };
         let (sources, stored) = (open(&sources)?, open(&rows.topics().collect::<Vec<_>>())?);
+        // A replay writes no streams, so it needs the offsets up to which they have their results.
+        if application.written.iter().any(|output| !rows.has(output.topic) && !internal.contains(&output.topic)) {
+            blocking(|| recovery.check_cluster())??;
+        }
         let repartitions = driver.partitions(&internal)?;
         let spill = SpillConfig::new(directory, service.settings().state_memory());
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
@@ -283,9 +295,14 @@ fn spill_error(cause: &io::Error) -> ServiceError {
 }
 
 fn record_error(ReplayFailure { topic, partition, offset, failure }: &ReplayFailure) -> ServiceError {
+    let help = if failure.is_the_records_fault() && *offset >= 0 {
+        "fix the flow, or pass `--skip-failed` to rebuild the state without the records that fail; nothing was changed"
+    } else {
+        "fix the cause, and run the command again; nothing was changed"
+    };
     error(
         format!("cannot process the record at offset {offset} of partition {partition} of `{topic}`: {failure}"),
-        "the flow must process, skip or dead-letter (`on_error`) every retained record; nothing was changed",
+        help,
     )
 }
 

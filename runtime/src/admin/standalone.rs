@@ -14,7 +14,7 @@ use rdkafka::consumer::Consumer as _;
 use topology_codec::admin::{HistoryRequest, Operation, ReplayRequest, TimelineRequest};
 use topology_codec::source_ids;
 
-use super::arguments::{self, AdminCommand, ReplayMode, USAGE};
+use super::arguments::{self, AdminCommand, ReplayArguments, ReplayMode, USAGE};
 use super::driver::{Driver, blocking, error, send_line};
 use super::reader::REQUEST_TIMEOUT;
 use super::terminal::{OutputFormat, Terminal, note};
@@ -51,9 +51,9 @@ fn dispatch(processor: Processor, command: AdminCommand, format: OutputFormat) -
             note_target(&driver)?;
             adopt::run(processor, request, driver).await
         }),
-        AdminCommand::Replay(mode) => {
+        AdminCommand::Replay(flags) => {
             let scope = replay_scope(&processor).map_err(|reason| format!("`{name}` {reason}"))?;
-            execute(processor, format, async |processor, driver| checked_replay(processor, driver, scope, mode).await)
+            execute(processor, format, async |processor, driver| checked_replay(processor, driver, scope, flags).await)
         }
         AdminCommand::Migrate(request, losses) => execute(processor, format, async |processor, driver| {
             note_target(&driver)?;
@@ -138,7 +138,7 @@ async fn checked_replay(
     processor: Processor,
     driver: Driver<ReplayRequest>,
     scope: ReplayScope,
-    mode: ReplayMode,
+    ReplayArguments { mode, skip_failed }: ReplayArguments,
 ) -> Result<(), ServiceError> {
     let truncated = truncated_sources(&processor, &driver)?.into_iter().map(|topic| {
         format!("the earliest records of `{topic}` were deleted: the rebuilt state will not include them")
@@ -155,7 +155,7 @@ async fn checked_replay(
     let tables = scope.tables.iter().map(ToString::to_string).collect();
     let request = ReplayRequest { tables, swap: mode != ReplayMode::DryRun && !is_refused };
     let consent = if mode == ReplayMode::DespiteWarnings { replay::Consent::Given } else { replay::Consent::Withheld };
-    replay::run(processor, request, driver, consent).await?;
+    replay::run(processor, request, driver, replay::ReplayOptions { consent, skip_failed }).await?;
     if is_refused {
         let help = "pass `--yes` to rebuild it anyway; nothing was changed";
         return Err(error("the rebuilt state may differ from the current state", help));

@@ -40,7 +40,9 @@ pub(super) struct Flow {
     acks: AckTracker,
     context: Context,
     then: Then,
-    /// The number of failed records that the service would skip or dead-letter.
+    /// Whether failed records are skipped even if the service would stop at them.
+    pub(super) skip_failed: bool,
+    /// The number of failed records that were skipped.
     pub(super) skipped: u64,
 }
 
@@ -106,6 +108,7 @@ impl Flow {
             acks: AckTracker::new(&Arc::default()),
             context,
             then: offline.application.on_error.then,
+            skip_failed: false,
             skipped: 0,
         }
     }
@@ -173,7 +176,7 @@ impl Flow {
         while let Some(Ok(raw)) = task.batch.get(task.next) {
             let topic = self.inputs[key.0].co_partitioned[raw.input];
             let is_skipped = |failure: &Failure| {
-                self.then != Then::Stop
+                (self.skip_failed || self.then != Then::Stop)
                     && failure.is_the_records_fault()
                     && !matches!(failure, Failure::UnknownSchema { .. })
             };

@@ -77,6 +77,9 @@ impl Replay<'_> {
         self.loss_check.has_reported_windows = !windows.is_empty();
         let mut losses = self.lookups.losses(&self.sources, &mut self.flow, differences);
         losses.extend(windows.into_iter().chain(self.removed_stages()));
+        if self.flow.skip_failed && self.flow.skipped > 0 {
+            losses.push(format!("the rebuilt state lacks {}", counted(self.flow.skipped, "failed record")));
+        }
         self.loss_check.has_losses = !losses.is_empty();
         Ok(losses)
     }
