@@ -5,5 +5,6 @@ pub(crate) mod manual;
 mod publishing;
 mod python_applications;
 mod spring_boot;
+mod topic;
 mod tutorial;
 mod upgrading;

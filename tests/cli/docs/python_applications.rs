@@ -3,7 +3,6 @@
 //! Every order that was confirmed to its caller must be in the topic, and the consumer must handle every order there.
 
 mod recipe;
-mod topic;
 mod traffic;
 
 use std::collections::BTreeSet;
@@ -17,6 +16,7 @@ use topology_tests::{binary, poll, ports};
 
 use self::recipe::Recipe;
 use self::traffic::Traffic;
+use super::topic;
 
 /// The deadline of each step, in seconds.
 const TIMEOUT: u64 = 180;

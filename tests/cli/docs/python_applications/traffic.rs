@@ -7,8 +7,11 @@ use std::path::PathBuf;
 use topology_tests::process::ChildGuard;
 use topology_tests::{binary, poll};
 
+use super::TIMEOUT;
 use super::recipe::Recipe;
-use super::{TIMEOUT, topic};
+use crate::docs::topic;
+
+const PARTITIONS: i32 = 6;
 
 const THREADS: usize = 8;
 /// The number of confirmed orders between two faults.
@@ -54,7 +57,7 @@ impl Traffic {
             assert!(order.value.ends_with(&[key.as_bytes(), &CENTS].concat()), "{key}: {:?}", order.value);
         }
         let partitions: BTreeSet<i32> = orders.values().map(|order| order.partition).collect();
-        assert!(partitions.into_iter().eq(0..topic::PARTITIONS), "a partition has no order");
+        assert!(partitions.into_iter().eq(0..PARTITIONS), "a partition has no order");
     }
 
     fn wait_for(&self, prefix: &str, count: usize) {

@@ -5,12 +5,13 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-use rdkafka::{ClientConfig, Message as _, Offset, TopicPartitionList};
 use rustix::process::Pid;
 use serde_json::Value;
 use topology_tests::{binary, poll, ports, project, registry};
+
+use crate::docs::topic;
 
 const TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -93,28 +94,10 @@ impl System {
         producer.flush(TIMEOUT).expect("the record is written");
     }
 
-    /// The last value of each key, up to at least the current end. The topic may grow meanwhile.
-    pub(super) fn read(&self, topic: &str) -> BTreeMap<String, String> {
-        let mut config = self.client.clone();
-        config.set("group.id", "reader").set("enable.auto.commit", "false");
-        let consumer: BaseConsumer = config.create().expect("the configuration is valid");
-        let metadata = consumer.fetch_metadata(Some(topic), TIMEOUT).expect("the cluster responds");
-        let mut open: Vec<(i32, i64)> = Vec::new();
-        let mut assignment = TopicPartitionList::new();
-        for partition in metadata.topics()[0].partitions() {
-            let (_, end) = consumer.fetch_watermarks(topic, partition.id(), TIMEOUT).expect("the cluster responds");
-            open.extend((end > 0).then_some((partition.id(), end - 1)));
-            assignment.add_partition_offset(topic, partition.id(), Offset::Beginning).expect("the offset is valid");
-        }
-        consumer.assign(&assignment).expect("the partitions exist");
-        let text = |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
-        let mut records = BTreeMap::new();
-        while !open.is_empty() {
-            let record = consumer.poll(TIMEOUT).expect("the cluster responds").expect("the record can be read");
-            records.insert(text(record.key()), text(record.payload()));
-            open.retain(|last| *last != (record.partition(), record.offset()));
-        }
-        records
+    /// The last value of each key, as text.
+    pub(super) fn read(&self, name: &str) -> BTreeMap<String, String> {
+        let records = topic::read(self.client.get("bootstrap.servers").expect("the cluster is running"), name);
+        records.into_iter().map(|(key, record)| (key, String::from_utf8_lossy(&record.value).into_owned())).collect()
     }
 
     fn status(&self) -> Value {
