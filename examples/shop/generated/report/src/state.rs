@@ -124,7 +124,7 @@ impl stream::State for CountsState {
         Vec::from([
             stream::StoreIdentity::new(
                 "shop-report-counts-changelog",
-                r#"{"stage":"counts","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-word`":"string","whether its groups can become empty":"false"},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"sink note-words":{"kind":"deletions","stage":"count","digests":["799a1addb1e04dae"],"steps":[["counts","799a1addb1e04dae"]]}}}"#,
+                r#"{"stage":"counts","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-word`":"string","whether its groups can become empty":"false"},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"partial aggregates":{"kind":"topic","stage":"","digests":[""]},"sink note-words":{"kind":"deletions","stage":"count","digests":["799a1addb1e04dae"],"steps":[["counts","799a1addb1e04dae"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["words","632556b6622a64f7"],["by-word","447fdecb5f43405f"]]}}}"#,
             ),
         ])
     }
@@ -192,7 +192,7 @@ impl stream::State for MinutesState {
         Vec::from([
             stream::StoreIdentity::new(
                 "shop-report-minutes-changelog",
-                r#"{"stage":"minutes","properties":{"its `emit`":"true","its key type":"String","its operation":"aggregate","its window":"60000 every 60000 + 0 ","the value type in the repartition topic of `by-region`":"schema","whether its groups can become empty":"false"},"grace":5000,"fields":[{"name":"total","format":"b447c9b12f1e74cf","arguments":"d3ed26da49324b8f"},{"name":"payments","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"}]}"#,
+                r#"{"stage":"minutes","properties":{"its `emit`":"true","its fields can be migrated":"","its key type":"String","its operation":"aggregate","its window":"60000 every 60000 + 0 ","the value type in the repartition topic of `by-region`":"schema","whether its groups can become empty":"false"},"grace":5000,"fields":[{"name":"total","format":"b447c9b12f1e74cf","arguments":"d3ed26da49324b8f"},{"name":"payments","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"}],"dependencies":{"partial aggregates":{"kind":"topic","stage":"","digests":[""],"steps":[["total","double"],["payments","long"],["late records","false"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["by-region","b559710cd27dcb20"]]}}}"#,
             ),
         ])
     }

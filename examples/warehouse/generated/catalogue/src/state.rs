@@ -122,7 +122,7 @@ impl stream::State for ArticlesState {
             ),
             stream::StoreIdentity::new(
                 "warehouse-catalogue-offers-changelog",
-                r#"{"stage":"offers","properties":{"its key type":"String","its operation":"foreign-key join schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"sink offers":{"kind":"deletions","stage":"out","digests":["852277ba7b2c11f4"],"steps":[["offers","852277ba7b2c11f4"]]}}}"#,
+                r#"{"stage":"offers","properties":{"its key type":"String","its operation":"foreign-key join schema"},"dependencies":{"rows of offers":{"kind":"deletions","stage":"offers","digests":["0b36394704ce9ff7"],"steps":[["articles","a01d5b2fb95734a2"],["listed","9ea657be3b59cd08"],["suppliers","6d7cb00afa967cd8"],["offers","0b36394704ce9ff7"]],"properties":{"the default of `com.example.warehouse.Article.is_listed`":"6bf79b5177b3f5eb","the type of `com.example.warehouse.Article.supplier`":"integer"}},"sink offers":{"kind":"deletions","stage":"out","digests":["852277ba7b2c11f4"],"steps":[["offers","852277ba7b2c11f4"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["listed","a4f8ecaab865e129"],["offers","6aad2d102f7f6b4a"]]}}}"#,
             ),
         ])
     }

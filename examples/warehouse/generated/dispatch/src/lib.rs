@@ -96,6 +96,12 @@ pub fn processor() -> Processor {
                 .input(topics::DELIVERIES, flow::stage_deliveries),
         )
         .replay_scope(&["moves", "owed", "repricings"], &[])
+        .table_lookups(
+            &[
+                ("prices", None, "repricings"),
+                ("prices", None, "warehouse-dispatch-repricings-changelog"),
+            ],
+        )
         .holds_back(
             &[
                 ("moves", "the rows of stage `moves`"),

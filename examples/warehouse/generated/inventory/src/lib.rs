@@ -115,6 +115,7 @@ pub fn processor() -> Processor {
         })
         .standby()
         .replay_scope(&["stock", "places", "orders"], &[])
+        .table_lookups(&[("shelves", None, "warehouse-inventory-overdue-changelog")])
         .holds_back(
             &[
                 ("orders", "stage `settled`"),

@@ -148,15 +148,15 @@ impl stream::State for StockState {
         Vec::from([
             stream::StoreIdentity::new(
                 "warehouse-inventory-stock-changelog",
-                r#"{"stage":"stock","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-article`":"schema","whether its groups can become empty":"true"},"fields":[{"name":"shelves","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"},{"name":"pieces","format":"787871d9b318620b","arguments":"c770fc8e84d94e76"}],"dependencies":{"retractions of stock":{"kind":"retractions","stage":"stock","digests":["d47b49deb7cf83a3"],"steps":[["shelves","00a0a68b4c47a538"],["by-article","e546d0f6bda9c57c"],["stock","d47b49deb7cf83a3"]],"properties":{"the type of `com.example.warehouse.Shelf.pieces`":"integer"}},"sink orders":{"kind":"deletions","stage":"orders","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]},"sink stock":{"kind":"deletions","stage":"stock-out","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]}}}"#,
+                r#"{"stage":"stock","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-article`":"schema","whether its groups can become empty":"true"},"fields":[{"name":"shelves","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"},{"name":"pieces","format":"787871d9b318620b","arguments":"c770fc8e84d94e76"}],"dependencies":{"retractions of stock":{"kind":"retractions","stage":"stock","digests":["d47b49deb7cf83a3"],"steps":[["shelves","00a0a68b4c47a538"],["by-article","e546d0f6bda9c57c"],["stock","d47b49deb7cf83a3"]],"properties":{"the type of `com.example.warehouse.Shelf.pieces`":"integer"}},"sink orders":{"kind":"deletions","stage":"orders","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]},"sink stock":{"kind":"deletions","stage":"stock-out","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["by-article","7190e9023285e013"]]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-inventory-settled-changelog",
-                r#"{"stage":"settled","properties":{"its key type":"String","its operation":"suppress long","the value type in the repartition topic of `by-article`":"schema"},"dependencies":{"sink orders":{"kind":"deletions","stage":"orders","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]}}}"#,
+                r#"{"stage":"settled","properties":{"its key type":"String","its operation":"suppress long","the value type in the repartition topic of `by-article`":"schema"},"dependencies":{"sink orders":{"kind":"deletions","stage":"orders","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["missing","db37f63225ad0632"]]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-inventory-overdue-changelog",
-                r#"{"stage":"overdue","properties":{"its key type":"String","its operation":"process long","the value type in the repartition topic of `by-article`":"schema"}}"#,
+                r#"{"stage":"overdue","properties":{"its key type":"String","its operation":"process long","the value type in the repartition topic of `by-article`":"schema"},"dependencies":{"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["missing","db37f63225ad0632"],["overdue","3b91ab0d21cbd51d"]]}}}"#,
             ),
         ])
     }
