@@ -254,7 +254,7 @@ impl StateIdentity {
 }
 
 impl Dependency {
-    fn difference(&self, recorded: Option<&Self>) -> Option<String> {
+    pub(crate) fn difference(&self, recorded: Option<&Self>) -> Option<String> {
         let Some(recorded) = recorded else {
             let reason = "it would retract existing rows that it has never added";
             return (self.kind == DependencyKind::Retractions).then(|| reason.to_owned());

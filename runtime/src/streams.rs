@@ -7,10 +7,12 @@
 //! * [`watermark`]: event-time progress within a task and across repartition topics.
 //! * [`checkpoint`]: the input offsets that the state reflects, and what happens when either is lost.
 //! * [`savepoint`]: pausing the sources on request, so that the internal topics drain.
+//! * [`derivable`]: the branches that a migration can recompute from stored rows.
 //! * [`query`]: interactive queries.
 //! * [`mod@format`], [`output`]: what stages add to the formats and the output of the lower layers.
 
 pub(crate) mod checkpoint;
+pub(crate) mod derivable;
 pub(crate) mod erased;
 pub(crate) mod format;
 pub mod operator;

@@ -144,7 +144,8 @@ fn an_aggregation_accepts_schema_changes_except_in_hashed_ranked_or_retracted_va
             _ => "source: users",
         };
         let stages = format!("      rows: {{ {input} }}\n      result: {{ from: rows, aggregate: {aggregate} }}\n");
-        let mut findings = evolution(&stages, change);
+        // The `peek` prevents a migration from deriving the result.
+        let mut findings = evolution(&format!("{stages}      seen: {{ from: result, peek: key }}\n"), change);
         findings.retain(|finding| finding.contains("`result`") && !finding.starts_with("advice"));
         let expected = is_refused.then_some("error: stage `result` of `report` cannot read its existing state");
         assert_eq!(findings, Vec::from_iter(expected), "{stages} {change:?}");

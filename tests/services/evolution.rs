@@ -1,5 +1,6 @@
 //! Changes the state schema, the partition count and a flow of `tests/fixtures/evolution` while its services run.
 
+pub(crate) mod derive;
 pub(crate) mod edits;
 pub(crate) mod migrator;
 pub(crate) mod partitions;

@@ -211,6 +211,11 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         chunks_without_a_fingerprint_have_the_initial_schema,
         an_aggregate_continues_with_a_new_schema,
     }
+    evolution::derive as "migrator::" {
+        derived_results_equal_a_batch_computation_on_the_embedded_cluster,
+        derived_results_equal_a_batch_computation_on_apache_kafka,
+        nothing_is_derived_from_a_failing_row_or_an_incomplete_changelog,
+    }
     evolution::edits as "evolution::" { an_edited_flow_stays_correct_or_is_refused_until_a_replay }
     evolution::migrator as "migrator::" {
         fields_are_kept_added_and_dropped_on_the_embedded_cluster,

@@ -17,7 +17,7 @@ pub(crate) struct MigrateArgs {
     /// Processor. Default: all that need a migration, upstream first.
     #[arg(value_name = "PROCESSOR")]
     pub(crate) processor: Option<String>,
-    /// Do not prompt when the stored values of a field are deleted.
+    /// Do not prompt before stored values or output rows are deleted or replaced.
     #[arg(short, long)]
     pub(crate) yes: bool,
     /// Build with optimizations. Use this under `topology up --release`.

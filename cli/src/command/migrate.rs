@@ -64,6 +64,13 @@ fn execute(
             terminal.info("nothing was changed");
             return Ok(ExitStatus::Clean);
         }
+        if migrations.iter().any(|migration| migration.sinks.needs_consent)
+            && !args.yes
+            && !terminal.confirm("Write these rows to the output topics?", "pass `--yes` to write these rows")?
+        {
+            terminal.info("nothing was changed");
+            return Ok(ExitStatus::Clean);
+        }
         for migration in migrations {
             migration.run(&terminal)?;
             terminal.step("Migrated", migration.processor());
@@ -85,5 +92,5 @@ fn verbs(report: &MigrationReport) -> String {
     let store = |StoreReport { processor, stage, verbs, .. }: &StoreReport| {
         format!("Stage `{stage}` of processor {processor}:\n    {}", verbs.join("\n    "))
     };
-    report.stores.iter().map(store).collect::<Vec<_>>().join("\n")
+    report.stores.iter().map(store).chain(report.sinks.iter().cloned()).collect::<Vec<_>>().join("\n")
 }

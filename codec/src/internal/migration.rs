@@ -4,13 +4,16 @@
 //! migration, and lets [`StateIdentity::adopt`] check that, so every other edit is still refused.
 //!
 //! * `fields`: matches the fields of two versions of an aggregation.
+//! * `derivation`: the edits whose results are recomputed from stored rows.
 
 mod fields;
+mod derivation;
 
 use serde::{Deserialize, Serialize};
 
 use crate::admin::Operation;
 use crate::state_identity::{CLOSED_UNTIL, Dependency, DependencyKind, IncompatibleEdit, StateIdentity};
+pub use derivation::{Derivation, SinkChanges};
 pub use fields::{FieldChange, Verb, field_changes, field_sources};
 
 /// The property of an aggregation that has fields, retracts nothing, and whose old rows no later stage computes again.
@@ -29,6 +32,9 @@ pub struct Migration {
     pub fields: Vec<FieldChange>,
     /// The old and the new grace period in milliseconds, if the new one is longer.
     pub longer_grace: Option<(u64, u64)>,
+    /// What is recomputed: this store, or results downstream of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub derivation: Option<Derivation>,
 }
 
 /// Converts the stores of a processor for the flow of the binary that receives the request.
@@ -53,6 +59,9 @@ pub struct MigratedStore {
     pub migration: Migration,
     /// The number of rewritten accumulators.
     pub entries: u64,
+    /// What the whole migration writes to output topics. Only the last store has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sinks: Option<SinkChanges>,
 }
 
 impl Migration {
@@ -66,6 +75,11 @@ impl Migration {
         self.fields.iter().any(|field| !matches!(field.verb, Verb::Keep | Verb::Continue))
     }
 
+    /// Whether the store is recomputed from the rows of another.
+    pub fn is_derived(&self) -> bool {
+        self.derivation.as_ref().is_some_and(|derivation| derivation.from != self.stage)
+    }
+
     /// The identity to record after this migration, in a partition whose store has reached `watermark`.
     ///
     /// # Errors
@@ -77,6 +91,9 @@ impl Migration {
         recorded: &StateIdentity,
         watermark: i64,
     ) -> Result<StateIdentity, IncompatibleEdit> {
+        if let Some((_, identity)) = self.derivation.as_ref().and_then(|_| Derivation::between(own, recorded)) {
+            return Ok(identity);
+        }
         // A shorter grace period is recorded only once the new flow has run with it.
         let grace = own.grace.max(recorded.grace);
         let mut migrated = StateIdentity { grace, ..recorded.clone() };
@@ -135,10 +152,20 @@ pub fn verdict(own: &StateIdentity, recorded: &StateIdentity) -> Result<Option<M
     if own.adopt(recorded).is_ok() {
         return Ok(None);
     }
+    if let Some((derivation, _)) = Derivation::between(own, recorded) {
+        let fields = if derivation.from == own.stage { field_changes(own, recorded) } else { Vec::new() };
+        return Ok(Some(Migration {
+            stage: own.stage.clone(),
+            fields,
+            longer_grace: None,
+            derivation: Some(derivation),
+        }));
+    }
     let migration = Migration {
         stage: own.stage.clone(),
         fields: if recorded.is_empty { Vec::new() } else { field_changes(own, recorded) },
         longer_grace: (own.grace > recorded.grace).then_some((recorded.grace, own.grace)),
+        derivation: None,
     };
     migration.identity(own, recorded, i64::MIN)?;
     Ok(Some(migration))

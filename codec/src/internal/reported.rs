@@ -1,4 +1,4 @@
-//! The parts of a store's identity that are recorded only so that an edit of them can be reported.
+//! The parts of a store's identity that are recorded only so that an edit of them can be reported or migrated.
 //!
 //! Each is a [`Dependency`] with a constant digest, so no release refuses state because of it. Only its steps differ.
 
@@ -9,6 +9,12 @@ pub const UPSTREAM: &str = "upstream stages";
 
 /// What the partial aggregates of an aggregation depend on, beyond its state. Absent if it cannot get any.
 pub const PARTIALS: &str = "partial aggregates";
+
+/// The name and the original name of the stage from whose rows a migration can recompute this store.
+pub const DERIVED_FROM: &str = "derived from";
+
+/// The names of the dependencies whose results a migration can recompute from the rows of this store.
+pub const DERIVABLE: &str = "derivable";
 
 /// Records pairs of a name and a value as one of these parts.
 pub fn record(identity: &mut StateIdentity, part: &str, steps: Vec<(String, String)>) {
@@ -30,5 +36,5 @@ pub fn steps<'i>(identity: &'i StateIdentity, part: &str) -> Option<&'i [(String
 
 /// Whether the name of a dependency is that of one of these parts.
 pub fn is_part(name: &str) -> bool {
-    [UPSTREAM, PARTIALS].contains(&name)
+    [UPSTREAM, PARTIALS, DERIVED_FROM, DERIVABLE].contains(&name)
 }

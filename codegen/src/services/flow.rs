@@ -26,12 +26,13 @@
 //! * `partial_aggregate`: partial aggregation before repartitioning; `subtotals`: that of earlier releases.
 //! * `state`: state stores and internal topics.
 //! * `fingerprint`: identifies the format of stored state; `evolution`: the schemas of stored rows.
-//! * `identity`: what the content of each store depends on.
+//! * `identity`: what the content of each store depends on; `derivation`: recomputing it from stored rows.
 //! * `wiring`: which function reads which topic.
 
 mod collections;
 mod decide;
 mod deferred;
+mod derivation;
 mod diamond;
 mod drops;
 mod enrich;
@@ -233,8 +234,8 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
         _ => None,
     });
     let partial_aggregates = (0..flow.processor.flow.len()).filter_map(|stage| flow.partial_aggregate_function(stage));
-    let functions: Vec<TokenStream> =
-        stages.chain(partial_aggregates).chain(repartition_sources).chain(flow.ticks()).collect();
+    let others = repartition_sources.chain(flow.ticks()).chain(flow.derivations().into_iter().map(|[code, _]| code));
+    let functions: Vec<TokenStream> = stages.chain(partial_aggregates).chain(others).collect();
     let uses = |word: &str| functions.iter().any(|function| mentions(function, word));
     let own = ["events", "expressions", "state", "topics"].into_iter().filter(|word| {
         // Searching for the identifier would also find the variable `state`.

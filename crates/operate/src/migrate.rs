@@ -5,14 +5,16 @@
 //! format of partial aggregates needs the savepoint, but no conversion.
 //!
 //! * `preconditions`: what a plan must show before a migration, and the order of several.
+//! * `settings`: the settings with which results may be derived.
 
 mod preconditions;
+mod settings;
 
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
 use codec::admin::Reply;
-use codec::internal::migration::{MigrateRequest, MigratedStore};
+use codec::internal::migration::{Derivation, MigrateRequest, MigratedStore, SinkChanges};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
 use launch::supervisor::Action;
@@ -37,6 +39,8 @@ pub struct MigrationReport {
     format_version: u32,
     /// Whether nothing was changed.
     pub dry_run: bool,
+    /// The row counts of the output topics that are derived, and the processors that count those rows again.
+    pub sinks: Vec<String>,
     /// The stores that need a migration or a savepoint, upstream processors first.
     pub stores: Vec<StoreReport>,
 }
@@ -59,6 +63,8 @@ pub struct StoreReport {
 pub struct ProcessorMigration<'a> {
     context: &'a ClusterContext,
     program: ServiceProgram<'a>,
+    /// What it will write to output topics.
+    pub sinks: SinkChanges,
     /// What it will do.
     pub stores: Vec<StoreReport>,
 }
@@ -67,7 +73,8 @@ impl MigrationReport {
     /// What these migrations do.
     pub fn new(migrations: &[ProcessorMigration<'_>], options: ChangeOptions<'_>) -> Self {
         let stores = migrations.iter().flat_map(|migration| migration.stores.clone()).collect();
-        Self { format_version: FORMAT_VERSION, dry_run: options.dry_run, stores }
+        let sinks = migrations.iter().flat_map(|migration| migration.sinks.lines.clone()).collect();
+        Self { format_version: FORMAT_VERSION, dry_run: options.dry_run, sinks, stores }
     }
 }
 
@@ -79,7 +86,7 @@ impl<'a> ProcessorMigration<'a> {
         plan: &Plan,
     ) -> Result<Option<Self>, Failure> {
         let name = program.service.name.as_str();
-        let mut prepared = Self { context, program, stores: Vec::new() };
+        let mut prepared = Self { context, program, sinks: SinkChanges::default(), stores: Vec::new() };
         let report = |stage: &str, verbs| StoreReport {
             processor: name.to_owned(),
             stage: stage.to_owned(),
@@ -88,11 +95,14 @@ impl<'a> ProcessorMigration<'a> {
         };
         // A plan only samples the changelogs, so the service decides what is converted.
         let mut stores = prepared.convert(MigrateRequest { dry_run: true })?;
+        settings::require_declared(&stores, plan, name)?;
+        prepared.sinks = stores.iter_mut().find_map(|store| store.sinks.take()).unwrap_or_default();
         // The partitions of a store can differ, for example if some are empty. The largest change is reported.
         stores.sort_by_key(|it| (it.topic.clone(), !it.migration.loses_values(), Reverse(it.migration.fields.len())));
         stores.dedup_by(|one, other| one.topic == other.topic);
         for MigratedStore { migration, .. } in stores {
-            let verbs = StoreChange::lines(&migration.fields, migration.longer_grace);
+            let mut verbs = StoreChange::lines(&migration.fields, migration.longer_grace);
+            verbs.extend(migration.derivation.iter().flat_map(Derivation::lines));
             prepared
                 .stores
                 .push(StoreReport { loses_values: migration.loses_values(), ..report(&migration.stage, verbs) });
@@ -147,7 +157,8 @@ impl<'a> ProcessorMigration<'a> {
         let name = self.processor();
         let savepoint = savepoint::reach(self.context, name, observer)?;
         self.require_no_partial_aggregates()?;
-        if pause::supervised(self.context, &self.context.group(name)?)?.is_empty() {
+        let group = self.context.group(name)?;
+        if !group.status.consumers.is_empty() && pause::supervised(self.context, &group)?.is_empty() {
             observer.notify(Event::Notice(&format!("after the migration, start only the new version of `{name}`")));
         }
         let (group, signal) = interrupt::orderly(observer, |stop| {

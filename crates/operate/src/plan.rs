@@ -19,6 +19,7 @@
 //! * `internal_partitions`: the partition count of a new internal topic that must match existing ones.
 //! * `state`: state stores that must be converted or rebuilt.
 //! * `truncated_sources`: the records that such a rebuild would lack.
+//! * `derived_stores`: the new stores that a migration fills.
 //! * `partitioning`: join inputs that are not co-partitioned.
 //! * `abandoned`: unread records in internal topics that a flow no longer uses.
 //! * `growth`, `history`: partitions that are added under state, or were added before it.
@@ -35,6 +36,7 @@ mod internal_partitions;
 pub(crate) mod state;
 mod truncated_sources;
 mod partitioning;
+mod derived_stores;
 pub(crate) mod abandoned;
 mod growth;
 mod history;

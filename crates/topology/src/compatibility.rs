@@ -9,6 +9,7 @@ mod against;
 mod audience;
 mod conflicts;
 mod declared;
+mod derivable;
 mod encoding;
 mod environments;
 mod flow_record;
@@ -55,6 +56,7 @@ pub use upgrade::edits_with_upgrade;
 /// What only the other crates of this workspace use. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::compatibility::derivable::{DerivableBranch, derivable_branches};
     pub use crate::compatibility::package::{PackageChanges, version_findings};
     pub use crate::compatibility::reprocessing::{TableLookup, sinks_from, stores_downstream, table_lookups};
     pub use crate::compatibility::store_change::StoreChange;

@@ -21,6 +21,7 @@ use topology_codec::internal::migration::{MigrateRequest, MigratedStore};
 
 use super::driver::{Driver, Phase, ProcessError, blocking, error};
 use super::reader::MergingReader;
+use super::replay::DerivedRows;
 use super::terminal::note;
 use super::writer::StateWriter;
 use crate::engine::RawRecord;
@@ -76,12 +77,31 @@ pub(super) async fn migrate(
         }
         group.check_drained().await?;
     }
+    let derivations = partitions.iter().flat_map(|one| &one.migration.derivation);
+    let stages: Vec<&str> = derivations.flat_map(|derivation| &derivation.stages).map(String::as_str).collect();
+    let mut derived = Box::pin(DerivedRows::compute(processor, &stages, &driver)).await?;
     read(&mut partitions, &driver).await?;
     // A first pass writes nothing, so an unreadable value opens no transaction, and the size of that is known.
-    let (stores, size) = block_in_place(|| convert(&partitions, None, &driver))?;
+    let (mut stores, size) = block_in_place(|| convert(&partitions, None, &driver))?;
+    if let Some((last, derived)) = stores.last_mut().zip(derived.as_ref()) {
+        if derived.sinks.needs_consent && losses == Losses::Refused && group.is_some() {
+            return Err(error(
+                format!("the migration changes output topics: {}", derived.sinks.lines.join("; ")),
+                "pass `--yes` to write these rows; nothing was changed",
+            ));
+        }
+        last.sinks = Some(derived.sinks.clone());
+    }
     if let Some(group) = group {
         partitions.iter().try_for_each(PartitionMigration::check_due_results)?;
-        group.commit(size.timeout(), |writer| convert(&partitions, Some(writer), &driver).map(drop))?;
+        let size = size.plus(derived.as_ref().map_or((0, 0), |rows| rows.size));
+        group.commit(size.timeout(), |writer| {
+            derived
+                .iter_mut()
+                .try_for_each(|rows| rows.write(writer, driver.service.shutdown()))
+                .map_err(not_migrated)?;
+            convert(&partitions, Some(writer), &driver).map(drop)
+        })?;
     }
     stores.iter().try_for_each(|store| driver.send(store))
 }
@@ -118,7 +138,7 @@ fn convert(
         let topic = partition.store.changelog.to_owned();
         match stores.iter_mut().find(|store| store.topic == topic && store.migration == partition.migration) {
             Some(store) => store.entries += entries,
-            None => stores.push(MigratedStore { topic, migration: partition.migration.clone(), entries }),
+            None => stores.push(MigratedStore { topic, migration: partition.migration.clone(), entries, sinks: None }),
         }
     }
     // An empty partition has no fields, and says nothing that the others do not.

@@ -5,6 +5,7 @@
 //! state on the cluster. It replaces that state only on request.
 //!
 //! * [`flow`]: runs a whole flow in one process.
+//! * [`mod@derive`]: runs branches of it on the [`base_rows`] of a store, for a migration.
 //! * [`diff`]: compares rebuilt and stored rows; [`spill`] moves them to disk.
 //! * [`swap`]: replaces the stored rows.
 //! * [`placement`]: rejects records that were written before partitions were added to their topic.
@@ -12,6 +13,8 @@
 //! * [`losses`]: what a swap would lose or repeat, through [`lookups`] and [`final_windows`].
 
 mod flow;
+mod derive;
+mod base_rows;
 mod spill;
 mod diff;
 mod swap;
@@ -45,6 +48,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::{Recovery, RecreatedSource, Rewrite};
 use crate::streams::watermark::ends::Offsets;
+pub(super) use derive::DerivedRows;
 use diff::{Difference, StateDiff};
 use flow::{Flow, ReplayFailure};
 use identities::Identities;

@@ -15,6 +15,8 @@ pub use super::aliases::*;
 pub use crate::engine::reply::{CommandRefusal, CommandReply};
 pub use crate::eventsourcing::decider::{AggregateState, Aggregates, Decider, Rejection, apply, decide};
 pub use crate::record::time::event_time;
+#[doc(hidden)]
+pub use crate::streams::derivable::stored_row;
 pub use crate::streams::operator;
 pub use crate::streams::operator::aggregate;
 pub use crate::streams::operator::change;

@@ -22,6 +22,7 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::streams::checkpoint::placement::StateTopics;
 use crate::streams::checkpoint::{Layout, Repair};
+use crate::streams::derivable::{DerivableBranch, ForwardRow};
 use crate::streams::operator::global_table::GlobalTable;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::resources::StreamResources;
@@ -47,6 +48,7 @@ pub(crate) struct Definition {
     /// The identity of each store: the definitions that its content depends on.
     pub(crate) identities: Vec<StoreIdentity>,
     pub(crate) topics: Vec<StateTopics>,
+    pub(crate) derivable: Vec<DerivableBranch>,
     /// The repartition topics that can hold packs.
     packable: Vec<&'static str>,
     /// The state stores of each sub-topology.
@@ -108,6 +110,20 @@ impl Processor {
             let factory = Arc::clone(&factory);
             self.application.source(schemas, move |resources| factory.route(input, resources));
         }
+        self
+    }
+
+    /// Declares that a migration can recompute `results`, which are pairs of a stage and its changelog or sink, from the
+    /// rows in the changelog `base`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn derivable<S: State>(
+        mut self,
+        base: &'static str,
+        results: &[(&'static str, &'static str)],
+        forward: ForwardRow<S>,
+    ) -> Self {
+        self.streams.derivable.push(DerivableBranch::new(base, results, forward));
         self
     }
 

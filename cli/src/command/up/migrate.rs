@@ -47,6 +47,7 @@ impl Job<'_> {
                     }
                 })?;
                 terminal.step("Migrated", migration.processor());
+                migration.sinks.lines.iter().for_each(|line| terminal.info(line));
             }
             Ok(())
         })

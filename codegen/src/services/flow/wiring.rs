@@ -45,6 +45,7 @@ impl Flow<'_> {
                 quote!(.part(topology_runtime::stream::SubTopology::<state::#state>::new() #(#inputs)* #(#event_history)* #watermarks)),
             );
         }
+        parts.extend(self.derivations().into_iter().map(|[_, call]| call));
         flows.into_values().chain(parts).chain(self.event_time()).collect()
     }
 

@@ -10,7 +10,7 @@ use topology::name::GroupId;
 
 use crate::failure::Failure;
 
-/// The processors that have an aggregation, upstream first.
+/// The processors that have an aggregation or a table, upstream first.
 pub fn candidates(topology: &Topology) -> Vec<&Service> {
     let mut remaining: Vec<&Service> = topology.processors().map(|(service, _)| service).collect();
     let mut ordered = Vec::new();
@@ -25,7 +25,7 @@ pub fn candidates(topology: &Topology) -> Vec<&Service> {
     }
     ordered.retain(|service| {
         let mut stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
-        stages.any(|stage| matches!(stage.operation, Operation::Aggregate(_)))
+        stages.any(|stage| matches!(stage.operation, Operation::Aggregate(_) | Operation::Table { .. }))
     });
     ordered
 }

@@ -10,8 +10,8 @@ use topology::source::Sources;
 use topology::{Diagnostic, Topology};
 
 use super::{
-    PlanReport, PlanRequest, abandoned, encoding, growth, history, internal_partitions, key_versions, origin, partial,
-    partitioning, pipeline, state, truncated_sources, wire_format,
+    PlanReport, PlanRequest, abandoned, derived_stores, encoding, growth, history, internal_partitions, key_versions,
+    origin, partial, partitioning, pipeline, state, truncated_sources, wire_format,
 };
 use crate::failure::Failure;
 
@@ -73,6 +73,7 @@ pub(super) async fn observe_and_plan(
         plan.notices.extend(notices);
         truncated_sources::check(topology, &observed, connection, &mut plan);
         plan.problems.extend(mismatches);
+        derived_stores::remove_risks(topology, &mut plan);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;

@@ -29,6 +29,7 @@ use codec::state_identity::{
 };
 use schema::avro::NamedKind;
 
+use super::derivable::{self, derivable_branches};
 use super::store_change::StoreChange;
 use crate::case::snake_case;
 use crate::ir::{
@@ -129,12 +130,21 @@ pub(super) fn store_changes<'t>(new: &'t Topology, old: &Topology) -> Vec<(&'t S
     let mut found = Vec::new();
     for (service, processor) in new.processors() {
         let Some((earlier, before)) = predecessor(old, processor) else { continue };
-        let recorded = old.state_identities(earlier, None);
-        found.extend(new.state_identities(service, None).into_iter().filter_map(|(id, own)| {
-            let stage = processor.stage(id);
-            Some((stage, StoreChange::between(&own, recorded.get(&same_stage(before, stage)?)?)?))
-        }));
+        let environments = new.environments.iter().filter(|_| service.flow_reads_settings()).map(|environment| {
+            let then = old.environment(Some(environment.name.as_str())).unwrap_or(environment);
+            let recorded = old.resolved_identities(earlier, Some(then), |setting| setting.default.clone());
+            (new.resolved_identities(service, Some(environment), |setting| setting.default.clone()), recorded)
+        });
+        let declared = (new.state_identities(service, None), old.state_identities(earlier, None));
+        for (current, recorded) in [declared].into_iter().chain(environments) {
+            found.extend(current.into_iter().filter_map(|(id, own)| {
+                let stage = processor.stage(id);
+                Some((stage, StoreChange::between(&own, recorded.get(&same_stage(before, stage)?)?)?))
+            }));
+        }
     }
+    // The first change of a stage is reported, and a setting can need a migration in only one environment.
+    found.sort_by_key(|(_, change)| change.migration.is_none());
     found
 }
 
@@ -224,6 +234,7 @@ impl<'t> Analysis<'t> {
             }
         }
         self.add_reported(&mut all);
+        derivable::mark(&mut all, self.processor, &derivable_branches(self.topology, self.service));
         all
     }
 

@@ -77,6 +77,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             None => match left.iter().find(|earlier| stateful.may_have_been(earlier)) {
                 Some(earlier) => vec![stateful.left_behind(earlier)],
                 None if is_refused || identity::predecessor(&old, stateful.processor).is_none() => Vec::new(),
+                None if stateful.is_derived(&accepted) => Vec::new(),
                 None => vec![super::store_change::new_store(stateful.service, stateful.stage)],
             },
         }
@@ -116,6 +117,13 @@ fn stateful_stages(topology: &Topology) -> BTreeMap<TopicName, StatefulStage<'_>
 }
 
 impl StatefulStage<'_> {
+    /// Whether the change of another store of the processor says that this one is derived from it.
+    fn is_derived(&self, changes: &[(&Stage, StoreChange)]) -> bool {
+        let own = changes.iter().filter(|(base, _)| self.processor.flow.iter().any(|it| it.declared == base.declared));
+        let mut derivations = own.filter_map(|(_, change)| change.migration.as_ref()?.derivation.as_ref());
+        derivations.any(|derivation| derivation.stages.contains(self.stage.name.as_str()))
+    }
+
     fn moved_or_unreadable(&self, earlier: &Self) -> Option<Diagnostic> {
         [Self::moved, Self::incompatible, Self::unconvertible].iter().find_map(|check| check(self, earlier))
     }

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use codec::internal::migration::{FieldChange, Migration, Verb, field_changes, verdict};
+use codec::internal::migration::{Derivation, FieldChange, Migration, Verb, field_changes, verdict};
 use codec::internal::reported::{PARTIALS, UPSTREAM, steps};
 use codec::state_identity::{DependencyKind, StateIdentity};
 
@@ -29,6 +29,10 @@ impl StoreChange {
     /// Compares the identity of a store with the recorded one; `None` if the edit has no effect, or is refused.
     pub fn between(own: &StateIdentity, recorded: &StateIdentity) -> Option<Self> {
         let migration = verdict(own, recorded).ok()?;
+        let derived: Vec<String> = migration.iter().flat_map(|it| &it.derivation).flat_map(Derivation::lines).collect();
+        if migration.as_ref().is_some_and(Migration::is_derived) {
+            return Some(Self { verbs: derived, migration, needs_savepoint: true });
+        }
         let mut fields = field_changes(own, recorded);
         let needs_savepoint = migration.is_some() || breaks_partial_aggregates(own, recorded, &fields);
         let edited = if recorded.is_empty { Vec::new() } else { edited_stages(own, recorded) };
@@ -43,6 +47,7 @@ impl StoreChange {
             field.verb = Verb::Continue;
         }
         let mut verbs = Self::lines(&fields, migration.as_ref().and_then(|migration| migration.longer_grace));
+        verbs.extend(derived);
         if !edited.is_empty() {
             let stages = edited.join("`, `");
             verbs.push(format!(
@@ -67,7 +72,7 @@ impl StoreChange {
 
     /// Whether the stored values get another format, so that their current one says nothing about the new flow.
     pub fn rewrites_values(&self) -> bool {
-        self.migration.as_ref().is_some_and(Migration::rewrites_values)
+        self.migration.as_ref().is_some_and(|migration| migration.rewrites_values() || migration.is_derived())
     }
 
     /// The verbs as the note of a finding.

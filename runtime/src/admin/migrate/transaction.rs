@@ -51,6 +51,10 @@ impl Size {
         self.bytes += (record.key.len() + record.value.map_or(0, <[u8]>::len)) as u64;
     }
 
+    pub(super) fn plus(self, (records, bytes): (u64, u64)) -> Self {
+        Self { records: self.records + records, bytes: self.bytes + bytes }
+    }
+
     pub(super) fn timeout(self) -> Duration {
         let writing = Duration::from_secs(self.bytes / BYTES_PER_SECOND + self.records / RECORDS_PER_SECOND);
         (MIN_TIMEOUT + writing).min(MAX_TIMEOUT)

@@ -249,6 +249,23 @@ impl StateDiff {
         })
     }
 
+    /// Like [`replacements`](Self::replacements), but each record has the later timestamp of both sides, because a
+    /// versioned table ignores an update that goes back in time. No value may include its age.
+    pub(super) fn updates(&mut self, mut visit: impl FnMut(StateRecord<'_>) -> io::Result<()>) -> io::Result<()> {
+        let topics = &self.topics;
+        self.rows.each(|key, row| {
+            let (Some((topic, partition, key)), true) = (split_key(key), row.differs()) else { return Ok(()) };
+            let timestamp = [&row.rebuilt, &row.stored].into_iter().flatten().filter_map(|side| side.time).max();
+            visit(StateRecord {
+                topic: topics[topic].name,
+                partition: Some(partition),
+                key,
+                value: row.rebuilt(),
+                timestamp,
+            })
+        })
+    }
+
     /// Visits the record that replaces each differing row, including those that changed in this round.
     pub(super) fn replacements(&mut self, mut visit: impl FnMut(StateRecord<'_>) -> io::Result<()>) -> io::Result<()> {
         let topics = &self.topics;

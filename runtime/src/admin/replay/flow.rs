@@ -258,7 +258,7 @@ impl Flow {
     }
 
     /// Routes produced records to an internal queue or to `rows`, which ignores stream output.
-    fn distribute(&mut self, rows: &mut StateDiff) {
+    pub(super) fn distribute(&mut self, rows: &mut StateDiff) {
         for (topic, mut record) in self.producer.take_written() {
             // Partition by key, except changelog records and markers, which already have a partition.
             if let Some(key) = record.key.as_deref().filter(|_| !rows.is_changelog(topic)) {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology_codec::admin::ReplayRequest;
+use topology_codec::admin::Operation;
 use topology_codec::state_identity::{KEY, StateIdentity};
 
 use super::final_windows::ChangedWindow;
@@ -21,7 +21,7 @@ pub(super) struct Identities(BTreeMap<(&'static str, i32), OwnAndRecorded>);
 type OwnAndRecorded = (StateIdentity, Option<Vec<u8>>);
 
 impl Identities {
-    pub(super) fn new(processor: &Processor, driver: &Driver<ReplayRequest>) -> Result<Self, ServiceError> {
+    pub(super) fn new(processor: &Processor, driver: &Driver<impl Operation>) -> Result<Self, ServiceError> {
         let mut all = BTreeMap::new();
         for store in &processor.streams.identities {
             let own = store.resolve(&processor.application.enrich_config.settings);

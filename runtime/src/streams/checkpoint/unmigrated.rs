@@ -9,6 +9,7 @@ use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
 use tokio::task::spawn_blocking;
 use topology_codec::internal::migration::MIGRATABLE;
+use topology_codec::internal::reported::{DERIVABLE, DERIVED_FROM};
 use topology_codec::state_identity::{KEY, StateIdentity};
 
 use super::probe::Probe;
@@ -30,7 +31,11 @@ impl Recovery {
         mut stores: Vec<OwnIdentity>,
         service: &Service,
     ) -> Result<(), ServiceError> {
-        stores.retain(|(_, own)| own.properties.contains_key(MIGRATABLE));
+        stores.retain(|(_, own)| {
+            own.properties.contains_key(MIGRATABLE)
+                || own.dependencies.contains_key(DERIVED_FROM)
+                || own.dependencies.contains_key(DERIVABLE)
+        });
         if stores.is_empty() || self.layout.internal.is_empty() {
             return Ok(());
         }

@@ -251,7 +251,7 @@ impl Checkpointed {
     }
 
     /// Reads all values of a changelog in the order of the identity that was applied last, if there is one.
-    pub(super) fn fix_order(&mut self, changelog: &str) {
+    pub(crate) fn fix_order(&mut self, changelog: &str) {
         for identity in self.identities.iter_mut().flatten().filter(|one| one.own.changelog == changelog) {
             identity.is_order_known = identity.recorded.is_some();
         }
@@ -326,6 +326,7 @@ pub(crate) fn migration_error(
 ) -> Option<ServiceError> {
     let migration = verdict_of_record(own, record).ok()??;
     let what = if migration.rewrites_values() { "other fields" } else { "a shorter grace period" };
+    let what = if migration.derivation.is_some() { "been used with other stages, functions or settings" } else { what };
     Some(ServiceError::Record {
         record: format!("stage `{}` has to be migrated: its state has {what}", migration.stage),
         help: format!(

@@ -1,6 +1,7 @@
 //! Tests of which edits are refused, and for which reason.
 
 mod chains;
+mod derived;
 mod random;
 mod sinks;
 mod verdicts;
@@ -40,6 +41,9 @@ processors:
       open:    { from: orders, filter: bonus == 0 }
       texts:   { from: open, map: customer, into: string }
       labels:  { from: texts, sink: labels }
+      # These two stages prevent a migration from deriving their branches.
+      trace-1: { from: groups, peek: event }
+      trace-2: { from: open, peek: event }
       owners:  { from: orders, join: names, on: customer, into: string, map: other }
       clicks:  { source: clicks }
       recent:  { from: clicks, filter: event > 7 }

@@ -203,7 +203,12 @@ fn after_a_random_edit_the_results_are_right_or_the_edit_is_refused() {
             order = own.order_of(recorded).filter(|_| own.stage == "sums").unwrap_or(order);
         }
         let context = format!("seed {seed}: {before:?} to {after:?}");
-        assert_eq!(is_refused, !findings(&new, &old, &[Severity::Error]).is_empty(), "lint disagrees at {context}");
+        let is_derived = findings(&new, &old, &[Severity::Warning]).concat().contains(": derive");
+        assert_eq!(
+            is_refused,
+            is_derived || !findings(&new, &old, &[Severity::Error]).is_empty(),
+            "lint disagrees at {context}"
+        );
         assert!(!(is_harmless && is_refused), "{context}");
 
         let (earlier, later, mut edited, mut fresh) =

@@ -20,6 +20,9 @@ fn flow(stages: &str, topic: &str) -> String {
     )
 }
 
+/// A last stage that prevents a migration from deriving the sink.
+const PEEK: &str = "p: { from: f, peek: event }";
+
 fn loaded(manifest: &str) -> Topology {
     load(manifest, &str::to_owned)
 }
@@ -64,7 +67,7 @@ fn stores_that_feed_a_compacted_topic_cannot_be_removed() {
 #[test]
 fn an_edit_between_a_store_and_a_compacted_topic_names_its_stage() {
     let counted = "s: { to_stream: a }\ng: { from: s, aggregate: count(), into: long }";
-    let filtered = format!("{counted}\nf: {{ from: g, filter: event > 2 }}");
+    let filtered = format!("{counted}\nf: {{ from: g, filter: event > 2 }}\n{PEEK}");
     expect_refusal(&flow(counted, "rows"), &flow(&filtered, "rows"), "stage `f` or its input");
     let renamed = flow(&filtered.replace("> 2", "> 3"), "newer").replace("rows: *c", "newer: { <<: *c, was: rows }");
     expect_refusal(&flow(&filtered, "rows"), &renamed, "stage `f` or its input");
@@ -161,7 +164,7 @@ fn a_map_can_change_before_a_key_that_does_not_read_it() {
 #[test]
 fn a_glob_import_is_compared_if_an_expression_can_use_it() {
     for (predicate, is_refused) in [("event < MAX as i64", true), ("event < 5", false)] {
-        let manifest = flow(&format!("f: {{ from: a, filter: {predicate} }}"), "rows");
+        let manifest = flow(&format!("f: {{ from: a, filter: {predicate} }}\n{PEEK}"), "rows");
         let with = |import: &str| load(&manifest, &|text| text.replace("mod scale;", import));
         let found = findings(&with("pub use std::i16::*;"), &with("pub use std::i32::*;"), &[Severity::Error]);
         assert_eq!(found.iter().any(|error| error.contains("a glob import")), is_refused, "{found:?}");
@@ -173,7 +176,7 @@ fn a_glob_import_is_compared_if_an_expression_can_use_it() {
 #[test]
 fn an_allow_entry_from_the_earlier_revision_leaves_a_warning() {
     let version = |limit: i64, reason: &str| {
-        let manifest = flow(&format!("f: {{ from: a, filter: event > {limit} }}"), "rows");
+        let manifest = flow(&format!("f: {{ from: a, filter: event > {limit} }}\n{PEEK}"), "rows");
         loaded(&format!("{manifest}    allow: {{ flow::state-changed: {reason} }}\n"))
     };
     let counts = |reason| {

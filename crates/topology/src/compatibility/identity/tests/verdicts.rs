@@ -54,7 +54,7 @@ fn no_field_starts_empty_if_old_rows_are_computed_again() {
     let regrouped = format!(
         "{STREAM}, keys: {{ from: sums, key_by: a.to_string() }}, all: {{ from: keys, aggregate: count(), into: long }}"
     );
-    let table = "names: { table: names }, input: { from: names, key_by: event }";
+    let table = "names: { table: names }, input: { from: names, key_by: event }, p: { from: sums, peek: a }";
     for new in ["a: count(), b: count()", "a: 'count(filter = key.is_empty())'"] {
         for others in [filtered.as_str(), regrouped.as_str(), table] {
             assert!(outcome(others, "a: count()", new).starts_with("refused"), "{others}: {new}");

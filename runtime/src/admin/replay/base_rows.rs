@@ -1,0 +1,133 @@
+//! Restores one store into temporary files, so that a derivation can read its rows. Nothing is written to its changelog.
+//!
+//! As in the restore of a task, the last identity and all schemas also apply to the values before them.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use topology_codec::internal::migration::MigrateRequest;
+use topology_codec::state_identity::KEY;
+
+use crate::admin::driver::{Driver, Phase, blocking, error};
+use crate::admin::reader::MergingReader;
+use crate::engine::RawRecord;
+use crate::service::ServiceError;
+use crate::streams::derivable::DerivableBranch;
+use crate::streams::erased::AnyState;
+use crate::streams::state::disk::checkpoint::Sealed;
+use crate::streams::state::disk::directory::StateDirectory;
+use crate::streams::state::disk::scratch::ScratchStore;
+use crate::streams::state::evolution::is_schema_key;
+use crate::streams::state::restore::of_store;
+use crate::streams::state::store::RESERVED_PREFIX;
+use crate::streams::watermark::checkpoint::Checkpointed;
+
+/// One partition of the store.
+pub(super) struct BaseRows {
+    changelog: &'static str,
+    stores: Checkpointed,
+    /// The keys that have a value, each with one byte that is 1 if the value is readable.
+    keys: ScratchStore,
+}
+
+/// The last identity of a changelog partition, and its schema records in order.
+#[derive(Default)]
+struct Description {
+    identity: Option<Vec<u8>>,
+    schemas: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+}
+
+/// Restores all partitions of the store that a branch reads.
+pub(super) async fn restore(
+    branch: &DerivableBranch,
+    directory: &StateDirectory,
+    driver: &Driver<MigrateRequest>,
+) -> Result<BTreeMap<i32, BaseRows>, ServiceError> {
+    let mut descriptions: BTreeMap<i32, Description> = BTreeMap::new();
+    read(branch.base, driver, |raw| descriptions.entry(raw.partition).or_default().observe(raw)).await?;
+    let mut all = BTreeMap::new();
+    for (partition, description) in descriptions {
+        let mut stores = Checkpointed::new(branch.state_type);
+        description.apply(&mut stores, branch.base);
+        if stores.is_misread(branch.base) {
+            stores = stores.restarted(branch.base);
+            description.apply(&mut stores, branch.base);
+        }
+        stores.spill(directory, partition).map_err(ServiceError::Disk)?;
+        let keys = ScratchStore::open(directory, &format!("{}-{partition}.keys", branch.base));
+        all.insert(partition, BaseRows { changelog: branch.base, stores, keys: keys.map_err(ServiceError::Disk)? });
+    }
+    read(branch.base, driver, |raw| all.get_mut(&raw.partition).into_iter().for_each(|rows| rows.observe(raw))).await?;
+    Ok(all)
+}
+
+async fn read(
+    changelog: &'static str,
+    driver: &Driver<MigrateRequest>,
+    mut observe: impl FnMut(&RawRecord<'_>),
+) -> Result<(), ServiceError> {
+    let partitions = driver.partitions(&[changelog])?;
+    let mut reader = blocking(|| MergingReader::open_unread(&driver.config, &partitions, &[]))?;
+    let process = |_, raw: &RawRecord<'_>| {
+        observe(raw);
+        Ok(())
+    };
+    driver.read(&mut reader, Phase::Comparing, process).await
+}
+
+impl Description {
+    fn observe(&mut self, raw: &RawRecord<'_>) {
+        let key = raw.key.unwrap_or_default();
+        if key == KEY {
+            self.identity = raw.value.map(<[u8]>::to_vec);
+        } else if is_schema_key(key) {
+            let record = (key.to_vec(), raw.value.map(<[u8]>::to_vec));
+            if self.schemas.last() != Some(&record) {
+                self.schemas.push(record);
+            }
+        }
+    }
+
+    /// Errors are ignored, because they recur when the records are applied with the values.
+    fn apply(&self, stores: &mut Checkpointed, changelog: &str) {
+        of_store(stores, changelog, |store| store.restore(KEY, self.identity.as_deref(), 0)).ok();
+        stores.fix_order(changelog);
+        for (key, value) in &self.schemas {
+            of_store(stores, changelog, |store| store.restore(key, value.as_deref(), 0)).ok();
+        }
+        stores.end_schema_search(changelog);
+    }
+}
+
+impl BaseRows {
+    fn observe(&mut self, raw: &RawRecord<'_>) {
+        let key = raw.key.unwrap_or_default();
+        let time = raw.timestamp.unwrap_or_default();
+        let is_readable =
+            of_store(&mut self.stores, self.changelog, |store| store.restore(key, raw.value, time)).is_ok();
+        self.keys.put(key, raw.value.and(Some(&[u8::from(is_readable)][..])));
+        self.stores.seal_due(|_| Some(None)).into_iter().for_each(Sealed::flush);
+    }
+
+    /// Visits the key of each row, with the state that has the row. Fails if a value is unreadable. Blocks.
+    pub(super) fn each(
+        mut self,
+        mut visit: impl FnMut(&[u8], &mut AnyState) -> Result<(), ServiceError>,
+    ) -> Result<(), ServiceError> {
+        let is_misread = self.stores.is_misread(self.changelog);
+        let visit_key = |key: &[u8], is_readable: bool| {
+            if is_misread || !is_readable {
+                return Err(io::Error::other(error(
+                    format!("`{}` has a value whose schema is unknown or has changed incompatibly", self.changelog),
+                    "revert that edit, or rebuild the state with `topology replay`; nothing was changed",
+                )));
+            }
+            if key.starts_with(RESERVED_PREFIX) {
+                return Ok(());
+            }
+            visit(key, &mut self.stores.state).map_err(io::Error::other)
+        };
+        let visited = self.keys.each(|value| Some(value == [1]), visit_key);
+        self.stores.check_disks().and(visited).map_err(|cause| cause.downcast().unwrap_or_else(ServiceError::Disk))
+    }
+}
