@@ -10,7 +10,7 @@
 )]
 
 use crate::{events, expressions, state, topics};
-use topology_runtime::{HandlerError, Output, Topic, format};
+use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `events`: reads the topic `account-events`.
 pub(crate) fn stage_events(
@@ -77,4 +77,27 @@ fn stage_out(
         topics::BALANCES.name(),
     );
     output.update(&VALUES, key, event)
+}
+
+/// Passes a stored row of stage `balances` to stage `out`, in a migration.
+pub(crate) fn derive_stage_out(
+    key: &[u8],
+    state: &mut state::BalancesState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stream::stored_row(
+        &state.stage_balances,
+        key,
+        |key, kept| Some(stage_balances_made(key, kept)),
+    )?;
+    let Some((key, change)) = row else { return Ok(()) };
+    let key = key.as_str();
+    output
+        .at(
+            change.time,
+            |output| {
+                let event = change.new.as_ref();
+                event.map_or(Ok(()), |event| stage_out(key, event, state, output))
+            },
+        )
 }

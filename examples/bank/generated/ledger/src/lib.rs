@@ -68,6 +68,11 @@ pub fn processor() -> Processor {
             topology_runtime::stream::SubTopology::<state::BalancesState>::new()
                 .input(topics::ACCOUNT_EVENTS, flow::stage_events),
         )
+        .derivable(
+            "bank-ledger-balances-changelog",
+            &[("out", "balances")],
+            flow::derive_stage_out,
+        )
         .replay_scope(&["balances"], &[])
         .holds_back(&[("balances", "the rows of stage `balances`")])
         .flow_record(FLOW_RECORD)

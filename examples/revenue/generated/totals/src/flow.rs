@@ -213,3 +213,19 @@ pub(crate) fn stage_by_customer_again(
 ) -> Result<(), HandlerError> {
     stage_totals(key, change, state, output)
 }
+
+/// Passes a stored row of stage `orders` to stage `paid`, in a migration.
+pub(crate) fn derive_stage_paid(
+    key: &[u8],
+    state: &mut state::OrdersState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stream::stored_row(
+        &state.stage_orders,
+        key,
+        |key, kept| Some(kept.clone()),
+    )?;
+    let Some((key, change)) = row else { return Ok(()) };
+    let key = &key;
+    output.at(change.time, |output| { stage_paid(key, &change, state, output) })
+}

@@ -68,6 +68,11 @@ pub fn processor() -> Processor {
             topology_runtime::stream::SubTopology::<state::TotalsState>::new()
                 .input(state::STAGE_BY_CUSTOMER, flow::stage_by_customer_again),
         )
+        .derivable(
+            "revenue-totals-orders-changelog",
+            &[("totals", "revenue-totals-totals-changelog"), ("out", "totals")],
+            flow::derive_stage_paid,
+        )
         .replay_scope(&["totals"], &[])
         .holds_back(&[("totals", "the rows of stage `totals`")])
         .flow_record(FLOW_RECORD)

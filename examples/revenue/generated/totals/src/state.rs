@@ -71,7 +71,7 @@ impl stream::State for OrdersState {
         Vec::from([
             stream::StoreIdentity::new(
                 "revenue-totals-orders-changelog",
-                r#"{"stage":"orders","properties":{"its key type":"Long","its operation":"table schema"},"dependencies":{"retractions of totals":{"kind":"retractions","stage":"totals","digests":["f345e4e4e8954098"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["by-customer","c56f7879b9f828db"],["totals","f345e4e4e8954098"]]},"topic":{"kind":"topic","stage":"orders","digests":["db.public.orders"]}}}"#,
+                r#"{"stage":"orders","properties":{"its key type":"Long","its operation":"table schema"},"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["retractions of totals",""]]},"retractions of totals":{"kind":"retractions","stage":"totals","digests":["f345e4e4e8954098"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["by-customer","c56f7879b9f828db"],["totals","f345e4e4e8954098"]]},"topic":{"kind":"topic","stage":"orders","digests":["db.public.orders"]}}}"#,
             ),
         ])
     }
@@ -126,7 +126,7 @@ impl stream::State for TotalsState {
         Vec::from([
             stream::StoreIdentity::new(
                 "revenue-totals-totals-changelog",
-                r#"{"stage":"totals","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-customer`":"schema","whether its groups can become empty":"true"},"fields":[{"name":"orders","format":"5314e190e1aee191","arguments":"d71cdf8edb44f106"},{"name":"cents","format":"6db7cc4d594267d1","arguments":"0a89149e35de065d"}],"dependencies":{"retractions of totals":{"kind":"retractions","stage":"totals","digests":["f345e4e4e8954098"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["by-customer","c56f7879b9f828db"],["totals","f345e4e4e8954098"]]},"sink totals":{"kind":"deletions","stage":"out","digests":["9a447ac594f9413b"],"steps":[["totals","9a447ac594f9413b"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["paid","878cbdfef1317d43"],["by-customer","35832b2394661518"]]}}}"#,
+                r#"{"stage":"totals","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-customer`":"schema","whether its groups can become empty":"true"},"fields":[{"name":"orders","format":"5314e190e1aee191","arguments":"d71cdf8edb44f106"},{"name":"cents","format":"6db7cc4d594267d1","arguments":"0a89149e35de065d"}],"dependencies":{"derived from":{"kind":"topic","stage":"","digests":[""],"steps":[["orders","orders"]]},"retractions of totals":{"kind":"retractions","stage":"totals","digests":["f345e4e4e8954098"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["by-customer","c56f7879b9f828db"],["totals","f345e4e4e8954098"]]},"sink totals":{"kind":"deletions","stage":"out","digests":["9a447ac594f9413b"],"steps":[["totals","9a447ac594f9413b"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["paid","878cbdfef1317d43"],["by-customer","35832b2394661518"]]}}}"#,
             ),
         ])
     }

@@ -268,3 +268,26 @@ pub(crate) fn stage_minutes_tick(
     }
     Ok(passes)
 }
+
+/// Passes a stored row of stage `counts` to stage `count`, in a migration.
+pub(crate) fn derive_stage_count(
+    key: &[u8],
+    state: &mut state::CountsState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stream::stored_row(
+        &state.stage_counts,
+        key,
+        |key, kept| Some(stage_counts_made(key, kept)),
+    )?;
+    let Some((key, change)) = row else { return Ok(()) };
+    let key = key.as_str();
+    output
+        .at(
+            change.time,
+            |output| {
+                let event = change.new.as_ref();
+                event.map_or(Ok(()), |event| stage_count(key, event, state, output))
+            },
+        )
+}

@@ -92,6 +92,11 @@ pub fn processor() -> Processor {
                 })
                 .idle_timeout(Duration::from_secs(30)),
         )
+        .derivable(
+            "shop-report-counts-changelog",
+            &[("count", "note-words")],
+            flow::derive_stage_count,
+        )
         .shuffle(topology_runtime::stream::Shuffle {
             topic: "shop-report-by-region-repartition",
             writers: &[

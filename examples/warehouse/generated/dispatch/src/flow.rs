@@ -348,3 +348,49 @@ fn stage_prices_row(
 ) -> Option<(i64, i64)> {
     state.stage_prices.row(key).map(|(row, time)| (*row, time))
 }
+
+/// Passes a stored row of stage `moves` to stage `moves-out`, in a migration.
+pub(crate) fn derive_stage_moves_out(
+    key: &[u8],
+    state: &mut state::PricesState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stream::stored_row(
+        &state.stage_moves,
+        key,
+        |key, kept| Some(stage_moves_made(key, kept)),
+    )?;
+    let Some((key, change)) = row else { return Ok(()) };
+    let key = key.as_str();
+    output
+        .at(
+            change.time,
+            |output| {
+                let event = change.new.as_ref();
+                event.map_or(Ok(()), |event| stage_moves_out(key, event, state, output))
+            },
+        )
+}
+
+/// Passes a stored row of stage `repricings` to stage `counted`, in a migration.
+pub(crate) fn derive_stage_counted(
+    key: &[u8],
+    state: &mut state::PricesState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stream::stored_row(
+        &state.stage_repricings,
+        key,
+        |key, kept| Some(stage_repricings_made(key, kept)),
+    )?;
+    let Some((key, change)) = row else { return Ok(()) };
+    let key = key.as_str();
+    output
+        .at(
+            change.time,
+            |output| {
+                let event = change.new.as_ref();
+                event.map_or(Ok(()), |event| stage_counted(key, event, state, output))
+            },
+        )
+}

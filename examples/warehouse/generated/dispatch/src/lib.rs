@@ -95,6 +95,16 @@ pub fn processor() -> Processor {
                 .input(topics::SALES, flow::stage_sales)
                 .input(topics::DELIVERIES, flow::stage_deliveries),
         )
+        .derivable(
+            "warehouse-dispatch-moves-changelog",
+            &[("moves-out", "moves")],
+            flow::derive_stage_moves_out,
+        )
+        .derivable(
+            "warehouse-dispatch-repricings-changelog",
+            &[("counted", "repricings")],
+            flow::derive_stage_counted,
+        )
         .replay_scope(&["moves", "owed", "repricings"], &[])
         .table_lookups(
             &[

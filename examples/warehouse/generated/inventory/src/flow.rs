@@ -340,3 +340,29 @@ pub(crate) fn stage_overdue_tick(
     }
     Ok(passes)
 }
+
+/// Passes a stored row of stage `stock` to stage `stock-out`, in a migration.
+pub(crate) fn derive_stage_stock_out(
+    key: &[u8],
+    state: &mut state::StockState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stream::stored_row(
+        &state.stage_stock,
+        key,
+        |key, kept| {
+            (kept.pieces.check("the sum in field `pieces` of stage `stock`").is_ok())
+                .then(|| stage_stock_made(key, kept))
+        },
+    )?;
+    let Some((key, change)) = row else { return Ok(()) };
+    let key = key.as_str();
+    output
+        .at(
+            change.time,
+            |output| {
+                let event = change.new.as_ref();
+                stage_stock_out(key, event, state, output)
+            },
+        )
+}

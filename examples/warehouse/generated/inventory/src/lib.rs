@@ -103,6 +103,11 @@ pub fn processor() -> Processor {
                 })
                 .idle_timeout(Duration::from_secs(3600)),
         )
+        .derivable(
+            "warehouse-inventory-stock-changelog",
+            &[("stock-out", "stock")],
+            flow::derive_stage_stock_out,
+        )
         .shuffle(topology_runtime::stream::Shuffle {
             topic: "warehouse-inventory-by-article-repartition",
             writers: &[

@@ -250,3 +250,26 @@ fn stage_rushes(
     output.count(12);
     output.send(&topics::RUSHES, key, event)
 }
+
+/// Passes a stored row of stage `usual` to stage `demand`, in a migration.
+pub(crate) fn derive_stage_demand(
+    key: &[u8],
+    state: &mut state::UsualState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stream::stored_row(
+        &state.stage_usual,
+        key,
+        |key, kept| Some(stage_usual_made(key, kept)),
+    )?;
+    let Some((key, change)) = row else { return Ok(()) };
+    let key = key.as_str();
+    output
+        .at(
+            change.time,
+            |output| {
+                let event = change.new.as_ref();
+                event.map_or(Ok(()), |event| stage_demand(key, event, state, output))
+            },
+        )
+}

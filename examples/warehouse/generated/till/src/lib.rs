@@ -88,6 +88,11 @@ pub fn processor() -> Processor {
                     fire: None,
                 }),
         )
+        .derivable(
+            "warehouse-till-usual-changelog",
+            &[("demand", "demand")],
+            flow::derive_stage_demand,
+        )
         .table_input("prices")
         .replay_scope(
             &["demand"],

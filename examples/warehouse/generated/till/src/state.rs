@@ -90,7 +90,7 @@ impl stream::State for UsualState {
         Vec::from([
             stream::StoreIdentity::new(
                 "warehouse-till-usual-changelog",
-                r#"{"stage":"usual","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"f018814d5a56ba99","arguments":"f253472504b8d711"}],"dependencies":{"sink demand":{"kind":"deletions","stage":"demand","digests":["70f3c8a35800790c"],"steps":[["usual","70f3c8a35800790c"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["bulk","8ed7d5f1a97e7ab9"]]}}}"#,
+                r#"{"stage":"usual","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"f018814d5a56ba99","arguments":"f253472504b8d711"}],"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["sink demand",""]]},"sink demand":{"kind":"deletions","stage":"demand","digests":["70f3c8a35800790c"],"steps":[["usual","70f3c8a35800790c"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["bulk","8ed7d5f1a97e7ab9"]]}}}"#,
             ),
             stream::StoreIdentity::new(
                 "warehouse-till-prices-changelog",
