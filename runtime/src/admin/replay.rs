@@ -5,9 +5,9 @@
 //! state on the cluster. It replaces that state only on request.
 //!
 //! * [`flow`]: runs a whole flow in one process.
-//! * [`mod@derive`]: runs branches of it on the [`base_rows`] of a store, for a migration.
+//! * [`mod@derive`]: runs branches of it on the [`base_rows`] of a store, for a migration; [`derived_sinks`] reports that.
 //! * [`diff`]: compares rebuilt and stored rows; [`spill`] moves them to disk.
-//! * [`swap`]: replaces the stored rows.
+//! * [`swap`]: replaces the stored rows; [`in_flight`]: records that are still in repartition topics.
 //! * [`placement`]: rejects records that were written before partitions were added to their topic.
 //! * [`identities`]: records that the current flow built the state.
 //! * [`losses`]: what a swap would lose or repeat, through [`lookups`] and [`final_windows`].
@@ -15,9 +15,11 @@
 mod flow;
 mod derive;
 mod base_rows;
+mod derived_sinks;
 mod spill;
 mod diff;
 mod swap;
+mod in_flight;
 mod placement;
 mod identities;
 mod losses;
@@ -81,9 +83,13 @@ pub(super) async fn run(
 ) -> Result<(), ServiceError> {
     // Progress is always reported, because every CLI release understands the progress messages of a replay.
     driver.reports_progress = true;
+    let event_time = &processor.streams.event_time;
+    let declared = Duration::from_millis(event_time.limits.producer_delay.unsigned_abs());
+    let delay = driver.service.settings().max_producer_delay().unwrap_or(declared);
+    let delay = (request.swap && !event_time.shuffles.is_empty()).then_some(delay);
     let mut replay = Replay::open(processor, &request.tables, &driver, consent).await?;
     replay.flow.skip_failed = skip_failed;
-    let difference = replay.compare().await?;
+    let difference = replay.compare(delay).await?;
     let is_outdated = difference.differing_rows() > 0
         || replay.schemas.has_obsolete()
         || replay.placements.are_outdated()
@@ -194,15 +200,17 @@ impl<'d> Replay<'d> {
     }
 
     /// Sends the differences between the stored and the rebuilt state, and returns their total over all topics.
-    async fn compare(&mut self) -> Result<Difference, ServiceError> {
+    async fn compare(&mut self, producer_delay: Option<Duration>) -> Result<Difference, ServiceError> {
         let (mut round, mut started) = (0, None);
         loop {
             round += 1;
+            let has_waited = self.extend_sources(producer_delay).await?;
             self.catch_up().await?;
             let is_last = round == MAX_ROUNDS || started.get_or_insert_with(Instant::now).elapsed() > COMPARE_TIMEOUT;
             let differences = block_in_place(|| self.rows.differences()).map_err(|cause| spill_error(&cause))?;
             let total: Difference = differences.iter().map(|(_, difference)| *difference).sum();
-            if total.moving == 0 || is_last {
+            // Rows never stop moving under traffic, and two rounds show which differences remain.
+            if total.moving == 0 || is_last || (has_waited && round > 1) {
                 let topics = differences.iter().map(|(topic, difference)| difference.to_message(topic)).collect();
                 let refusals = self.identities.refusals().into_iter().chain(self.stranded.clone()).collect();
                 let output = ReplayOutput::Compared { topics, skipped: self.flow.skipped };
@@ -219,9 +227,8 @@ impl<'d> Replay<'d> {
         }
     }
 
-    /// Processes the sources up to the group's committed offsets, then reads the stored state.
+    /// Processes the sources as far as their read is extended, then reads the stored state.
     async fn catch_up(&mut self) -> Result<(), ServiceError> {
-        blocking(|| self.sources.extend_to_committed(&self.recovered))?;
         self.flow.set_cluster_ends(blocking(|| self.cluster_ends())?);
         self.process_queued().await?;
         let (mut scan, mut count) = (self.driver.scan(Phase::Replaying), 0);

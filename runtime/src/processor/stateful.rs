@@ -53,7 +53,7 @@ pub(crate) struct Definition {
     packable: Vec<&'static str>,
     /// The state stores of each sub-topology.
     catalogs: Vec<StoreCatalog>,
-    event_time: Declared,
+    pub(crate) event_time: Declared,
     pub(crate) has_standby: bool,
     has_globals_on_disk: bool,
     globals: Vec<GlobalTable>,

@@ -15,14 +15,11 @@ use topology_codec::admin::ReplayOutput;
 
 use super::Replay;
 use super::diff::Difference;
-use crate::admin::driver::{Phase, ProcessError, blocking, error, interrupted};
+use crate::admin::driver::{blocking, error, interrupted};
 use crate::admin::group_lock::GroupLock;
-use crate::admin::reader::MergingReader;
 use crate::admin::writer::{StateRecord, StateWriter};
 use crate::client::config;
 use crate::client::producer::TransactionWriter;
-use crate::engine::RawRecord;
-use crate::engine::watermark::Framing;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::checkpoint::{CheckpointRecord, Rewrite};
 use crate::streams::watermark::checkpoint;
@@ -56,6 +53,7 @@ impl Replay<'_> {
         topics.sort_unstable();
         topics.dedup();
         let lock = block_in_place(|| GroupLock::join(&driver.config, &topics, partitions, driver.service.shutdown()))?;
+        self.extend_sources(None).await?;
         self.catch_up().await?;
         self.check_due_results()?;
         self.check_in_flight().await?;
@@ -108,19 +106,14 @@ impl Replay<'_> {
         let is_stream = |topic: &&str| !self.rows.has(topic) && self.repartitions.iter().all(|(it, _)| it != topic);
         let stream = self.outputs.iter().map(|schemas| schemas.topic).find(is_stream);
         let Some(stream) = stream.filter(|_| !self.repartitions.is_empty()) else { return Ok(()) };
-        let mut reader = blocking(|| MergingReader::open(&self.driver.config, &self.repartitions))?;
-        blocking(|| reader.extend_to_committed(&self.recovered))?;
-        self.driver.read(&mut reader, Phase::Comparing, |_, _| Ok(())).await?;
-        blocking(|| reader.extend_to_ends())?;
-        let check = |_, raw: &RawRecord<'_>| match Framing::of(raw) {
-            Framing::Marker(marker) if marker.is_repeat => Ok(()),
-            _ => Err(ProcessError::Fatal(error(
-                format!("the instances stopped with in-flight records whose results belong in `{stream}`"),
-                "start the previous version, and run `topology replay` while it runs, or pause the producers until it has no \
-                 lag; nothing was changed",
-            ))),
-        };
-        self.driver.read(&mut reader, Phase::Comparing, check).await
+        if !self.has_records_in_flight().await? {
+            return Ok(());
+        }
+        Err(error(
+            format!("the instances stopped with in-flight records whose results belong in `{stream}`"),
+            "start the previous version, and run `topology replay` while it runs, or pause the producers until it has no \
+             lag; nothing was changed",
+        ))
     }
 
     /// Commits the differing rows with the group's offsets, and returns the number of rows.
