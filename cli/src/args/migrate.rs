@@ -6,7 +6,7 @@ use super::{Endpoints, OffsetChangeArgs};
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Builds the flow in this directory, and prints what happens to each stored field: keep, from now or \
+    after_help = "Builds the flow in this directory, and prints what happens to each stored field: keep, derive, from now or \
                   drop. The running instances then drain their internal topics and stop at a savepoint, while \
                   producers keep writing. The state is converted in one transaction, and the new version continues \
                   from the same offsets.\n\n\

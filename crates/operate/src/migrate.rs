@@ -179,7 +179,10 @@ impl<'a> ProcessorMigration<'a> {
         });
         converted.map(|_| instances).map_err(|failure| {
             let remedy = failure.remedy().unwrap_or("run the command again").to_owned();
-            failure.help(format!("{remedy}. `{name}` is stopped, and either all of its stores were migrated or none"))
+            failure.help(format!(
+                "{remedy}. Either all stores of `{name}` were migrated or none. It stays stopped until you start it, for \
+                 example with `topology up`"
+            ))
         })
     }
 

@@ -50,8 +50,8 @@ pub(crate) fn reach(context: &ClusterContext, name: &str, observer: &dyn Observe
         return Ok(Savepoint { _lease: lease });
     }
     observer.notify(Event::Notice(&format!(
-        "continuing without a savepoint, because not all instances of `{name}` have answered; they need release 0.3.0 or \
-         later, and both they and this command need Read on group `{}`",
+        "continuing without a savepoint, because not all instances of `{name}` have answered. Unless they have just \
+         stopped, they need release 0.3.0 or later, and both they and this command need Read on group `{}`",
         codec::internal::savepoint::group(group.id())
     )));
     Ok(Savepoint::default())
