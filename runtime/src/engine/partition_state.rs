@@ -41,7 +41,6 @@ pub(crate) struct PartitionState {
     longest_running: Mutex<Option<(i64, Instant)>>,
     /// Whether the partition may already be assigned to another member.
     lost: AtomicBool,
-    halted: AtomicBool,
     halt: StopSignal,
 }
 
@@ -69,7 +68,6 @@ impl PartitionState {
             handler_transitions: AtomicU64::new(0),
             longest_running: Mutex::new(None),
             lost: AtomicBool::new(false),
-            halted: AtomicBool::new(false),
             halt: StopSignal::new(),
         }
     }
@@ -215,12 +213,11 @@ impl PartitionState {
 
     /// Tells the task to take no further record.
     pub(crate) fn halt(&self) {
-        self.halted.store(true, Ordering::Release);
         self.halt.set();
     }
 
     pub(crate) fn is_halted(&self) -> bool {
-        self.halted.load(Ordering::Acquire)
+        self.halt.is_set()
     }
 
     pub(crate) async fn halted(&self) {

@@ -41,6 +41,12 @@ impl<H: EngineTask> Worker<H> {
                 }
                 None => break,
             };
+            // The thread that polls notices a request to stop only after its current poll.
+            if self.task_context.shutdown.is_set() && self.task_context.shutdown.error().is_none() {
+                for partition_state in &self.partition_states {
+                    partition_state.halt();
+                }
+            }
             if self.partition_state().is_halted() {
                 outcome = Err(Halted);
                 break;

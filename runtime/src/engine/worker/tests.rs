@@ -239,6 +239,16 @@ async fn skips_a_rejected_record_at_once() {
 }
 
 #[tokio::test]
+async fn starts_no_handler_after_a_request_to_stop() {
+    let fixture = Fixture::new(Then::Stop, Vec::new());
+    fixture.send(0);
+    fixture.attempts(1).await;
+    fixture.shutdown.stop();
+    fixture.send(1);
+    assert_eq!(fixture.finish().await, (Some(1), vec![(0, 1)]));
+}
+
+#[tokio::test]
 async fn abandons_a_pending_retry_when_halted() {
     let fixture = Fixture::with_backoff(Then::Skip, Duration::from_hours(1), vec![retry()]);
     fixture.send(0);
