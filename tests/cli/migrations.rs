@@ -1,6 +1,7 @@
 //! Makes the edits that the manual shows, and checks what the commands print and what happens to the state.
 
 mod running;
+mod teashop;
 
 use std::fs;
 use std::path::Path;
