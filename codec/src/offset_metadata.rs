@@ -5,41 +5,32 @@
 //! outlive every stage, so they record these instead. `lint --against`, `plan` and the service, even a stateless one,
 //! all call [`PendingResults::stranded`] to decide whether a flow can continue from the offsets.
 //!
-//! The metadata has four parts: the address of the instance, the changelog ids, the list of pending results that this
-//! module writes, and the ids of `retired` changelogs. A stateless processor has only the last, followed by its
-//! [`sinks`]. The runtime inserts the id of the offset's topic, and the sinks of a stateful processor, after the
-//! changelog ids.
+//! * `parts`: everything that the metadata of an offset can contain, as one type.
+//! * `format`: its text and its size limit.
+//! * `retired`: the changelogs of removed stores.
+//! * `skips`: the records that an operator has asked to skip.
+//! * `released` and [`sinks`]: functions that work on the text.
 
+#[doc(hidden)]
+pub mod parts;
+mod format;
 mod retired;
-pub mod sinks;
 #[doc(hidden)]
 pub mod skips;
+mod released;
+pub mod sinks;
 
 use std::collections::BTreeSet;
 
 use crate::flow_record::CHANGELOG_SUFFIX;
-use retired::RETIRED_LABEL;
+use parts::{HolderList, OffsetMetadata};
+pub use released::{CHANGELOGS_LABEL, UNKNOWN_TOPIC_ID, holders_in, ids_after, lists_pending_results};
 pub use retired::{RetiredChangelogs, changelog_id};
 
-/// Precedes the ids of the changelogs. Each has 16 hexadecimal digits, of which the first 8 are the [`hash`] of its name.
-pub const CHANGELOGS_LABEL: &str = " changelogs1=";
-/// Replaces the id of the offset's topic if the offset may belong to a deleted topic of the same name. The service
-/// refuses such an offset until a tool has set it again.
-pub const UNKNOWN_TOPIC_ID: &str = " topic1=unknown";
 /// The maximum number of changelog ids in the metadata, which brokers limit to 4096 bytes by default.
 pub const MAX_CHANGELOG_IDS: usize = 200;
-/// Precedes the list of pending results. The number is the format version. Earlier releases skip the label, because it
-/// is not hexadecimal.
-const PENDING_LABEL: &str = " pending2=";
-/// The label of format 1, which does not list output rows, and describes some stages only by their kind. In format 2, a
-/// description starts with that kind.
-const FORMAT_1_LABEL: &str = " pending1=";
 /// The prefix of the description of a store whose rows are written to an output.
 const ROWS: &str = "the rows of ";
-/// The suffix of a truncated list.
-const TRUNCATED: &str = "...";
-/// Brokers accept 4096 bytes of metadata by default. The rest is reserved for the address and the retired changelogs.
-const MAX_LENGTH: usize = 3500;
 
 /// The stages in which a flow holds back results, and its input and output topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -60,24 +51,13 @@ pub struct PendingResults {
 }
 
 impl PendingResults {
-    /// Appends the list of pending results to the changelog ids. The list is omitted if it is unknown, and truncated if
-    /// it is too long.
-    pub fn to_metadata(&self, changelog_ids: &str) -> String {
-        if self.is_unknown {
-            return changelog_ids.to_owned();
-        }
-        let mut metadata = format!("{changelog_ids}{PENDING_LABEL}");
+    /// The list to store in the metadata; `None` if it is unknown.
+    #[doc(hidden)]
+    pub fn to_list(&self) -> Option<HolderList> {
         // Sinks come first, because a store that truncation removes is still protected by its changelog id.
-        let mut holders = Vec::from_iter(&self.holders);
+        let mut holders: Vec<_> = self.holders.iter().cloned().collect();
         holders.sort_by_key(|(topic, _)| topic.ends_with(CHANGELOG_SUFFIX));
-        for (topic, holder) in holders {
-            let entry = format!("{topic}:{holder},");
-            if metadata.len() + entry.len() + TRUNCATED.len() > MAX_LENGTH {
-                return metadata + TRUNCATED;
-            }
-            metadata.push_str(&entry);
-        }
-        metadata
+        (!self.is_unknown).then_some(HolderList { holders, is_truncated: false, is_format_1: false })
     }
 
     /// Why this flow cannot continue from an offset of `topic` that has this metadata; `None` if it can.
@@ -85,19 +65,21 @@ impl PendingResults {
         if !self.inputs.contains(topic) {
             return None;
         }
-        let (ids, list) = split_list(metadata);
-        let listed = holders_in(metadata).filter(|_| !self.is_unknown);
+        let metadata = OffsetMetadata::parse(metadata);
+        let is_incomplete = metadata.pending.as_ref().is_none_or(|list| list.is_truncated);
+        let listed = metadata.holders().filter(|_| !self.is_unknown);
         self.stranded_among(listed).or_else(|| {
             let reason = "its offsets were committed with a state store that the flow no longer has, and do not record whether that \
                           store holds back results";
-            (list.ends_with(TRUNCATED) && self.lacks_changelog(ids)).then(|| reason.to_owned())
+            (is_incomplete && self.lacks_changelog(metadata.changelog_ids())).then(|| reason.to_owned())
         })
     }
 
     /// Describes each stage that held back results at an offset with this metadata, and that this flow lacks.
     #[doc(hidden)]
     pub fn held_back(&self, metadata: &str) -> Vec<String> {
-        let stages = holders_in(metadata).filter(|(_, holder)| !self.is_unknown && !holder.starts_with(ROWS));
+        let metadata = OffsetMetadata::parse(metadata);
+        let stages = metadata.holders().filter(|(_, holder)| !self.is_unknown && !holder.starts_with(ROWS));
         stages.filter_map(|stage| self.stranded_among(std::iter::once(stage))).collect()
     }
 
@@ -128,33 +110,10 @@ impl PendingResults {
         )
     }
 
-    fn lacks_changelog(&self, metadata: &str) -> bool {
+    fn lacks_changelog(&self, ids: &[u64]) -> bool {
         let is_own = |id: u64| self.outputs.iter().any(|output| u64::from(hash(output.as_bytes())) == id >> 32);
-        !ids_after(CHANGELOGS_LABEL, metadata).all(is_own)
+        !ids.iter().copied().all(is_own)
     }
-}
-
-/// The [holders](PendingResults::holders) that metadata lists.
-pub fn holders_in(metadata: &str) -> impl Iterator<Item = (&str, &str)> {
-    split_list(metadata).1.split(',').filter_map(|entry| entry.split_once(':'))
-}
-
-/// The parts before the list of pending results, and that list. A missing list counts as truncated.
-fn split_list(metadata: &str) -> (&str, &str) {
-    let metadata = metadata.split_once(RETIRED_LABEL).map_or(metadata, |(other_parts, _)| other_parts);
-    let parts = metadata.split_once(PENDING_LABEL).or_else(|| metadata.split_once(FORMAT_1_LABEL));
-    parts.unwrap_or((metadata, TRUNCATED))
-}
-
-/// Whether metadata has the list of pending results, which releases up to 0.2.0-beta do not write.
-pub fn lists_pending_results(metadata: &str) -> bool {
-    metadata.contains(PENDING_LABEL) || metadata.contains(FORMAT_1_LABEL)
-}
-
-/// The [changelog ids](changelog_id) that follow a label.
-pub fn ids_after<'m>(label: &str, metadata: &'m str) -> impl Iterator<Item = u64> + use<'m> {
-    let ids = metadata.split_once(label).and_then(|(_, rest)| rest.split(' ').next()).unwrap_or_default();
-    (0..ids.len() / 16).filter_map(|at| u64::from_str_radix(ids.get(at * 16..(at + 1) * 16)?, 16).ok())
 }
 
 /// Describes a store whose rows are written to a compacted topic or a table.
@@ -232,7 +191,7 @@ mod tests {
     fn a_truncated_list_requires_all_its_changelogs() {
         let holders = (0..1000).map(|number| (format!("topic-{number}"), "a final window".to_owned())).collect();
         let metadata = PendingResults { holders, ..PendingResults::default() }.to_metadata(EARLIER_RELEASE);
-        assert!(metadata.len() <= MAX_LENGTH);
+        assert!(metadata.len() <= format::MAX_LENGTH);
         assert_eq!(flow(&["a"], &[]).stranded("orders", &metadata), None);
         assert!(flow(&["b"], &[]).stranded("orders", &metadata).is_some());
     }

@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CHANGELOG_SUFFIX, Conflict, FlowRecord, GroupInput, Link, Refusal, Repeat, Replaced, TopicGraph};
-use crate::offset_metadata::{CHANGELOGS_LABEL, MAX_CHANGELOG_IDS, hash, ids_after, sinks};
+use crate::offset_metadata::parts::OffsetMetadata;
+use crate::offset_metadata::{MAX_CHANGELOG_IDS, hash};
 
 /// How long a record lists a holder that was removed together with its sink: 7 days, in milliseconds. A processor that
 /// starts to write the sink within this time counts as part of the same edit.
@@ -232,7 +233,8 @@ impl FlowRecord {
             }
             repeat.is_certain &= own.former_sources.contains(&link.input);
             // Offsets are trusted only if this link has committed them since the store last recorded it as new.
-            let committed = self.metadata_in(&link.input, history).into_iter().map(sinks::time_in).max().unwrap_or(0);
+            let offsets = self.metadata_in(&link.input, history).into_iter().map(OffsetMetadata::parse);
+            let committed = offsets.filter_map(|metadata| metadata.time).max().unwrap_or(0);
             let is_current = known.repeating_links.iter().any(|(it, since)| link.is_in([it]) && *since <= committed);
             // A record that is too long has no links.
             repeat.is_certain || !(is_current || known.links.is_empty()) || !self.has_run(link, earlier, history)
@@ -245,7 +247,7 @@ impl FlowRecord {
 
     /// Whether the last flow of this group had the link.
     pub(super) fn has_run(&self, link: &Link, earlier: &Self, history: &History) -> bool {
-        let lists = self.metadata_in(&link.input, history).into_iter().filter_map(sinks::reached_in);
+        let lists = self.metadata_in(&link.input, history).into_iter().filter_map(reached_in);
         link.is_in(&earlier.links) || self.is_listed(&link.output, &Vec::from_iter(lists))
     }
 
@@ -277,8 +279,8 @@ impl FlowRecord {
         if let Some(record) = self.own_record(history).or_else(abandoned) {
             return Some(self.with_current_names(record));
         }
-        let lists: Vec<Vec<u32>> =
-            history.committed().filter_map(|(_, metadata)| sinks::written_in(metadata)).collect();
+        let offsets = history.committed().map(|(_, metadata)| OffsetMetadata::parse(metadata));
+        let lists: Vec<Vec<u32>> = offsets.filter_map(|metadata| metadata.stateful_sinks.or(metadata.sinks)).collect();
         let was_written = |sink: &&String| lists.is_empty() || self.is_listed(sink, &lists);
         let sinks = self.sinks.iter().filter(was_written).cloned().collect();
         history.committed().next().map(|_| Self { sinks, ..Self::default() })
@@ -324,12 +326,19 @@ impl FlowRecord {
 
 /// Whether an offset was committed by a flow, and not by a tool or an earlier release.
 fn describes_flow(metadata: &str) -> bool {
-    changelogs_in(metadata).next().is_some() || sinks::listed_in(metadata).is_some()
+    let metadata = OffsetMetadata::parse(metadata);
+    !metadata.changelog_ids().is_empty() || metadata.sinks.is_some()
+}
+
+/// The hashes of the sinks that the topic of an offset reaches, if a stateless processor has committed it.
+pub(super) fn reached_in(metadata: &str) -> Option<Vec<u32>> {
+    let metadata = OffsetMetadata::parse(metadata);
+    metadata.reached.or(metadata.sinks)
 }
 
 /// The hashes of the names of the changelogs with which an offset was committed.
 fn changelogs_in(metadata: &str) -> impl Iterator<Item = u32> {
-    ids_after(CHANGELOGS_LABEL, metadata).filter_map(|id| u32::try_from(id >> 32).ok())
+    OffsetMetadata::parse(metadata).changelogs.into_iter().flatten().filter_map(|id| u32::try_from(id >> 32).ok())
 }
 
 fn unexpired(holders: &BTreeMap<(String, String), i64>, now: i64) -> BTreeMap<(String, String), i64> {

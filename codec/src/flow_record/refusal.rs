@@ -5,9 +5,7 @@
 //! only the mark. Everything but the refusal treats a placeholder as a missing offset.
 
 use super::{FlowRecord, GroupInput};
-
-/// Precedes the kind of the conflict, at the end of the metadata. The number is the format version.
-pub(super) const LABEL: &str = " refused1=";
+use crate::offset_metadata::parts::{Mark, OffsetMetadata};
 
 /// The kind of conflict that a mark stands for. The remedy of each kind also clears the later ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,18 +21,18 @@ pub enum Refusal {
 impl Refusal {
     /// The mark in this metadata, if it has one.
     pub fn of(metadata: &str) -> Option<Self> {
-        let word = metadata.split_once(LABEL)?.1;
-        Some([Self::Repeat, Self::Unrecorded].into_iter().find(|kind| kind.word() == word).unwrap_or(Self::Loss))
+        let Mark::Refused(refusal) = OffsetMetadata::parse(metadata).mark? else { return None };
+        Some(refusal)
     }
 
     /// Whether the offset with this metadata exists only to hold a mark.
     pub fn is_placeholder(metadata: &str) -> bool {
-        metadata.starts_with(LABEL)
+        Self::of(metadata).is_some() && GroupInput::unmark(metadata).is_empty()
     }
 
     /// The metadata of a placeholder.
     pub fn placeholder(self) -> String {
-        format!("{LABEL}{}", self.word())
+        OffsetMetadata { mark: Some(Mark::Refused(self)), ..OffsetMetadata::default() }.encode()
     }
 
     /// Marks the metadata of an existing offset, unless a tool has chosen that offset or it is refused anyway.
@@ -42,7 +40,7 @@ impl Refusal {
         if metadata.is_empty() || GroupInput::successor_in(metadata).is_some() {
             return metadata.to_owned();
         }
-        GroupInput::unmark(metadata) + &self.placeholder()
+        OffsetMetadata { mark: Some(Mark::Refused(self)), ..OffsetMetadata::parse(metadata) }.encode()
     }
 
     pub(super) fn remedy(self, flow: &FlowRecord, topic: &str) -> String {
@@ -63,8 +61,12 @@ impl Refusal {
         )
     }
 
+    pub(crate) fn from_word(word: &str) -> Self {
+        [Self::Repeat, Self::Unrecorded].into_iter().find(|kind| kind.word() == word).unwrap_or(Self::Loss)
+    }
+
     /// The stored word, which must never change.
-    fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             Self::Loss => "loss",
             Self::Repeat => "repeat",

@@ -6,11 +6,8 @@
 
 use std::fmt;
 
-use super::{FlowRecord, refusal};
-use crate::offset_metadata::CHANGELOGS_LABEL;
-
-/// Precedes the topic and the group of the new path, at the end of the metadata. The number is the format version.
-const LABEL: &str = " replaced1=";
+use super::FlowRecord;
+use crate::offset_metadata::parts::{Mark, OffsetMetadata};
 
 /// A topic as a group reads it, with the names of the manifest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,14 +28,15 @@ pub struct Replaced {
 impl GroupInput {
     /// The input that has replaced the offset with this metadata, if one has.
     pub fn successor_in(metadata: &str) -> Option<Self> {
-        let (topic, group) = metadata.split_once(LABEL)?.1.split_once(' ')?;
-        Some(Self { group: group.to_owned(), topic: topic.to_owned() })
+        let Mark::Replaced(successor) = OffsetMetadata::parse(metadata).mark? else { return None };
+        Some(successor)
     }
 
     /// Marks metadata as replaced by this input. Metadata that no flow has committed stays as it is.
     pub fn mark(&self, metadata: &str) -> String {
-        if metadata.contains(CHANGELOGS_LABEL) {
-            format!("{}{LABEL}{} {}", Self::unmark(metadata), self.topic, self.group)
+        let parts = OffsetMetadata::parse(metadata);
+        if parts.has_parts() {
+            OffsetMetadata { mark: Some(Mark::Replaced(self.clone())), ..parts }.encode()
         } else {
             metadata.to_owned()
         }
@@ -46,8 +44,8 @@ impl GroupInput {
 
     /// The metadata without this mark or a [refusal](super::Refusal).
     pub fn unmark(metadata: &str) -> String {
-        let parts = metadata.split_once(LABEL).or_else(|| metadata.split_once(refusal::LABEL));
-        parts.map_or(metadata, |(other_parts, _)| other_parts).to_owned()
+        let mut parts = OffsetMetadata::parse(metadata);
+        if parts.mark.take().is_some() { parts.encode() } else { metadata.to_owned() }
     }
 }
 

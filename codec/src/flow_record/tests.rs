@@ -109,7 +109,6 @@ fn format_1_stays_readable() {
     let refused = Refusal::Repeat.mark(&Refusal::Loss.mark(&metadata));
     assert_eq!(refused, " changelogs1= sinks1=e40c292ce70c2de5 reached1=e40c292c refused1=repeat");
     assert_eq!((Refusal::of(&refused), GroupInput::unmark(&refused)), (Some(Refusal::Repeat), metadata));
-    assert_eq!(sinks::time_in(" changelogs1= sinks1=e40c292c time1=17 refused1=repeat"), 17);
     assert!(Refusal::is_placeholder(" refused1=loss") && !Refusal::is_placeholder(&refused));
 }
 

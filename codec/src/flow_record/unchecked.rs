@@ -5,8 +5,8 @@
 
 use std::fmt;
 
+use super::history::reached_in;
 use super::{FlowRecord, History, Link};
-use crate::offset_metadata::sinks;
 
 /// A new link upstream of a store whose record was not found.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl FlowRecord {
     /// Whether this flow has a path from a source to a store downstream that the metadata of an offset in that source
     /// does not list.
     pub fn extends(&self, source: &str, metadata: &str) -> bool {
-        let Some(list) = sinks::reached_in(metadata) else { return false };
+        let Some(list) = reached_in(metadata) else { return false };
         let feeds_store = |link: &&Link| self.downstream_stores.iter().any(|(sink, _)| *sink == link.output);
         let mut links = self.own_links().filter(|link| link.input == source).filter(feeds_store);
         links.any(|link| !self.is_listed(&link.output, std::slice::from_ref(&list)))

@@ -5,17 +5,8 @@
 //! continue with stale state. A recreated changelog has another id, and a replay removes the ids of the changelogs that
 //! it has rebuilt. If the ids are lost, the service detects stale state from the checkpoints in the changelog.
 
-use std::fmt::Write as _;
-
-use super::sinks::SINKS_LABEL;
-use super::{CHANGELOGS_LABEL, hash, ids_after};
-
-/// Precedes the ids, after the pending results. The number is the version of the format.
-pub(super) const RETIRED_LABEL: &str = " retired1=";
-/// The maximum number of ids beside the other parts. Beyond it, the service detects stale state from checkpoints.
-const MAX_IDS: usize = 16;
-/// The maximum number of ids without other parts: more than the metadata lists for any flow.
-const MAX_IDS_ALONE: usize = 220;
+use super::hash;
+use super::parts::OffsetMetadata;
 
 /// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and the hash of its topic id in
 /// the lower half.
@@ -25,19 +16,20 @@ pub fn changelog_id(name: &str, topic_id: [u8; 16]) -> u64 {
 
 /// The ids of changelogs whose state does not reflect the committed offsets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RetiredChangelogs(Vec<u64>);
+pub struct RetiredChangelogs(pub(super) Vec<u64>);
 
 impl RetiredChangelogs {
     /// Parses the retired changelogs from offset metadata.
     pub fn of(metadata: &str) -> Self {
-        Self(ids_after(RETIRED_LABEL, metadata).collect())
+        OffsetMetadata::parse(metadata).retired
     }
 
     /// Adds the changelogs in `metadata` that are not among `own`, the changelogs of the flow that continues from that
     /// offset.
     pub fn add<'o>(&mut self, metadata: &str, own: impl IntoIterator<Item = &'o str>) {
         let own: Vec<u64> = own.into_iter().map(|name| hash(name.as_bytes()).into()).collect();
-        for id in ids_after(CHANGELOGS_LABEL, metadata).chain(ids_after(RETIRED_LABEL, metadata)) {
+        let metadata = OffsetMetadata::parse(metadata);
+        for &id in metadata.changelog_ids().iter().chain(&metadata.retired.0) {
             // Before Kafka 2.8, topics have no ids, so a recreated changelog would look like the retired one.
             let has_topic_id = id & 0xffff_ffff != u64::from(hash(&[0; 16]));
             if has_topic_id && !own.contains(&(id >> 32)) && !self.0.contains(&id) {
@@ -48,23 +40,15 @@ impl RetiredChangelogs {
 
     /// Appends the ids to the other parts of the metadata.
     pub fn to_metadata(&self, other_parts: &str) -> String {
-        let mut metadata = other_parts.to_owned();
-        if !self.0.is_empty() {
-            // `CHANGELOGS_LABEL` marks the end of the instance address, which is empty for a stateless processor.
-            metadata.push_str(if other_parts.contains(CHANGELOGS_LABEL) { "" } else { CHANGELOGS_LABEL });
-            metadata.push_str(RETIRED_LABEL);
-            for id in self.0.iter().take(if other_parts.is_empty() { MAX_IDS_ALONE } else { MAX_IDS }) {
-                write!(metadata, "{id:016x}").ok();
-            }
-        }
-        metadata
+        OffsetMetadata { retired: self.clone(), ..OffsetMetadata::parse(other_parts) }.encode()
     }
 
     /// Whether the metadata lists only retired changelogs and sinks, which means that a stateless processor committed it.
     pub fn is_only_part(metadata: &str) -> bool {
-        metadata
-            .strip_prefix(CHANGELOGS_LABEL)
-            .is_some_and(|rest| rest.starts_with(RETIRED_LABEL) || rest.starts_with(SINKS_LABEL))
+        let metadata = OffsetMetadata::parse(metadata);
+        let has_state =
+            !metadata.address.is_empty() || !metadata.changelog_ids().is_empty() || metadata.pending.is_some();
+        !has_state && metadata.topic.is_none() && (!metadata.retired.0.is_empty() || metadata.sinks.is_some())
     }
 
     /// Whether the changelog with this [id](changelog_id) is retired.
@@ -76,12 +60,19 @@ impl RetiredChangelogs {
     pub fn reason(changelog: &str) -> String {
         format!("changelog `{changelog}` lacks the records that were processed while the flow did not have its stage")
     }
+
+    /// Keeps the first ids, and returns whether there were more.
+    pub(super) fn truncate(&mut self, count: usize) -> bool {
+        let had_more = self.0.len() > count;
+        self.0.truncate(count);
+        had_more
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::offset_metadata::PendingResults;
+    use crate::offset_metadata::{CHANGELOGS_LABEL, PendingResults};
 
     const TOPIC_ID: [u8; 16] = [7; 16];
 

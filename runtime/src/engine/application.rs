@@ -13,6 +13,7 @@ use std::time::Duration;
 use tokio::task::block_in_place;
 use topology_codec::flow_record::FlowRecord;
 use topology_codec::offset_metadata::PendingResults;
+use topology_codec::offset_metadata::parts::OffsetMetadata;
 
 use super::Route;
 use super::enrich::{EnrichConfig, Enrichment};
@@ -20,7 +21,7 @@ use super::failure_router::{FailureRouter, FailureTopics};
 use super::flow_check::{AddIdentities, FlowCheck};
 use super::flow_settings::FlowSettings;
 use super::group::{self, GroupHooks, Membership};
-use super::offset_metadata::OffsetMetadata;
+use super::offset_metadata::MemberMetadata;
 use super::output::Output;
 use super::policy::{OnError, Start};
 use super::transactions::Transactions;
@@ -243,11 +244,11 @@ impl<R: Clone> Application<R> {
     pub(crate) fn membership(
         &self,
         producer: Option<&Producer>,
-        metadata: &str,
+        metadata: OffsetMetadata,
         service: &Service,
     ) -> Result<Membership, ServiceError> {
         let inputs = self.inputs.iter().map(|schemas| schemas.topic);
-        let offset_metadata = Arc::new(OffsetMetadata::new(metadata).with_sinks(self.flow.as_ref(), inputs));
+        let offset_metadata = Arc::new(MemberMetadata::new(metadata).with_sinks(self.flow.as_ref(), inputs));
         let begin = |producer| {
             block_in_place(|| Transactions::begin(producer, service.shutdown(), Arc::clone(&offset_metadata)))
         };
@@ -322,7 +323,7 @@ impl Application {
     async fn join_group(mut self, service: &Service) -> Result<(), ServiceError> {
         let producer = self.connect(&self.outputs(), service).await?;
         service.look_up_optional(&self.inputs).await?;
-        let membership = self.membership(producer.as_ref(), "", service)?;
+        let membership = self.membership(producer.as_ref(), OffsetMetadata::default(), service)?;
         let resources = self.take_resources(producer.clone(), Arc::clone(service.metrics()));
         let resources = TaskResources { batch_wait: self.batch_wait, ..resources };
         let outcome = group::run(service, membership, self.take_routes(&resources)).await;

@@ -40,7 +40,7 @@ use crate::client::producer::Producer;
 use crate::client::producer::acks::AckTracker;
 use crate::client::producer::probe::Prober;
 use crate::client::producer::transactor::Transactor;
-use crate::engine::offset_metadata::OffsetMetadata;
+use crate::engine::offset_metadata::MemberMetadata;
 use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
 use commit_loop::CommitLoop;
@@ -80,7 +80,7 @@ impl Transactions {
     pub(crate) fn begin(
         producer: &Producer,
         shutdown: &Shutdown,
-        offset_metadata: Arc<OffsetMetadata>,
+        offset_metadata: Arc<MemberMetadata>,
     ) -> Result<Self, ServiceError> {
         let (new, commit_loop) = Self::open(producer, shutdown, offset_metadata)?;
         thread::Builder::new()
@@ -94,7 +94,7 @@ impl Transactions {
     pub(crate) fn open(
         producer: &Producer,
         shutdown: &Shutdown,
-        offset_metadata: Arc<OffsetMetadata>,
+        offset_metadata: Arc<MemberMetadata>,
     ) -> Result<(Self, CommitLoop), ServiceError> {
         let (requests, taken) = channel();
         let requests = Arc::new(requests);

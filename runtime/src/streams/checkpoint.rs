@@ -39,7 +39,6 @@ mod scan;
 mod task;
 mod unmigrated;
 
-pub(crate) use changelog_ids::ChangelogIds;
 pub(crate) use copied::CopiedCheckpoints;
 pub(crate) use format::{LogIdentity, STORE_KEY, is_reserved};
 pub(crate) use guard::CheckpointGuard;

@@ -1,7 +1,8 @@
 //! Validates new offsets, commits them while the group is inactive, and reports the change.
 
 use codec::flow_record::GroupInput;
-use codec::offset_metadata::{RetiredChangelogs, UNKNOWN_TOPIC_ID};
+use codec::offset_metadata::RetiredChangelogs;
+use codec::offset_metadata::parts::{CommittedTopic, OffsetMetadata};
 use records::offsets::Commit;
 use records::partitions::PartitionId;
 use records::{Partitions, Point};
@@ -134,7 +135,7 @@ fn retire_all(earlier: &str) -> String {
 /// Keeps marked metadata, and else the list of retired changelogs. A group that is not in the manifest may still use the
 /// others.
 fn of_undeclared_group(earlier: &str) -> String {
-    if GroupInput::unmark(earlier) != earlier {
+    if OffsetMetadata::parse(earlier).mark.is_some() {
         return earlier.to_owned();
     }
     RetiredChangelogs::of(earlier).to_metadata("")
@@ -178,7 +179,8 @@ fn keeps_ambiguous_offset(context: &ClusterContext, group: &Group, offsets: &Off
     let committed = interrupt::block_on(async {
         Ok(provision::status::offset_metadata(&context.connection, &[group.id()]).await?)
     })?;
-    let mut marked = committed.values().flatten().filter(|(_, metadata)| metadata.contains(UNKNOWN_TOPIC_ID));
+    let is_marked = |metadata: &str| OffsetMetadata::parse(metadata).topic == Some(CommittedTopic::Unknown);
+    let mut marked = committed.values().flatten().filter(|(_, metadata)| is_marked(metadata));
     Ok(marked.any(|(topic, _)| offsets.keys().any(|(name, _)| name == topic)))
 }
 

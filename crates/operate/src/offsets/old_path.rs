@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::flow_record::{FlowRecord, GroupInput, Link, PathSwitch, TopicGraph};
-use codec::offset_metadata::{holders_in, rows_of};
+use codec::offset_metadata::parts::{Mark, OffsetMetadata};
+use codec::offset_metadata::rows_of;
 use records::Place;
 use records::read::Range;
 use topology::Topology;
@@ -58,7 +59,7 @@ impl NewSource<'_> {
                 || links.any(|link| link.group == *group && link.input == *topic)
         };
         let metadata = self.metadata(step)?;
-        Ok(metadata.iter().filter_map(|text| GroupInput::successor_in(text)).any(|next| !is_on_new_path(&next)))
+        Ok(metadata.iter().any(|one| matches!(&one.mark, Some(Mark::Replaced(next)) if !is_on_new_path(next))))
     }
 
     fn refuse_lag(&self, switch: &PathSwitch) -> Result<(), Failure> {
@@ -129,7 +130,7 @@ impl NewSource<'_> {
                     flow.holders.iter().map(|(topic, holder)| (topic.as_str(), holder.as_str())).collect()
                 }
                 Some(_) => Vec::new(),
-                None => metadata.iter().flat_map(|text| holders_in(text)).collect(),
+                None => metadata.iter().flat_map(OffsetMetadata::holders).collect(),
             };
             let is_held = |(topic, holder): &(&str, &str)| {
                 is_named(topic, self.topology.prefix(), &step.output) && !holder.starts_with(&rows_of(""))
@@ -146,14 +147,14 @@ impl NewSource<'_> {
     }
 
     /// The metadata of the offsets that the group of a step has in its input.
-    fn metadata(&self, step: &Link) -> Result<Vec<String>, Failure> {
+    fn metadata(&self, step: &Link) -> Result<Vec<OffsetMetadata>, Failure> {
         let id = self.group_id(step);
         let committed = interrupt::block_on(async {
             Ok(provision::status::offset_metadata(&self.context.connection, &[id.as_str()]).await?)
         })?;
         let of_input =
             committed.into_values().flatten().filter(|(name, _)| is_named(name, self.topology.prefix(), &step.input));
-        Ok(of_input.map(|(_, metadata)| metadata).collect())
+        Ok(of_input.map(|(_, metadata)| OffsetMetadata::parse(&metadata)).collect())
     }
 
     fn group_id(&self, step: &Link) -> String {

@@ -3,7 +3,8 @@
 //! The offset stays the same, and its metadata gets a [request](codec::offset_metadata::skips). The processor then handles
 //! a failure of that record as it would under `on_error: { then: skip }`.
 
-use codec::offset_metadata::skips::{SkipRequest, SkipRequests};
+use codec::internal::offset_metadata::OffsetMetadata;
+use codec::offset_metadata::skips::SkipRequest;
 use records::read::Range;
 use records::{Partitions, Place, Record};
 
@@ -36,7 +37,7 @@ pub fn request_skip(
     };
     let partition = (place.topic.clone(), place.partition);
     let metadata = Partitions::connect(&context.cluster, Some(group.id()))?.committed_metadata(&partition)?;
-    if !SkipRequests::are_supported_by(&metadata) {
+    if !OffsetMetadata::parse(&metadata).supports_skips() {
         return if packed.is_some() { Err(no_offset(name, place)) } else { super::skip(context, name, place, options) };
     }
     let commit = || {
@@ -47,9 +48,11 @@ pub fn request_skip(
         let offsets: Offsets =
             (committed <= place.offset).then(|| (partition.clone(), committed)).into_iter().collect();
         let with_request = |earlier: &str| {
-            let mut requests = SkipRequests::of(earlier);
+            let mut metadata = OffsetMetadata::parse(earlier);
+            let mut requests = metadata.skips.clone();
             requests.add(SkipRequest::new(place.offset, index, value.as_deref()));
-            requests.to_metadata(earlier, committed)
+            metadata.set_skips(requests, committed);
+            metadata.encode()
         };
         if !options.dry_run {
             commit_with(with_request, context, &group, &offsets)?;

@@ -5,7 +5,8 @@ use std::fmt::Debug;
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionListElem};
 use topology_codec::flow_record::Refusal;
-use topology_codec::offset_metadata::{self, RetiredChangelogs};
+use topology_codec::internal::offset_metadata::OffsetMetadata;
+use topology_codec::offset_metadata::RetiredChangelogs;
 
 use crate::client::producer::AckTracker;
 use crate::engine::offset_metadata::topic_id::{TopicIdHash, TopicIdPart, is_marked_unknown};
@@ -62,7 +63,7 @@ impl GroupOffset {
 
     /// Whether a stateful processor of 0.2.0-beta or an earlier release has committed this offset.
     pub(crate) fn is_of_earlier_release(&self) -> bool {
-        self.has_checkpoint() && self.topic_id.is_none() && !offset_metadata::lists_pending_results(&self.metadata)
+        self.has_checkpoint() && self.topic_id.is_none() && OffsetMetadata::parse(&self.metadata).pending.is_none()
     }
 
     /// Whether a stateful processor has committed this offset together with its state.

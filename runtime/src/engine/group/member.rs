@@ -30,7 +30,7 @@ use super::recreated::{TopicHistory, TopicIdentity};
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
 use crate::engine::flow_check::FlowCheck;
-use crate::engine::offset_metadata::OffsetMetadata;
+use crate::engine::offset_metadata::MemberMetadata;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::{OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
@@ -65,7 +65,7 @@ pub(crate) struct Membership {
     /// The results that the processor holds back, for comparison with the metadata of its committed offsets.
     pub(crate) pending: PendingResults,
     pub(crate) flow_check: Option<Arc<FlowCheck>>,
-    pub(crate) offset_metadata: Arc<OffsetMetadata>,
+    pub(crate) offset_metadata: Arc<MemberMetadata>,
     pub(crate) hooks: GroupHooks,
 }
 
@@ -118,7 +118,7 @@ pub(crate) struct Member {
     pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
     pub(super) pending: PendingResults,
     pub(super) flow_check: Option<Arc<FlowCheck>>,
-    pub(super) offset_metadata: Arc<OffsetMetadata>,
+    pub(super) offset_metadata: Arc<MemberMetadata>,
     on_gap: OnGap,
     protocol: GroupProtocol,
     pub(super) shutdown: Shutdown,

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use topology_codec::internal::offset_metadata::OffsetMetadata;
 use topology_codec::offset_metadata::skips::{SkipRequest, SkipRequests};
 
 use crate::engine::RawRecord;
@@ -19,7 +20,7 @@ pub(crate) struct RequestedSkips(Mutex<ByPartition>);
 impl RequestedSkips {
     /// Reads the requests of a newly assigned partition from the metadata of its offset.
     pub(crate) fn assign(&self, (topic, partition): (&str, i32), metadata: &str) {
-        self.requests().insert((topic.to_owned(), partition), SkipRequests::of(metadata));
+        self.requests().insert((topic.to_owned(), partition), OffsetMetadata::parse(metadata).skips);
     }
 
     pub(crate) fn contains(&self, topic: &str, raw: &RawRecord<'_>) -> bool {
@@ -27,12 +28,9 @@ impl RequestedSkips {
         self.requests().get(&(topic.to_owned(), raw.partition)).is_some_and(|requests| requests.contains(request))
     }
 
-    /// Adds the pending requests to the metadata of an offset, so that they survive a restart or a rebalance.
-    pub(crate) fn insert(&self, metadata: String, (topic, partition): (&str, i32), offset: i64) -> String {
-        match self.requests().get(&(topic.to_owned(), partition)) {
-            Some(requests) => requests.to_metadata(&metadata, offset),
-            None => metadata,
-        }
+    /// The requests to commit with the offset of a partition, so that they survive a restart or a rebalance.
+    pub(crate) fn of(&self, topic: &str, partition: i32) -> SkipRequests {
+        self.requests().get(&(topic.to_owned(), partition)).cloned().unwrap_or_default()
     }
 
     fn requests(&self) -> MutexGuard<'_, ByPartition> {

@@ -10,13 +10,11 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use rdkafka::client::{Client, ClientContext};
-use topology_codec::offset_metadata::{CHANGELOGS_LABEL, UNKNOWN_TOPIC_ID, hash};
+use topology_codec::internal::offset_metadata::{CommittedTopic, OffsetMetadata};
+use topology_codec::offset_metadata::hash;
 
 use crate::librdkafka::TopicId;
 
-/// Precedes the two hashes. The number is the format version. A colon separates the hashes, because earlier releases
-/// take any 16 hexadecimal digits for a changelog id.
-const LABEL: &str = " topic1=";
 /// The client has the cluster id from its first metadata response, so it normally does not wait.
 const CLUSTER_ID_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -40,28 +38,32 @@ impl TopicIdPart {
         }
     }
 
-    /// Inserts the topic id after the changelog ids. An aggregate's metadata stays unchanged, because clients read all
+    /// Adds the topic id. An aggregate's metadata stays unchanged, because clients read all
     /// of it as an address; its checkpoints have the id.
-    pub(super) fn insert(&self, metadata: String, (topic, offset): (&str, i64), id: Option<TopicId>) -> String {
-        let Some((TopicIdHash(id), scope)) = id.map(TopicIdHash::of).zip(self.scope(topic, offset)) else {
-            return metadata;
-        };
-        if !metadata.is_empty() && !metadata.contains(CHANGELOGS_LABEL) {
-            return metadata;
+    pub(super) fn insert(
+        &self,
+        mut metadata: OffsetMetadata,
+        (topic, offset): (&str, i64),
+        id: Option<TopicId>,
+    ) -> OffsetMetadata {
+        if let Some((TopicIdHash(id), scope)) = id.map(TopicIdHash::of).zip(self.scope(topic, offset))
+            && (metadata.address.is_empty() || metadata.has_parts())
+        {
+            metadata.topic = Some(CommittedTopic::Id { id, scope });
         }
-        with_part(&metadata, &format!("{LABEL}{id:08x}:{scope:08x}"))
+        metadata
     }
 
     /// Splits metadata into its other parts and the topic id, if one was committed with this very offset.
     pub(crate) fn extract(&self, metadata: &str, (topic, offset): (&str, i64)) -> (String, Option<TopicIdHash>) {
-        let Some((before, rest)) = metadata.split_once(LABEL) else { return (metadata.to_owned(), None) };
-        let (hashes, after) = split_at_next_part(rest);
-        let parse = |digits| u32::from_str_radix(digits, 16).ok();
-        let id = hashes.split_once(':').and_then(|(id, scope)| {
-            parse(id).filter(|_| parse(scope).is_some_and(|scope| Some(scope) == self.scope(topic, offset)))
-        });
-        let others = Some(format!("{before}{after}")).filter(|others| others != CHANGELOGS_LABEL);
-        (others.unwrap_or_default(), id.map(TopicIdHash))
+        let mut others = OffsetMetadata::parse(metadata);
+        let id = match others.topic.take() {
+            Some(CommittedTopic::Id { id, scope }) if Some(scope) == self.scope(topic, offset) => Some(TopicIdHash(id)),
+            Some(_) => None,
+            None => return (metadata.to_owned(), None),
+        };
+        let is_empty = others == OffsetMetadata { changelogs: Some(Vec::new()), ..OffsetMetadata::default() };
+        (if is_empty { String::new() } else { others.encode() }, id)
     }
 
     fn scope(&self, topic: &str, offset: i64) -> Option<u32> {
@@ -75,24 +77,13 @@ impl TopicIdHash {
     }
 }
 
-/// Marks metadata that has no topic id with [`UNKNOWN_TOPIC_ID`].
+/// Marks metadata that has no topic id with [`CommittedTopic::Unknown`].
 pub(crate) fn mark_unknown(metadata: &str) -> String {
-    with_part(metadata, UNKNOWN_TOPIC_ID)
+    OffsetMetadata { topic: Some(CommittedTopic::Unknown), ..OffsetMetadata::parse(metadata) }.encode()
 }
 
 pub(crate) fn is_marked_unknown(metadata: &str) -> bool {
-    metadata.contains(UNKNOWN_TOPIC_ID)
-}
-
-/// Inserts a part after the changelog ids.
-pub(crate) fn with_part(metadata: &str, part: &str) -> String {
-    let (address, rest) = metadata.split_once(CHANGELOGS_LABEL).unwrap_or((metadata, ""));
-    let (changelogs, rest) = split_at_next_part(rest);
-    format!("{address}{CHANGELOGS_LABEL}{changelogs}{part}{rest}")
-}
-
-fn split_at_next_part(text: &str) -> (&str, &str) {
-    text.split_at(text.find(' ').unwrap_or(text.len()))
+    OffsetMetadata::parse(metadata).topic == Some(CommittedTopic::Unknown)
 }
 
 #[cfg(test)]
@@ -109,7 +100,7 @@ mod tests {
     #[test]
     fn format_1_follows_the_changelog_ids_and_leaves_the_other_parts_intact() {
         let part = cluster("east");
-        let written = |metadata: &str| part.insert(metadata.to_owned(), ("orders", 30), Some(ID));
+        let written = |metadata: &str| part.insert(OffsetMetadata::parse(metadata), ("orders", 30), Some(ID)).encode();
         assert_eq!(written(""), " changelogs1= topic1=462054ec:a718b694");
         assert!(written(STATEFUL).contains("462054ec topic1=462054ec:a718b694 pending2="));
         for metadata in ["", STATEFUL, " changelogs1= retired1=0123456789abcdef"] {
@@ -121,7 +112,7 @@ mod tests {
 
     #[test]
     fn an_id_that_a_tool_has_copied_is_ignored() {
-        let metadata = cluster("east").insert(STATEFUL.to_owned(), ("orders", 30), Some(ID));
+        let metadata = cluster("east").insert(OffsetMetadata::parse(STATEFUL), ("orders", 30), Some(ID)).encode();
         for (name, position) in [("west", ("orders", 30)), ("east", ("orders-2", 30)), ("east", ("orders", 7))] {
             assert_eq!(cluster(name).extract(&metadata, position), (STATEFUL.to_owned(), None));
         }

@@ -16,7 +16,7 @@ use crate::client::producer::acks::AckBatch;
 use crate::client::producer::limits::Refusal;
 use crate::client::producer::probe::Probe;
 use crate::client::producer::transactor::Transactor;
-use crate::engine::offset_metadata::OffsetMetadata;
+use crate::engine::offset_metadata::MemberMetadata;
 use crate::librdkafka::TransactionError;
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
@@ -32,7 +32,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(1);
 pub(crate) struct CommitLoop {
     pub(super) producer: Producer,
     pub(super) group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
-    pub(super) offset_metadata: Arc<OffsetMetadata>,
+    pub(super) offset_metadata: Arc<MemberMetadata>,
     pub(super) requests: Receiver<Request>,
     pub(super) sending_offsets: Arc<Mutex<()>>,
     pub(super) shutdown: Shutdown,

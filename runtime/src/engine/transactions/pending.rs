@@ -8,8 +8,7 @@ use super::memory::Reservation;
 use crate::client::producer::Broadcast;
 use crate::client::producer::buffer::RecordBuffer;
 use crate::client::producer::probe::Probe;
-use crate::engine::offset_metadata::topic_id::with_part;
-use crate::engine::offset_metadata::{OffsetMetadata, READS_PACKS};
+use crate::engine::offset_metadata::MemberMetadata;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::worker::{Origins, Rollback, RollbackCause};
 use crate::librdkafka::{OffsetCommit, TopicId};
@@ -29,11 +28,12 @@ pub(crate) struct ProcessedOffset {
 }
 
 impl ProcessedOffset {
-    pub(super) fn to_commit(&self, offset_metadata: &OffsetMetadata) -> OffsetCommit<'static> {
-        let metadata = offset_metadata.of_offset((self.topic, self.end), self.topic_id);
-        let metadata = offset_metadata.skips.insert(metadata, (self.topic, self.partition_state.partition()), self.end);
-        let metadata = if self.partition_state.reads_packs() { with_part(&metadata, READS_PACKS) } else { metadata };
-        OffsetCommit { topic: self.topic, partition: self.partition_state.partition(), offset: self.end, metadata }
+    pub(super) fn to_commit(&self, offset_metadata: &MemberMetadata) -> OffsetCommit<'static> {
+        let partition = self.partition_state.partition();
+        let mut metadata = offset_metadata.of_offset((self.topic, self.end), self.topic_id);
+        metadata.set_skips(offset_metadata.skips.of(self.topic, partition), self.end);
+        metadata.reads_packs = self.partition_state.reads_packs();
+        OffsetCommit { topic: self.topic, partition, offset: self.end, metadata: metadata.encode() }
     }
 }
 

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
 
 use auth::kafka::ClientConfig;
+use topology_codec::offset_metadata::parts::OffsetMetadata;
 
 use crate::client::config;
 use crate::client::producer::Producer;
@@ -95,7 +96,7 @@ impl Processor {
         // the address. It detects lost state from its events instead.
         let metadata =
             endpoints.accept_queries(streams.catalogs, guard.as_deref().filter(|_| calls.is_none()), service);
-        let mut membership = application.membership(producer.as_ref(), &metadata, service)?;
+        let mut membership = application.membership(producer.as_ref(), metadata, service)?;
         // The checkpoints use the outcome of the check, so both must share it.
         membership.flow_check = recovery.and_then(|recovery| recovery.flow_check()).or(membership.flow_check);
         membership.hooks = GroupHooks {
@@ -149,10 +150,17 @@ impl Endpoints {
 
     /// Enables interactive queries. Returns this instance's offset metadata: its address, and the changelog ids of
     /// `guard`.
-    fn accept_queries(&self, stores: Vec<StoreCatalog>, guard: Option<&CheckpointGuard>, service: &Service) -> String {
+    fn accept_queries(
+        &self,
+        stores: Vec<StoreCatalog>,
+        guard: Option<&CheckpointGuard>,
+        service: &Service,
+    ) -> OffsetMetadata {
         let address = tokio::task::block_in_place(|| InstanceAddress::of(service.settings(), service.http()));
-        let mut metadata = if stores.is_empty() { String::new() } else { address.to_string() };
-        metadata.extend(guard.map(CheckpointGuard::metadata));
+        let mut metadata = guard.map(CheckpointGuard::metadata).unwrap_or_default();
+        if !stores.is_empty() {
+            metadata.address = address.to_string();
+        }
         self.queries.begin(stores, address);
         metadata
     }

@@ -3,11 +3,8 @@
 //! An empty changelog either belongs to a new stage or was recreated. Only its earlier topic id, recorded outside the
 //! changelog, distinguishes the two cases.
 
-use std::fmt::Write as _;
-
-use topology_codec::offset_metadata::{
-    CHANGELOGS_LABEL, MAX_CHANGELOG_IDS, RetiredChangelogs, changelog_id, hash, ids_after,
-};
+use topology_codec::offset_metadata::parts::OffsetMetadata;
+use topology_codec::offset_metadata::{MAX_CHANGELOG_IDS, PendingResults, RetiredChangelogs, changelog_id, hash};
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use crate::librdkafka::TopicId;
@@ -24,26 +21,19 @@ impl ChangelogIds {
         Self(changelogs.map(entry).collect())
     }
 
-    /// Splits the metadata of an offset into the address of the instance and the changelog ids.
-    pub(crate) fn split(metadata: &str) -> (&str, Self) {
-        let address = metadata.split_once(CHANGELOGS_LABEL).map_or(metadata, |(address, _)| address);
-        (address, Self(ids_after(CHANGELOGS_LABEL, metadata).collect()))
+    pub(super) fn in_metadata(metadata: &str) -> Self {
+        Self(OffsetMetadata::parse(metadata).changelogs.unwrap_or_default())
     }
 
-    /// The part of the offset metadata that follows the address.
-    pub(crate) fn to_metadata(&self) -> String {
-        let mut text = CHANGELOGS_LABEL.to_owned();
-        for entry in self.0.iter().take(MAX_CHANGELOG_IDS) {
-            // Writing to a String cannot fail.
-            write!(text, "{entry:016x}").ok();
-        }
-        text
+    /// The offset metadata that describes a flow with these changelogs.
+    pub(super) fn to_metadata(&self, pending: &PendingResults) -> OffsetMetadata {
+        OffsetMetadata { changelogs: Some(self.0.clone()), pending: pending.to_list(), ..OffsetMetadata::default() }
     }
 
     /// The changelog ids in the metadata of an offset; `None` if the list is missing or may be truncated. An empty
     /// list counts as missing, because `offsets reset` and `processors reset` write one too.
     pub(super) fn listed_in(metadata: &str) -> Option<Self> {
-        Some(Self::split(metadata).1).filter(|ids| (1..MAX_CHANGELOG_IDS).contains(&ids.0.len()))
+        Some(Self::in_metadata(metadata)).filter(|ids| (1..MAX_CHANGELOG_IDS).contains(&ids.0.len()))
     }
 
     pub(super) fn contains(&self, changelog: &str) -> bool {
@@ -106,10 +96,11 @@ mod tests {
     #[test]
     fn format_1_distinguishes_a_recreated_changelog_from_a_new_one() {
         let before = ChangelogIds::of([("a", (1, 2))].into_iter());
-        let metadata = format!("host 10.0.0.2:80{}", before.to_metadata());
+        let pending = PendingResults { is_unknown: true, ..PendingResults::default() };
+        let metadata = format!("host 10.0.0.2:80{}", before.to_metadata(&pending).encode());
         assert_eq!(metadata, "host 10.0.0.2:80 changelogs1=e40c292c462054ec");
-        assert_eq!(ChangelogIds::split(&metadata), ("host 10.0.0.2:80", before.clone()));
-        assert_eq!(ChangelogIds::split("host -"), ("host -", ChangelogIds::default()));
+        assert_eq!(ChangelogIds::in_metadata(&metadata), before);
+        assert_eq!(ChangelogIds::in_metadata("host -"), ChangelogIds::default());
         let later = ChangelogIds::of([("a", (1, 3)), ("b", (1, 4))].into_iter());
         assert!(before.is_recreated_in(&later, "a") && !before.is_recreated_in(&later, "b"));
         assert!(!before.is_recreated_in(&before, "a"));

@@ -61,7 +61,7 @@ impl Recovery {
     /// changelog, but all its tasks are stateful and check the cluster after their restore.
     pub(super) fn has_run_here(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> bool {
         offsets.iter().filter(|offset| offset.has_checkpoint()).any(|offset| {
-            let (_, listed) = ChangelogIds::split(&offset.metadata);
+            let listed = ChangelogIds::in_metadata(&offset.metadata);
             self.layout.repair.is_aggregate || self.layout.changelogs.iter().any(|name| listed.agree_on(ids, name))
         })
     }

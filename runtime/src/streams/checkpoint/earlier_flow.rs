@@ -90,7 +90,7 @@ impl Recovery {
             None => offsets.iter().any(|offset| before.is_retired(name, &offset.metadata)),
         };
         let is_in_use =
-            |name: &str| offsets.iter().any(|offset| ChangelogIds::split(&offset.metadata).1.agree_on(ids, name));
+            |name: &str| offsets.iter().any(|offset| ChangelogIds::in_metadata(&offset.metadata).agree_on(ids, name));
         let mut recreated = self.layout.changelogs.iter().copied().filter(|name| before.is_recreated_in(ids, name));
         recreated.find(|name| !was_removed(name) && !is_in_use(name))
     }

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use topology_codec::internal::offset_metadata::OffsetMetadata;
+
 use super::recovery::Recovery;
 use crate::client::producer::format_gate::FormatGate;
 use crate::engine::group::checkpointer::GroupOffset;
-use crate::engine::offset_metadata::READS_PACKS;
 
 impl Recovery {
     /// Call this before the member joins its group.
@@ -39,6 +40,7 @@ impl Recovery {
 }
 
 fn open_announced(gate: &FormatGate, offsets: &[GroupOffset]) {
-    let announced = offsets.iter().filter(|offset| offset.offset.is_some() && offset.metadata.contains(READS_PACKS));
+    let announced =
+        offsets.iter().filter(|offset| offset.offset.is_some() && OffsetMetadata::parse(&offset.metadata).reads_packs);
     announced.for_each(|offset| gate.open(&offset.topic, offset.partition));
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use rdkafka::error::KafkaResult;
 use tokio::task::spawn_blocking;
+use topology_codec::internal::offset_metadata::OffsetMetadata;
 
 use super::changelog_ids::ChangelogIds;
 use super::cluster::cluster_record;
@@ -94,8 +95,8 @@ impl CheckpointGuard {
     }
 
     /// The offset metadata that follows the address of the instance.
-    pub(crate) fn metadata(&self) -> String {
-        self.recovery.layout.pending.to_metadata(&self.flow.changelogs.to_metadata())
+    pub(crate) fn metadata(&self) -> OffsetMetadata {
+        self.flow.changelogs.to_metadata(&self.recovery.layout.pending)
     }
 
     /// The partition count of an input. Blocks until the cluster responds; `None` if the service shuts down first.
@@ -225,7 +226,7 @@ fn find_deleted(recovery: &Recovery) -> KafkaResult<Option<&'static str>> {
     let names = |offset: &GroupOffset, changelog: &str| {
         // An aggregate always has one changelog, which its offset metadata does not list.
         let is_aggregate = layout.repair.is_aggregate && offset.offset > Some(0) && !offset.metadata.is_empty();
-        is_aggregate || ChangelogIds::split(&offset.metadata).1.contains(changelog)
+        is_aggregate || ChangelogIds::in_metadata(&offset.metadata).contains(changelog)
     };
     Ok(missing.into_iter().find(|changelog| offsets.iter().any(|offset| names(offset, changelog))).copied())
 }

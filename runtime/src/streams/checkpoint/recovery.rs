@@ -167,7 +167,7 @@ impl Recovery {
         }
         self.choose_formats(&offsets);
         let lost = |before: &ChangelogIds| self.lost_changelog((before, ids), &offsets);
-        if let Some(changelog) = offsets.iter().find_map(|offset| lost(&ChangelogIds::split(&offset.metadata).1)) {
+        if let Some(changelog) = offsets.iter().find_map(|offset| lost(&ChangelogIds::in_metadata(&offset.metadata))) {
             return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
         }
         if let Err(error) = self.check_flow(ids, &offsets)? {

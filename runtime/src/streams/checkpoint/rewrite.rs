@@ -11,7 +11,6 @@ use super::recovery::Recovery;
 use super::recreated_sources::RecreatedSource;
 use super::task::loss;
 use crate::client::producer::{Broadcast, BroadcastContent};
-use crate::engine::offset_metadata::OffsetMetadata;
 
 /// The current topic ids and log start offsets of a processor's changelogs.
 #[derive(Debug)]
@@ -103,11 +102,11 @@ impl<'r> Rewrite<'r> {
     /// The offset metadata to commit together with the checkpoint records.
     pub(crate) fn metadata(&self) -> KafkaResult<String> {
         let Recovery { layout, probe, .. } = self.recovery;
-        let metadata = OffsetMetadata::new(&layout.pending.to_metadata(&self.flow.changelogs.to_metadata()));
+        let mut metadata = self.flow.changelogs.to_metadata(&layout.pending);
         for offset in probe.committed(&layout.inputs)? {
-            metadata.continue_from(&offset.metadata, &layout.pending);
+            metadata.retired.add(&offset.metadata, layout.pending.outputs.iter().map(String::as_str));
         }
-        Ok(metadata.text())
+        Ok(metadata.encode())
     }
 
     fn store_record(&self, tp: (&'static str, i32), log: LogIdentity, inputs: &Vec<InputOffset>) -> Broadcast {

@@ -204,7 +204,7 @@ impl Member {
         id: Option<TopicId>,
     ) {
         let Offset::Offset(offset) = element.offset() else { return };
-        let metadata = self.offset_metadata.of_offset((element.topic(), offset), id);
+        let metadata = self.offset_metadata.of_offset((element.topic(), offset), id).encode();
         if !metadata.is_empty() {
             element.set_metadata(metadata);
         }

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use serde_json::Value;
+use topology_codec::internal::offset_metadata::OffsetMetadata;
 use ureq::Agent;
 
 use super::parameters::sender_prefix;
 use super::results::QueryResults;
 use super::{HttpError, QueryServer, RETRY_HELP, StateRequest};
 use crate::engine::group::handle::GroupHandle;
-use crate::streams::checkpoint::ChangelogIds;
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::dispatch::StoreCatalog;
 
@@ -105,7 +105,7 @@ impl QueryServer {
         let mut by_owner: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
         for ((_, partition), metadata) in requested.iter().zip(owners) {
             if let Some(metadata) = metadata {
-                by_owner.entry(ChangelogIds::split(&metadata).0.to_owned()).or_default().insert(*partition);
+                by_owner.entry(OffsetMetadata::parse(&metadata).address).or_default().insert(*partition);
             }
         }
         Ok(by_owner)

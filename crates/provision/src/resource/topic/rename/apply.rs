@@ -4,7 +4,7 @@
 //! run wrote after its last commit are detected by reading them, and are not written again. A batch ends at a group's
 //! committed offset, so the end offset of the new partition is the translated offset.
 
-use codec::offset_metadata::CHANGELOGS_LABEL;
+use codec::internal::offset_metadata::OffsetMetadata;
 
 use super::records::{Destination, Fingerprints, Records};
 use super::{CopyRecords, ObservedRename, Stretch};
@@ -150,7 +150,7 @@ impl PartitionCopy<'_> {
             let offset = if offset == checkpoint.old { checkpoint.new } else { 0 };
             // A processor records its stages in the metadata. Other consumers' metadata may refer to the old offsets.
             let metadata = self.cluster.offset_metadata_in(group, old).await?.remove(&self.number);
-            match metadata.filter(|metadata| metadata.contains(CHANGELOGS_LABEL)) {
+            match metadata.filter(|metadata| OffsetMetadata::parse(metadata).has_parts()) {
                 Some(metadata) => {
                     self.cluster.commit_with_metadata(group, (new, self.number), (offset, &metadata)).await?;
                 }
