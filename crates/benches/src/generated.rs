@@ -21,14 +21,20 @@ pub fn build(directory: &Path, services: &[&str]) {
     // Cargo unifies features over the selected packages. With `--package`, the runtime would be compiled again for a
     // stateless service.
     cargo.args(["build", "--release", "--workspace"]).args(services.iter().flat_map(|&service| ["--bin", service]));
+    configure(&mut cargo, directory);
+    let status = cargo.status().expect("cargo starts");
+    assert!(status.success(), "the build of {services:?} failed ({status})");
+}
+
+/// Sets the directories and variables of a command that builds the project in `directory`.
+pub fn configure(command: &mut Command, directory: &Path) {
     // `cargo run` sets these for xtask. Some build scripts watch them, and would run again when they differ.
     for (name, _) in std::env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
-            cargo.env_remove(name);
+            command.env_remove(name);
         }
     }
-    let status = cargo.current_dir(directory).env("CARGO_TARGET_DIR", target()).status().expect("cargo starts");
-    assert!(status.success(), "the build of {services:?} failed ({status})");
+    command.current_dir(directory).env("CARGO_TARGET_DIR", target());
 }
 
 /// The executable that [`build`] creates for a service.

@@ -32,6 +32,21 @@ impl Meter {
         Self { started: Instant::now(), cpu_at_start: cpu_seconds(pid), pid }
     }
 
+    /// Like [`begin`](Self::begin), but also counts the CPU time that the process has used so far.
+    pub fn with_earlier_cpu(pid: u32) -> Self {
+        Self { started: Instant::now(), cpu_at_start: 0.0, pid }
+    }
+
+    /// Like [`end`](Self::end), but returns `None` if the process has exited.
+    pub fn try_end(&self) -> Option<Cost> {
+        let stat = fs::read_to_string(format!("/proc/{}/stat", self.pid)).ok()?;
+        Some(Cost {
+            seconds: self.started.elapsed().as_secs_f64(),
+            cpu_seconds: cpu_seconds_in(&stat) - self.cpu_at_start,
+            peak_megabytes: try_peak_megabytes(self.pid)?,
+        })
+    }
+
     /// The cost since [`begin`](Self::begin). The process must still be running.
     pub fn end(&self) -> Cost {
         Cost {

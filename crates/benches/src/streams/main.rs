@@ -1,15 +1,17 @@
 //! Compares generated stream processors with Kafka Streams, on the same jobs and records and one Apache Kafka broker.
 //!
-//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `merge-latency`, `restore`, `disk` and
-//! `aggregates`. Without any, all run. Only the services of these jobs are built. A service is measured from when it
-//! has joined its group, and Kafka Streams from its first record, each until all output is committed. A job counts only
-//! if both wrote the same output. `--alone` skips Kafka Streams.
+//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `merge-latency`, `restore`, `disk`,
+//! `aggregates` and `migrate`. Without any, all run. Only the services of these jobs are built.
+//!
+//! A service is measured from when it has joined its group, and Kafka Streams from its first record, each until all
+//! output is committed. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod aggregates;
 mod disk;
 mod job;
 mod latency;
+mod migrate;
 mod records;
 mod restore;
 mod runner;
@@ -41,8 +43,15 @@ const LATENCY_HEADING: &str = "\nexactly once, 1,000 records/s                 p
 const ROUNDS: u32 = 3;
 
 fn main() {
-    let (alone, args): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|arg| arg == ALONE);
+    let (options, args): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|arg| arg.starts_with("--"));
+    let has_peer = !options.iter().any(|option| option == ALONE);
     let is_wanted = |name: &str| args.is_empty() || args.iter().any(|arg| arg == name);
+    if is_wanted(migrate::NAME) {
+        migrate::run(&options);
+    }
+    if args == [migrate::NAME] {
+        return;
+    }
     runner::build(&services(is_wanted));
     if is_wanted(STAGES) {
         runner::measure_stages();
@@ -64,7 +73,7 @@ fn main() {
                 filled.push(topic);
             }
         }
-        run(&node, &if alone.is_empty() { job } else { Job { guarantees: &[], ..job } });
+        run(&node, &if has_peer { job } else { Job { guarantees: &[], ..job } });
     }
     if is_wanted(LATENCY) {
         latency(&node);
@@ -79,7 +88,7 @@ fn main() {
         restore::run(&node);
     }
     if is_wanted(DISK) {
-        disk::run(&node, alone.is_empty());
+        disk::run(&node, has_peer);
     }
     if is_wanted(AGGREGATES) {
         aggregates::run(&node);

@@ -100,7 +100,7 @@ impl Service {
         Self::spawn(node, name, Command::new(generated::executable(name)))
     }
 
-    fn spawn(node: &Node, name: &str, mut command: Command) -> Self {
+    pub(crate) fn spawn(node: &Node, name: &str, mut command: Command) -> Self {
         let address = ports::free_address().to_string();
         command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_HTTP_LISTEN", &address);
         let log = fs::File::create(node.folder().join(name)).expect("a temporary directory is writable");

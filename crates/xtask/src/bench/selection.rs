@@ -31,7 +31,10 @@ const STREAMS: &[&str] = &[
     "restore",
     "disk",
     "aggregates",
+    "migrate",
     "--alone",
+    "--disk",
+    "--keys=N",
 ];
 
 const NEXMARK: &[&str] = &[
@@ -71,7 +74,7 @@ pub(super) fn parse<'a>(args: &[&'a str]) -> Result<Vec<Selection<'a>>, String> 
     let mut selections: Vec<Selection<'a>> = Vec::new();
     for &arg in args {
         match selections.last_mut() {
-            Some(last) if jobs_of(last.name).contains(&arg) => last.jobs.push(arg),
+            Some(last) if jobs_of(last.name).iter().any(|job| is_job(job, arg)) => last.jobs.push(arg),
             last => {
                 let preceding = last.map(|selection| selection.name);
                 selections.push(benchmark(arg).ok_or_else(|| unknown(arg, preceding))?);
@@ -79,6 +82,12 @@ pub(super) fn parse<'a>(args: &[&'a str]) -> Result<Vec<Selection<'a>>, String> 
         }
     }
     Ok(selections)
+}
+
+/// The `N` at the end of an option stands for a positive number.
+fn is_job(job: &str, arg: &str) -> bool {
+    let Some(option) = job.strip_suffix('N') else { return job == arg };
+    arg.strip_prefix(option).is_some_and(|number| number.parse::<std::num::NonZeroU32>().is_ok())
 }
 
 fn benchmark(arg: &str) -> Option<Selection<'_>> {
@@ -127,6 +136,7 @@ mod tests {
         for (line, expected) in [
             ("lint codec", "lint(); codec()"),
             ("streams tumbling --alone nexmark q5", "streams(tumbling --alone); nexmark(q5)"),
+            ("streams migrate --keys=500", "streams(migrate --keys=500)"),
             ("services send", "services(send)"),
             ("send embedded broker embedded", "services(send embedded); broker(embedded)"),
             ("nexmark-disk q11 disk", "nexmark(--disk q11); streams(disk)"),
@@ -140,6 +150,7 @@ mod tests {
         for (line, expected) in [
             ("tumbling", "no benchmark `tumbling`"),
             ("streams q5", "`streams` takes filter, "),
+            ("streams migrate --keys=many", "--keys=N"),
             ("codec encode", "`codec` has no jobs"),
         ] {
             let message = selected(line).unwrap_err();
