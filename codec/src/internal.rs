@@ -9,6 +9,8 @@ pub mod savepoint;
 #[cfg(feature = "admin")]
 pub mod migration;
 #[cfg(feature = "admin")]
+pub mod migration_status;
+#[cfg(feature = "admin")]
 pub mod reported;
 
 pub use encoding::{SchemaText, encode_identically};

@@ -38,7 +38,12 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let mut migrations = Vec::new();
     for service in services {
         terminal.step("Checking", &format!("the state of {}", service.name));
-        migrations.extend(ProcessorMigration::prepare(&session.context, executables.program(service)?, &plan)?);
+        migrations.extend(ProcessorMigration::prepare(
+            &session.context,
+            executables.program(service)?,
+            &plan,
+            &terminal,
+        )?);
     }
     execute(&migrations, &session, args, scope)
 }

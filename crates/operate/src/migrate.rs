@@ -5,15 +5,16 @@
 //! format of partial aggregates needs the savepoint, but no conversion.
 //!
 //! * `preconditions`: what a plan must show before a migration, and the order of several.
+//! * `process`: runs the new build, and shows its progress.
 //! * `settings`: the settings with which results may be derived.
 
 mod preconditions;
+mod process;
 mod settings;
 
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
-use codec::admin::Reply;
 use codec::internal::migration::{Derivation, MigrateRequest, MigratedStore, SinkChanges};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
@@ -25,6 +26,7 @@ use serde::Serialize;
 use topology::compatibility::internal::StoreChange;
 
 pub use self::preconditions::{candidates, needs_conversion, needs_savepoint, require_applied, require_no_rebuild};
+use self::process::MigratorProcess;
 use crate::context::ClusterContext;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
@@ -84,6 +86,7 @@ impl<'a> ProcessorMigration<'a> {
         context: &'a ClusterContext,
         program: ServiceProgram<'a>,
         plan: &Plan,
+        observer: &dyn Observer,
     ) -> Result<Option<Self>, Failure> {
         let name = program.service.name.as_str();
         let mut prepared = Self { context, program, sinks: SinkChanges::default(), stores: Vec::new() };
@@ -94,7 +97,7 @@ impl<'a> ProcessorMigration<'a> {
             loses_values: false,
         };
         // A plan only samples the changelogs, so the service decides what is converted.
-        let mut stores = prepared.convert(MigrateRequest { dry_run: true })?;
+        let mut stores = prepared.start(MigrateRequest { dry_run: true }, observer)?.finish()?;
         settings::require_declared(&stores, plan, name)?;
         prepared.sinks = stores.iter_mut().find_map(|store| store.sinks.take()).unwrap_or_default();
         // The partitions of a store can differ, for example if some are empty. The largest change is reported.
@@ -155,6 +158,7 @@ impl<'a> ProcessorMigration<'a> {
     /// after a failure, because their executable is already the new build.
     pub fn stop_and_convert(&self, observer: &dyn Observer) -> Result<Vec<String>, Failure> {
         let name = self.processor();
+        let migrator = self.start(MigrateRequest { dry_run: false }, observer)?;
         let savepoint = savepoint::reach(self.context, name, observer)?;
         self.require_no_partial_aggregates()?;
         let group = self.context.group(name)?;
@@ -175,7 +179,7 @@ impl<'a> ProcessorMigration<'a> {
         let converted = pause::wait_until_empty(self.context, &group).and_then(|()| {
             drop(savepoint);
             self.require_no_partial_aggregates()?;
-            self.convert(MigrateRequest { dry_run: false })
+            migrator.finish()
         });
         converted.map(|_| instances).map_err(|failure| {
             let remedy = failure.remedy().unwrap_or("run the command again").to_owned();
@@ -191,18 +195,16 @@ impl<'a> ProcessorMigration<'a> {
         local::control(folder, action, instances, observer).map(drop)
     }
 
-    fn convert(&self, request: MigrateRequest) -> Result<Vec<MigratedStore>, Failure> {
+    fn start<'o>(
+        &'o self,
+        request: MigrateRequest,
+        observer: &'o dyn Observer,
+    ) -> Result<MigratorProcess<'o>, Failure> {
         let process = self.program.admin_process(&self.context.connection, request);
         // The converted state may not fit in memory.
         let state = StateFolder::new(self.program.root).environment(self.program.environment.name.as_str()).state();
         let process = process.env("TOPOLOGY_STATE_DIR", &state).env("TOPOLOGY_STATE_FOLDER", &state);
-        let mut stores = Vec::new();
-        interrupt::block_on(self.program.wait::<MigratedStore>(process, |reply| {
-            if let Reply::Output(store) = reply {
-                stores.push(store);
-            }
-        }))?;
-        Ok(stores)
+        MigratorProcess::start(self.program, process, observer)
     }
 
     /// Instances that were already stopped, or are of release 0.2.0, have not drained their repartition topics.

@@ -5,32 +5,32 @@
 //!
 //! * [`survey`]: finds the changelog partitions that need a migration.
 //! * [`partition`]: collects the entries of one of them, and converts them.
+//! * [`read_ahead`]: reads them before the instances stop. [`status`] reports the progress.
 //! * [`transaction`]: locks the group, and commits.
 
 mod survey;
 mod partition;
+mod read_ahead;
+mod status;
 mod transaction;
 
-use std::env::temp_dir;
 use std::fmt::Display;
 use std::io;
-use std::path::Path;
 
 use tokio::task::block_in_place;
 use topology_codec::internal::migration::{MigrateRequest, MigratedStore};
+use topology_codec::internal::migration_status::MigrationStatus;
 
-use super::driver::{Driver, Phase, ProcessError, blocking, error};
-use super::reader::MergingReader;
+use super::driver::{Driver, blocking, error};
 use super::replay::DerivedRows;
 use super::terminal::note;
 use super::writer::StateWriter;
-use crate::engine::RawRecord;
 use crate::processor::Processor;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::Recovery;
-use crate::streams::state::disk::budget::Budget;
-use crate::streams::state::disk::directory::StateDirectory;
 use partition::PartitionMigration;
+use read_ahead::ReadAhead;
+pub(super) use status::RowCounter;
 use transaction::LockedGroup;
 
 /// Whether a migration may delete the stored values of a field.
@@ -60,6 +60,11 @@ pub(super) async fn migrate(
     // This names a changelog that does not exist yet.
     driver.partitions(&layout.changelogs)?;
     blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown())?.check_cluster_if_unknown())??;
+    let mut ahead = None;
+    if !request.dry_run {
+        ahead = ReadAhead::start(survey::outdated(&processor, &driver).await?, &driver).await?;
+        status::await_cli(&driver).await?;
+    }
     let group = if request.dry_run { None } else { Some(LockedGroup::join(&processor, layout, &driver)?) };
     let mut partitions = survey::outdated(&processor, &driver).await?;
     if partitions.is_empty() {
@@ -80,7 +85,7 @@ pub(super) async fn migrate(
     let derivations = partitions.iter().flat_map(|one| &one.migration.derivation);
     let stages: Vec<&str> = derivations.flat_map(|derivation| &derivation.stages).map(String::as_str).collect();
     let mut derived = Box::pin(DerivedRows::compute(processor, &stages, &driver)).await?;
-    read(&mut partitions, &driver).await?;
+    read_ahead::read(&mut partitions, ahead, &driver).await?;
     // A first pass writes nothing, so an unreadable value opens no transaction, and the size of that is known.
     let (mut stores, size) = block_in_place(|| convert(&partitions, None, &driver))?;
     if let Some((last, derived)) = stores.last_mut().zip(derived.as_ref()) {
@@ -106,21 +111,6 @@ pub(super) async fn migrate(
     stores.iter().try_for_each(|store| driver.send(store))
 }
 
-/// Reads the partitions to their ends. Their entries share the memory budget of the stores on disk.
-async fn read(partitions: &mut [PartitionMigration], driver: &Driver<MigrateRequest>) -> Result<(), ServiceError> {
-    let settings = driver.service.settings();
-    let path = settings.state_dir().map_or_else(temp_dir, Path::to_owned);
-    let directory = StateDirectory::new(path, Budget::new(settings.state_memory()));
-    partitions.iter_mut().try_for_each(|one| one.open(&directory)).map_err(disk_error)?;
-    let names: Vec<(&'static str, i32)> = partitions.iter().map(|one| (one.store.changelog, one.partition)).collect();
-    let mut reader = blocking(|| MergingReader::open_unread(&driver.config, &names, &[]))?;
-    let observe = |topic, raw: &RawRecord<'_>| match names.iter().position(|name| *name == (topic, raw.partition)) {
-        Some(index) => partitions[index].observe(raw).map_err(ProcessError::Fatal),
-        None => Ok(()),
-    };
-    driver.read(&mut reader, Phase::Comparing, observe).await
-}
-
 /// Converts all partitions, and writes the records if there is a `writer`. Blocks.
 fn convert(
     partitions: &[PartitionMigration],
@@ -129,9 +119,12 @@ fn convert(
 ) -> Result<(Vec<MigratedStore>, transaction::Size), ServiceError> {
     let mut stores: Vec<MigratedStore> = Vec::new();
     let mut size = transaction::Size::default();
+    let mut rows =
+        RowCounter::new(driver, if writer.is_some() { MigrationStatus::Written } else { MigrationStatus::Checked });
     for partition in partitions {
         let entries = partition.convert(&mut |record| {
             driver.check_interrupt()?;
+            rows.add()?;
             size.add(&record);
             writer.map_or(Ok(()), |writer| writer.write(record)).map_err(not_migrated)
         })?;

@@ -3,6 +3,7 @@
 //! Tasks wait for their slowest input. If partitions were read one after another, all but the last would accumulate in
 //! memory.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,8 @@ use crate::engine::RawRecord;
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::librdkafka::{Batch, PartitionQueue};
 use crate::service::Shutdown;
+use crate::streams::checkpoint::LogIdentity;
+use crate::streams::state::restore::ids;
 
 const BATCH_SIZE: usize = 1000;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -180,6 +183,17 @@ impl MergingReader {
     /// Fetches the current end offset of a partition, which need not belong to this reader.
     pub(super) fn end_of(&self, topic: &str, partition: i32) -> Result<i64, KafkaError> {
         self.offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map(|(_, end)| end)
+    }
+
+    /// Fetches the topic id and the log start offset of each partition, in the order of [`ends`](Self::ends).
+    pub(super) fn logs(&self) -> Result<Vec<LogIdentity>, KafkaError> {
+        let topics: BTreeSet<&str> = self.cursors.iter().map(|cursor| cursor.topic).collect();
+        let ids = ids(&self.offset_client, &Vec::from_iter(topics))?;
+        let log = |cursor: &PartitionCursor| {
+            let (start, _) = self.offset_client.fetch_watermarks(cursor.topic, cursor.partition, REQUEST_TIMEOUT)?;
+            Ok(LogIdentity { topic: ids.get(cursor.topic).copied(), start })
+        };
+        self.cursors.iter().map(log).collect()
     }
 
     /// The number of offsets read, and the total.

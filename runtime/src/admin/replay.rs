@@ -58,6 +58,7 @@ use lookups::Lookups;
 pub(super) use losses::Consent;
 use losses::LossCheck;
 use placement::Placements;
+pub(super) use swap::await_confirmation;
 
 /// The maximum number of comparison rounds. Running instances cause transient differences.
 const MAX_ROUNDS: usize = 10;

@@ -37,7 +37,7 @@ impl Job<'_> {
                 migrate::require_no_rebuild(plan, service)?;
                 let executable = executable(topology, &built.rust, service)?;
                 let program = ServiceProgram { executable, root: &project.root, topology, service, environment, run };
-                migrations.extend(ProcessorMigration::prepare(&context, program, plan)?);
+                migrations.extend(ProcessorMigration::prepare(&context, program, plan, &terminal)?);
             }
             for (position, migration) in migrations.iter().enumerate() {
                 migration.stop_and_convert(&terminal).inspect_err(|_| {

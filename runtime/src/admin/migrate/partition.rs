@@ -68,6 +68,11 @@ impl PartitionMigration {
         Ok(())
     }
 
+    /// Takes over what `earlier` has read of the same partition, in place of [`open`](Self::open).
+    pub(super) fn continue_from(&mut self, earlier: Self) {
+        self.content = earlier.content;
+    }
+
     pub(super) fn observe(&mut self, raw: &RawRecord<'_>) -> Result<(), ServiceError> {
         let key = raw.key.unwrap_or_default();
         if key == checkpoint::KEY {

@@ -174,7 +174,7 @@ impl Replay<'_> {
 }
 
 /// Waits for the CLI's confirmation on stdin. Shuts down when stdin closes, because the CLI is gone.
-fn await_confirmation(shutdown: Shutdown) -> oneshot::Receiver<()> {
+pub(in crate::admin) fn await_confirmation(shutdown: Shutdown) -> oneshot::Receiver<()> {
     let (sender, receiver) = oneshot::channel();
     thread::spawn(move || {
         let mut lines = io::stdin().lines();
