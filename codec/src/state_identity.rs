@@ -31,6 +31,11 @@ pub const EMPTY_GROUPS: &str = "whether its groups can become empty";
 /// The property that a migration to a longer grace period records: the event time up to which windows had closed.
 pub(crate) const CLOSED_UNTIL: &str = "closed until";
 
+/// The property that describes the windows of an aggregation.
+pub(crate) const WINDOW: &str = "its window";
+/// The property in which migrations list its earlier windows. The number is the format version.
+pub(crate) const EARLIER_WINDOWS: &str = "earlier windows 1";
+
 /// Property values, keyed by a description that names the property in error messages. When two identities are compared,
 /// a property that only one of them has is ignored.
 pub type Properties = BTreeMap<String, String>;
@@ -190,6 +195,11 @@ impl StateIdentity {
         }
         if let Some(time) = recorded.properties.get(CLOSED_UNTIL) {
             adopted.properties.insert(CLOSED_UNTIL.to_owned(), time.clone());
+        }
+        if let Some(list) = recorded.properties.get(EARLIER_WINDOWS)
+            && self.properties.get(WINDOW) == recorded.properties.get(WINDOW)
+        {
+            adopted.properties.insert(EARLIER_WINDOWS.to_owned(), list.clone());
         }
         if !recorded.is_empty {
             self.check(recorded)?;

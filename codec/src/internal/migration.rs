@@ -5,9 +5,11 @@
 //!
 //! * `fields`: matches the fields of two versions of an aggregation.
 //! * `derivation`: the edits whose results are recomputed from stored rows.
+//! * `window`: the edits of tumbling and hopping windows.
 
 mod fields;
 mod derivation;
+mod window;
 
 use serde::{Deserialize, Serialize};
 
@@ -15,6 +17,7 @@ use crate::admin::Operation;
 use crate::state_identity::{CLOSED_UNTIL, Dependency, DependencyKind, IncompatibleEdit, StateIdentity};
 pub use derivation::{Derivation, SinkChanges};
 pub use fields::{FieldChange, Verb, field_changes, field_sources};
+pub use window::{EarlierWindows, WindowChange, WindowDefinition, earlier_windows};
 
 /// The property of an aggregation that has fields, retracts nothing, and whose old rows no later stage computes again.
 pub const MIGRATABLE: &str = "its fields can be migrated";
@@ -35,6 +38,9 @@ pub struct Migration {
     /// What is recomputed: this store, or results downstream of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub derivation: Option<Derivation>,
+    /// The edit of its windows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<WindowChange>,
 }
 
 /// Converts the stores of a processor for the flow of the binary that receives the request.
@@ -70,8 +76,12 @@ impl Migration {
         self.fields.iter().any(|field| matches!(field.verb, Verb::Restart | Verb::Drop))
     }
 
-    /// Whether every accumulator is written again.
+    /// Whether every accumulator is written again. Its fingerprint covers the windows too.
     pub fn rewrites_values(&self) -> bool {
+        self.changes_fields() || self.window.is_some()
+    }
+
+    fn changes_fields(&self) -> bool {
         self.fields.iter().any(|field| !matches!(field.verb, Verb::Keep | Verb::Continue))
     }
 
@@ -101,13 +111,17 @@ impl Migration {
             let closed = watermark.saturating_sub_unsigned(recorded.grace).max(closed_until(recorded));
             migrated.properties.insert(CLOSED_UNTIL.to_owned(), closed.to_string());
         }
-        if self.rewrites_values() && own.properties.contains_key(MIGRATABLE) && is_convertible(recorded) {
+        self.window.iter().for_each(|window| window.apply(own, &mut migrated, watermark));
+        if self.changes_fields() && own.properties.contains_key(MIGRATABLE) && is_convertible(recorded) {
             migrated.fields.clone_from(&own.fields);
             self.accept_comparisons(own, &mut migrated);
-        } else if self.rewrites_values() {
+        } else if self.changes_fields() {
             return Err(own.adopt(&migrated).err().unwrap_or_else(|| self.refuse("its fields cannot be migrated")));
         }
-        let adopted = own.adopt(&migrated)?;
+        let mut adopted = own.adopt(&migrated)?;
+        if self.rewrites_values() {
+            adopted.fields.clone_from(&own.fields);
+        }
         self.check_empty_fields(own)?;
         Ok(StateIdentity { grace, is_empty: recorded.is_empty, ..adopted })
     }
@@ -149,7 +163,9 @@ impl Migration {
 ///
 /// Returns the first reason why the state has to be rebuilt.
 pub fn verdict(own: &StateIdentity, recorded: &StateIdentity) -> Result<Option<Migration>, IncompatibleEdit> {
-    if own.adopt(recorded).is_ok() {
+    // Even in an empty store, a new window could overlap those that have closed.
+    let window = WindowChange::between(own, recorded);
+    if window.is_none() && own.adopt(recorded).is_ok() {
         return Ok(None);
     }
     if let Some((derivation, _)) = Derivation::between(own, recorded) {
@@ -159,6 +175,7 @@ pub fn verdict(own: &StateIdentity, recorded: &StateIdentity) -> Result<Option<M
             fields,
             longer_grace: None,
             derivation: Some(derivation),
+            window: None,
         }));
     }
     let migration = Migration {
@@ -166,6 +183,7 @@ pub fn verdict(own: &StateIdentity, recorded: &StateIdentity) -> Result<Option<M
         fields: if recorded.is_empty { Vec::new() } else { field_changes(own, recorded) },
         longer_grace: (own.grace > recorded.grace).then_some((recorded.grace, own.grace)),
         derivation: None,
+        window,
     };
     migration.identity(own, recorded, i64::MIN)?;
     Ok(Some(migration))

@@ -15,7 +15,7 @@ mod settings;
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
-use codec::internal::migration::{Derivation, MigrateRequest, MigratedStore, SinkChanges};
+use codec::internal::migration::{Derivation, MigrateRequest, MigratedStore, SinkChanges, WindowChange};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
 use launch::supervisor::Action;
@@ -105,6 +105,10 @@ impl<'a> ProcessorMigration<'a> {
         stores.dedup_by(|one, other| one.topic == other.topic);
         for MigratedStore { migration, .. } in stores {
             let mut verbs = StoreChange::lines(&migration.fields, migration.longer_grace);
+            if let Some(window) = migration.window {
+                verbs.push(WindowChange::LINE.to_owned());
+                prepared.sinks.lines.push(window.describe(&migration.stage));
+            }
             verbs.extend(migration.derivation.iter().flat_map(Derivation::lines));
             prepared
                 .stores

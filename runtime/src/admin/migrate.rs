@@ -86,6 +86,7 @@ pub(super) async fn migrate(
     let stages: Vec<&str> = derivations.flat_map(|derivation| &derivation.stages).map(String::as_str).collect();
     let mut derived = Box::pin(DerivedRows::compute(processor, &stages, &driver)).await?;
     read_ahead::read(&mut partitions, ahead, &driver).await?;
+    partition::windows::share_boundaries(&mut partitions);
     // A first pass writes nothing, so an unreadable value opens no transaction, and the size of that is known.
     let (mut stores, size) = block_in_place(|| convert(&partitions, None, &driver))?;
     if let Some((last, derived)) = stores.last_mut().zip(derived.as_ref()) {

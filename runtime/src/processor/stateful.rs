@@ -43,6 +43,8 @@ pub(crate) struct Definition {
     changelogs: Vec<&'static str>,
     /// The changelogs whose values include the entry's age at write time.
     dated: Vec<&'static str>,
+    /// The changelogs of tumbling and hopping windows, each with the fingerprint of its values.
+    pub(crate) windowed: Vec<(&'static str, u32)>,
     /// The schemas of the stores that hold whole rows.
     pub(crate) schemas: Vec<StoreSchema>,
     /// The identity of each store: the definitions that its content depends on.
@@ -99,6 +101,7 @@ impl Processor {
         state_type.create().each(&mut |changelog, store| {
             self.streams.changelogs.push(changelog);
             self.streams.dated.extend(store.has_dated_values().then_some(changelog));
+            self.streams.windowed.extend(store.window_fingerprint().map(|fingerprint| (changelog, fingerprint)));
             self.application.sink(Topic::<Bytes, Nullable<Bytes>>::on_cluster(changelog));
         });
         let factory = TaskFactory::new(self.streams.catalogs.len(), part);

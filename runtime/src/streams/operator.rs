@@ -3,7 +3,8 @@
 //! * [`table`], [`versioned_table`], `global_table`: tables. [`change`], [`retraction`]: their updates.
 //! * [`aggregate`]: aggregate functions. [`partial_aggregate`]: pre-aggregation before a repartition topic.
 //! * [`incremental`]: aggregations with large collections.
-//! * [`window`], [`windowed`]: tumbling and hopping windows. `local_time`: their time zones. [`sessions`], [`sliding`]: the other kinds.
+//! * [`window`], [`windowed`]: tumbling and hopping windows. `local_time`: their time zones. `window_history`: their earlier sizes.
+//!   [`sessions`], [`sliding`]: the other kinds.
 //! * [`stream_join`], [`foreign_key_join`]: joins.
 //! * [`dedupe`], [`suppress`]: drop duplicates, and delay updates.
 //! * [`process`], [`timers`]: user-defined functions with state and timers.
@@ -28,4 +29,5 @@ pub mod table;
 pub mod timers;
 pub mod versioned_table;
 pub mod window;
+mod window_history;
 pub mod windowed;

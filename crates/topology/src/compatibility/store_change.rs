@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use codec::internal::migration::{Derivation, FieldChange, Migration, Verb, field_changes, verdict};
+use codec::internal::migration::{Derivation, FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
 use codec::internal::reported::{PARTIALS, UPSTREAM, steps};
 use codec::state_identity::{DependencyKind, StateIdentity};
 
@@ -47,6 +47,7 @@ impl StoreChange {
             field.verb = Verb::Continue;
         }
         let mut verbs = Self::lines(&fields, migration.as_ref().and_then(|migration| migration.longer_grace));
+        verbs.extend(migration.iter().filter(|it| it.window.is_some()).map(|_| WindowChange::LINE.to_owned()));
         verbs.extend(derived);
         if !edited.is_empty() {
             let stages = edited.join("`, `");

@@ -2,6 +2,8 @@
 //!
 //! Records keep their timestamps, which are part of the state.
 
+pub(super) mod windows;
+
 use std::collections::BTreeMap;
 use std::io;
 
@@ -29,6 +31,7 @@ pub(super) struct DeclaredStore {
     pub(super) identity: StateIdentity,
     pub(super) schema: Option<StoreSchema>,
     pub(super) keys: Option<KeyLayout>,
+    pub(super) window_fingerprint: Option<u32>,
 }
 
 pub(super) struct PartitionMigration {
@@ -107,7 +110,9 @@ impl PartitionMigration {
     /// Passes the records of the migration to `sink`, and returns the number of accumulators among them.
     pub(super) fn convert(&self, sink: RecordSink<'_>) -> Result<u64, ServiceError> {
         let mut count = 0;
-        if let Some(entries) = &self.content.entries {
+        if let Some((entries, fingerprint)) = self.content.entries.as_ref().zip(self.fingerprint_without_schema()) {
+            count = self.replace_fingerprints(entries, fingerprint, sink)?;
+        } else if let Some(entries) = &self.content.entries {
             let own = self.store.schema.as_ref().ok_or_else(|| self.unreadable())?;
             self.content.schemas.keys().try_for_each(|key| sink(self.record(key, None, None)))?;
             sink(self.record(&own.key(), Some(&own.to_record()), None))?;

@@ -8,7 +8,7 @@ use topology_codec::internal::migration::{MigrateRequest, verdict_of_record};
 use topology_codec::state_identity::{KEY, StateIdentity};
 
 use super::needs_rebuild;
-use super::partition::{DeclaredStore, PartitionMigration};
+use super::partition::{DeclaredStore, PartitionMigration, windows};
 use crate::admin::driver::{Driver, Phase, blocking, error};
 use crate::admin::reader::MergingReader;
 use crate::engine::RawRecord;
@@ -52,6 +52,9 @@ pub(super) async fn outdated(
             ));
         }
     }
+    let mut unused = driver.partitions(&changelogs)?;
+    unused.retain(|partition| all.get(partition).is_none_or(|found| found.identity.is_none()));
+    windows::add_unused(&mut outdated, &unused);
     Ok(outdated)
 }
 
@@ -89,5 +92,6 @@ fn declared(processor: &Processor, store: &StoreIdentity) -> DeclaredStore {
         identity: store.resolve(&processor.application.enrich_config.settings),
         schema: processor.streams.schemas.iter().find(|schema| schema.changelog == changelog).cloned(),
         keys: layouts.find(|(topic, _)| *topic == changelog).and_then(|(_, layout)| *layout),
+        window_fingerprint: processor.streams.windowed.iter().find(|store| store.0 == changelog).map(|store| store.1),
     }
 }

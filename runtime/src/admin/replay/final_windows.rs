@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use topology_codec::internal::migration::closed_until;
+use topology_codec::internal::migration::{closed_until, earlier_windows};
 use topology_codec::state_identity::StateIdentity;
 
 use super::diff::{Side, StateDiff};
@@ -37,8 +37,8 @@ impl ChangedWindow {
         let old = final_window(recorded)?;
         let new = final_window(own)?;
         let is_regular = [old, new].iter().all(|window| window.contains(" every "));
-        // After a migration to a longer grace period, a replay reopens the windows that had closed before it.
-        let was_migrated = closed_until(recorded) > i64::MIN;
+        // After a migration of the windows or their grace period, a replay can reopen those that had closed.
+        let was_migrated = closed_until(recorded) > i64::MIN || !earlier_windows(recorded).is_empty();
         (old != new || recorded.grace != own.grace || was_migrated)
             .then(|| Self { stage: own.stage.clone(), is_regular })
     }

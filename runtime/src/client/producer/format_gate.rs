@@ -8,7 +8,7 @@
 //! therefore wait for the first commit of the readers in their instance.
 
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -20,6 +20,9 @@ const MAX_WAIT: Duration = Duration::from_secs(10);
 pub(crate) struct FormatGate {
     is_plain: AtomicBool,
     is_new_group: AtomicBool,
+    /// The event time at which the windows of a store last changed. Earlier records may belong to other windows than
+    /// the flow declares, so they must not be combined.
+    window_boundary: AtomicI64,
     /// Has a clone for each awaited reader.
     awaited: AwaitedReader,
     /// When the wait for the readers ends.
@@ -43,7 +46,17 @@ impl FormatGate {
     pub(super) fn new(topics: usize) -> Self {
         let (is_plain, is_new_group, awaited, deadline) = Default::default();
         let topics = std::iter::repeat_with(OnceLock::new).take(topics).collect();
-        Self { is_plain, is_new_group, awaited, deadline, topics }
+        Self { is_plain, is_new_group, window_boundary: AtomicI64::new(i64::MIN), awaited, deadline, topics }
+    }
+
+    /// Call it before the first record.
+    pub(crate) fn add_window_boundary(&self, time: i64) {
+        self.window_boundary.fetch_max(time, Relaxed);
+    }
+
+    #[inline]
+    pub(crate) fn window_boundary(&self) -> i64 {
+        self.window_boundary.load(Relaxed)
     }
 
     /// Allows only the formats of earlier releases, also in changelogs. Call it before the first record.

@@ -59,6 +59,12 @@ impl Output {
         self.producer.as_ref().is_none_or(Producer::writes_plain_records)
     }
 
+    /// Whether a record with this event time may belong to the windows from before a migration.
+    #[inline]
+    pub(crate) fn precedes_window_boundary(&self, time: i64) -> bool {
+        self.producer.as_ref().is_some_and(|producer| time < producer.format_gate().window_boundary())
+    }
+
     /// Removes the last staged record, a partial aggregate, if it is too large to be held or if its partition must get
     /// plain records. Returns whether it did.
     #[inline]

@@ -2,13 +2,14 @@
 //!
 //! A stateful task finds that out only after its restore. Meanwhile the tasks upstream would commit partial aggregates
 //! of the new functions, which the old flow cannot read, so neither a migration nor a rollback would be possible.
+//! Those tasks also learn here when the windows last changed, because they combine records by window.
 
 use std::sync::Arc;
 
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
 use tokio::task::spawn_blocking;
-use topology_codec::internal::migration::MIGRATABLE;
+use topology_codec::internal::migration::{MIGRATABLE, WindowDefinition, earlier_windows};
 use topology_codec::internal::reported::{DERIVABLE, DERIVED_FROM};
 use topology_codec::state_identity::{KEY, StateIdentity};
 
@@ -33,6 +34,7 @@ impl Recovery {
     ) -> Result<(), ServiceError> {
         stores.retain(|(_, own)| {
             own.properties.contains_key(MIGRATABLE)
+                || WindowDefinition::of(own).is_some()
                 || own.dependencies.contains_key(DERIVED_FROM)
                 || own.dependencies.contains_key(DERIVABLE)
         });
@@ -75,6 +77,10 @@ impl Recovery {
                 let refusal = |record| migration_error(self.layout.repair.service, changelog, own, record);
                 if let Some(error) = scan.values(changelog, KEY).find_map(refusal) {
                     return Ok(Some(error));
+                }
+                let recorded = scan.values(changelog, KEY).filter_map(StateIdentity::read);
+                for (_, until) in recorded.flat_map(|identity| earlier_windows(&identity)) {
+                    self.format_gate.get().into_iter().for_each(|gate| gate.add_window_boundary(until));
                 }
             }
             undecided.retain(|(changelog, _)| scan.values(changelog, KEY).next().is_none());

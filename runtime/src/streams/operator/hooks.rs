@@ -192,6 +192,12 @@ macro_rules! store_methods {
         fn close_until(&mut self, time: i64) {
             self.end_grace(time);
         }
+        fn set_earlier_windows(&mut self, earlier: &[topology_codec::internal::migration::EarlierWindows]) {
+            self.inner_mut().set_earlier_windows(earlier);
+        }
+        fn window_fingerprint(&self) -> Option<u32> {
+            self.inner().window_fingerprint()
+        }
         fn due(&self) -> Option<i64> {
             self.due_time()
         }

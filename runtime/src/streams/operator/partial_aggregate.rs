@@ -140,6 +140,9 @@ impl Output {
         if self.unstage_if_unfit() {
             return self.send(topic, key, value);
         }
+        if matches!(grouping, Grouping::Tumbling { .. }) && self.precedes_window_boundary(time) {
+            return Ok(());
+        }
         if let (Some(window_end), Subtotal::Of(partial)) = (grouping.end(time), partial) {
             self.hold(Group { window_end, stage: Some(stage) }, partial);
         }

@@ -8,11 +8,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
+use topology_codec::internal::migration::EarlierWindows;
 use topology_codec::{Decode, Encode};
 
-use super::local_time::{LocalTime, Transition};
+use super::local_time::Transition;
 use super::table::written;
-use super::window::{TimeWindows, Window, WindowGrid};
+use super::window::{TimeWindows, Window};
+use super::window_history::WindowHistory;
 use crate::streams::state::clock::Clock;
 use crate::streams::state::disk::{self, Disk, ENTRIES};
 use crate::streams::state::key::{Key, KeyLayout};
@@ -26,7 +28,7 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 
 /// Values by key and window.
 pub struct Windows<K, V> {
-    grid: WindowGrid,
+    history: WindowHistory,
     /// Windows that close up to this stream time are closed, whatever the clock says. See [`Store::close_until`].
     closed_until: i64,
     /// The windows by their start. The first ones may have closed already, if the limit has delayed their removal.
@@ -76,7 +78,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, windows: TimeWindows) -> Self {
         Self {
-            grid: WindowGrid { windows, local: LocalTime::default() },
+            history: WindowHistory::new(windows),
             closed_until: i64::MIN,
             open: BTreeMap::new(),
             disk: None,
@@ -101,29 +103,30 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// Shifts the starts of the windows by `offset` milliseconds.
     #[must_use]
     pub fn with_offset(mut self, offset: i64) -> Self {
-        self.grid.local.shift = offset;
+        self.history.current.grid.local.shift = offset;
         self
     }
 
     /// Aligns the windows with the local time of a time zone. Its `transitions` are in ascending order.
     #[must_use]
     pub fn with_time_zone(mut self, transitions: &'static [Transition]) -> Self {
-        self.grid.local.transitions = transitions;
+        self.history.current.grid.local.transitions = transitions;
         self
     }
 
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
-        let (grid, now) = (self.grid, self.clock.observe(time).max(self.closed_until));
-        grid.containing(time).filter(move |window| grid.close_time(*window) > now)
+        let now = self.clock.observe(time).max(self.closed_until);
+        let grid = self.history.current.grid;
+        self.history.containing(time).filter(move |window| grid.close_time(*window) > now)
     }
 
     /// Whether a window that contains this event time has closed.
     pub fn has_closed(&self, time: i64) -> bool {
-        let (grid, now) = (self.grid, self.clock.now().max(self.closed_until));
+        let (grid, now) = (self.history.current.grid, self.clock.now().max(self.closed_until));
         time < now.saturating_sub(grid.windows.grace)
-            && grid.containing(time).next().is_some_and(|first| grid.close_time(first) <= now)
+            && self.history.containing(time).next().is_some_and(|first| grid.close_time(first) <= now)
     }
 
     /// Updates the value of a key in a window, starting from the default. Returns it with the time of its latest
@@ -163,7 +166,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
                 (start, K::read(&key), value, time)
             };
             if let Some(key) = key {
-                return Some(Final { key, window: self.grid.starting(start), value, time });
+                let window = self.history.starting(start);
+                return Some(Final { key, window, value, time: self.history.result_time(window, time) });
             }
         }
     }
@@ -180,7 +184,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     }
 
     fn is_over(&self, start: i64) -> bool {
-        self.grid.close_time(self.grid.starting(start)) <= self.clock.now().max(self.closed_until)
+        self.history.close_time(start) <= self.clock.now().max(self.closed_until)
     }
 
     /// The windows that accept records.
@@ -333,12 +337,20 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn close_until(&mut self, time: i64) {
-        self.closed_until = time.saturating_add(self.grid.windows.grace);
+        self.closed_until = time.saturating_add(self.history.grace());
+    }
+
+    fn set_earlier_windows(&mut self, earlier: &[EarlierWindows]) {
+        self.history.set_earlier(earlier);
+    }
+
+    fn window_fingerprint(&self) -> Option<u32> {
+        Some(self.fingerprint.0)
     }
 
     fn due(&self) -> Option<i64> {
         let (start, _) = self.open.iter().find(|(_, slots)| !slots.is_empty())?;
-        let due = self.grid.close_time(self.grid.starting(*start));
+        let due = self.history.close_time(*start);
         Some(if due <= self.closed_until { due.min(self.clock.now()) } else { due })
     }
 
@@ -358,13 +370,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
         for (start, slots) in self.accepting() {
-            slots.each(|key, _| visit(key, self.grid.starting(*start)));
+            slots.each(|key, _| visit(key, self.history.starting(*start)));
         }
     }
 
     fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
         for (start, slots) in self.accepting() {
-            slots.peek(key, |value, time| visit(self.grid.starting(*start), Some(value), time));
+            slots.peek(key, |value, time| visit(self.history.starting(*start), Some(value), time));
         }
     }
 }

@@ -11,7 +11,7 @@
 
 use std::sync::Once;
 
-use topology_codec::internal::migration::{closed_until, verdict_of_record};
+use topology_codec::internal::migration::{closed_until, earlier_windows, verdict_of_record};
 pub(crate) use topology_codec::state_identity::KEY;
 use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, SettingValue, StateIdentity};
 
@@ -204,7 +204,11 @@ impl Checkpointed {
             (identity.adopted, identity.offsets_since_record) = (Some(adopted), REPEAT_INTERVAL);
         }
         let mut adopted = self.identities.iter().map(|identity| identity.as_ref()?.adopted.as_ref());
-        self.state.each(&mut |_, store| store.close_until(adopted.next().flatten().map_or(i64::MIN, closed_until)));
+        self.state.each(&mut |_, store| {
+            let identity = adopted.next().flatten();
+            store.close_until(identity.map_or(i64::MIN, closed_until));
+            store.set_earlier_windows(&identity.map(earlier_windows).unwrap_or_default());
+        });
         Ok(())
     }
 
@@ -324,8 +328,11 @@ pub(crate) fn migration_error(
     own: &StateIdentity,
     record: &[u8],
 ) -> Option<ServiceError> {
+    // An idle partition can still have the windows of an earlier flow. If it is empty, it stops no service.
+    own.adopt_record(record, None).err()?;
     let migration = verdict_of_record(own, record).ok()??;
     let what = if migration.rewrites_values() { "other fields" } else { "a shorter grace period" };
+    let what = if migration.window.is_some() { "other windows" } else { what };
     let what = if migration.derivation.is_some() { "been used with other stages, functions or settings" } else { what };
     Some(ServiceError::Record {
         record: format!("stage `{}` has to be migrated: its state has {what}", migration.stage),

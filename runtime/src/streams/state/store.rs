@@ -125,6 +125,16 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn close_until(&mut self, _time: i64) {}
 
+    /// Declares the tumbling or hopping windows that it had before migrations, which still apply to earlier event times.
+    #[doc(hidden)]
+    fn set_earlier_windows(&mut self, _earlier: &[topology_codec::internal::migration::EarlierWindows]) {}
+
+    /// The fingerprint of its values, if it has tumbling or hopping windows.
+    #[doc(hidden)]
+    fn window_fingerprint(&self) -> Option<u32> {
+        None
+    }
+
     /// A lower bound for the watermark at which the store next emits. Emitting due entries moves it forward.
     #[doc(hidden)]
     fn due(&self) -> Option<i64> {

@@ -122,7 +122,6 @@ fn an_edit_that_would_corrupt_state_is_an_error_that_names_the_stage_and_the_cau
         ),
         ("-> i32", "-> i64", "buckets", "`bucket` in `functions` has changed"),
         ("bucket(event)", "event", "buckets", "cannot be compared"),
-        ("tumbling: 1m", "tumbling: 2m", "minutes", "its window has changed"),
         ("sum(event * 3)", "max(event * 3)", "minutes", "other aggregate functions"),
         ("clicks: { key: string", "clicks: { key: long", "minutes", "its key type has changed"),
         (r#""credit""#, reused, "orders", "`limit` under its earlier name `credit`, which another field has now"),

@@ -75,5 +75,5 @@ fn closed_windows_are_remembered_by_an_empty_store_and_by_later_migrations() {
     assert!(String::from_utf8(migrated.to_bytes()).unwrap().contains(r#""closed until":"60000""#));
     assert_eq!(closed_until(&long.adopt(&migrated).unwrap()), 60_000);
     assert_eq!([62_000, 70_000].map(|time| closed_until(&migrate(&longest, &migrated, time))), [60_000, 65_000]);
-    assert!(verdict(&wider, &short).is_err());
+    assert_eq!(closed_until(&migrate(&wider, &short, 61_000)), 60_000);
 }
