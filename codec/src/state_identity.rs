@@ -306,7 +306,7 @@ impl SettingValue {
 
 impl fmt::Display for IncompatibleEdit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "stage `{}` has to be rebuilt: {}", self.stage, self.reason)
+        write!(f, "cannot migrate stage `{}`: {}", self.stage, self.reason)
     }
 }
 

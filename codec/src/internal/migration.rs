@@ -5,32 +5,57 @@
 //!
 //! * `fields`: matches the fields of two versions of an aggregation.
 //! * `derivation`: the edits whose results are recomputed from stored rows.
+//! * `emptying`: the stores that start empty, by themselves or under `--force`.
 //! * `window`: the edits of tumbling and hopping windows.
 
 mod fields;
 mod derivation;
+mod emptying;
 mod window;
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use crate::admin::Operation;
 use crate::state_identity::{CLOSED_UNTIL, Dependency, DependencyKind, IncompatibleEdit, StateIdentity};
 pub use derivation::{Derivation, SinkChanges};
+pub use emptying::{Force, is_independent, shared_retractions};
 pub use fields::{FieldChange, Verb, field_changes, field_sources};
 pub use window::{EarlierWindows, WindowChange, WindowDefinition, earlier_windows};
 
-/// The property of an aggregation that has fields, retracts nothing, and whose old rows no later stage computes again.
+/// The property of an aggregation that has fields, retracts nothing, and whose old rows only derived stages compute again.
 pub const MIGRATABLE: &str = "its fields can be migrated";
 /// Precedes the name of a field in the property which says that the field has no value before its first record.
 pub const NEEDS_A_RECORD: &str = "needs a record: ";
 /// Precedes a primitive input type in a property of [`DependencyKind::Comparisons`].
 pub const COMPARED_TYPE: &str = "compares: ";
+/// Precedes the name of a field in the property which says that the field stores hashes or ranks.
+pub const COMPARED_FIELD: &str = "compared: ";
+/// Precedes the name of a field in the property which says that it is a sum, and null before its first record.
+pub const NULLABLE_SUM: &str = "nullable sum: ";
+/// The name of the dependency of the kind [`DependencyKind::Comparisons`].
+pub const COMPARISONS: &str = "comparisons";
+/// Starts the property that has the type of the records in a repartition topic.
+pub const REPARTITIONED_TYPE: &str = "the value type in the repartition topic of ";
 
 /// What a migration does to one store.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Migration {
     /// The name of its stage.
     pub stage: String,
+    /// Whether all entries are deleted.
+    #[serde(default)]
+    pub is_emptied: bool,
+    /// Whether the new flow also starts without it.
+    #[serde(default)]
+    pub is_optional: bool,
+    /// The sinks and stores downstream that keep rows which the new flow may never replace or delete.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub stale: BTreeSet<String>,
+    /// A line with the count of each kind of entry or record that is deleted. Only the service knows them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub discarded: Vec<String>,
     /// The fields of the new version, followed by the dropped ones.
     pub fields: Vec<FieldChange>,
     /// The old and the new grace period in milliseconds, if the new one is longer.
@@ -47,6 +72,8 @@ pub struct Migration {
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct MigrateRequest {
+    /// What it may discard instead of refusing.
+    pub force: Force,
     /// Whether to only validate and count. Otherwise no instance may run.
     pub dry_run: bool,
 }
@@ -71,9 +98,30 @@ pub struct MigratedStore {
 }
 
 impl Migration {
-    /// Whether stored values are deleted.
+    /// The conversion of the fields and the windows, which has yet to be checked.
+    fn converting(own: &StateIdentity, recorded: &StateIdentity) -> Self {
+        Self {
+            stage: own.stage.clone(),
+            fields: if recorded.is_empty { Vec::new() } else { field_changes(own, recorded) },
+            longer_grace: (own.grace > recorded.grace).then_some((recorded.grace, own.grace)),
+            window: WindowChange::between(own, recorded),
+            ..Self::default()
+        }
+    }
+
+    /// The lines of a report that follow those of the fields.
+    pub fn effects(&self) -> impl Iterator<Item = String> {
+        let stale =
+            self.stale.iter().map(|stage| format!("stage `{stage}`: its existing rows stay until they are updated"));
+        self.derivation.iter().flat_map(Derivation::lines).chain(stale).chain(self.discarded.iter().cloned())
+    }
+
+    /// Whether stored values are deleted, or rows become stale.
     pub fn loses_values(&self) -> bool {
         self.fields.iter().any(|field| matches!(field.verb, Verb::Restart | Verb::Drop))
+            || self.derivation.as_ref().is_some_and(|derivation| derivation.may_lose_history)
+            || !self.stale.is_empty()
+            || !self.discarded.is_empty()
     }
 
     /// Whether every accumulator is written again. Its fingerprint covers the windows too.
@@ -101,8 +149,8 @@ impl Migration {
         recorded: &StateIdentity,
         watermark: i64,
     ) -> Result<StateIdentity, IncompatibleEdit> {
-        if let Some((_, identity)) = self.derivation.as_ref().and_then(|_| Derivation::between(own, recorded)) {
-            return Ok(identity);
+        if self.is_derived() {
+            return Ok(own.clone());
         }
         // A shorter grace period is recorded only once the new flow has run with it.
         let grace = own.grace.max(recorded.grace);
@@ -112,6 +160,15 @@ impl Migration {
             migrated.properties.insert(CLOSED_UNTIL.to_owned(), closed.to_string());
         }
         self.window.iter().for_each(|window| window.apply(own, &mut migrated, watermark));
+        if self.is_emptied {
+            let adopted = own.adopt(&StateIdentity { is_empty: true, ..migrated })?;
+            return Ok(StateIdentity { fields: own.fields.clone(), grace, ..adopted });
+        }
+        // No record is in flight at a savepoint.
+        migrated.properties.retain(|what, _| !what.starts_with(REPARTITIONED_TYPE));
+        let settled: Vec<&String> = self.derivation.iter().flat_map(|it| &it.stages).chain(&self.stale).collect();
+        let settled = own.dependencies.iter().filter(|(_, dependency)| settled.contains(&&dependency.stage));
+        migrated.dependencies.extend(settled.map(|(name, dependency)| (name.clone(), dependency.clone())));
         if self.changes_fields() && own.properties.contains_key(MIGRATABLE) && is_convertible(recorded) {
             migrated.fields.clone_from(&own.fields);
             self.accept_comparisons(own, &mut migrated);
@@ -131,8 +188,9 @@ impl Migration {
         fn types(dependency: &Dependency) -> impl Iterator<Item = &String> {
             dependency.properties.keys().filter(|what| what.starts_with(COMPARED_TYPE))
         }
-        if self.fields.iter().any(|field| field.verb == Verb::Continue) {
-            return;
+        let mut kept = self.fields.iter().filter(|field| matches!(field.verb, Verb::Keep | Verb::Continue));
+        if !kept.any(|field| fields::compares(own, &field.name)) {
+            migrated.dependencies.remove(COMPARISONS);
         }
         for (name, new) in own.dependencies.iter().filter(|(_, new)| new.kind == DependencyKind::Comparisons) {
             if let Some(old) = migrated.dependencies.get_mut(name).filter(|old| types(old).eq(types(new))) {
@@ -161,32 +219,23 @@ impl Migration {
 ///
 /// # Errors
 ///
-/// Returns the first reason why the state has to be rebuilt.
+/// Returns the first reason why no migration covers the edit.
 pub fn verdict(own: &StateIdentity, recorded: &StateIdentity) -> Result<Option<Migration>, IncompatibleEdit> {
     // Even in an empty store, a new window could overlap those that have closed.
-    let window = WindowChange::between(own, recorded);
-    if window.is_none() && own.adopt(recorded).is_ok() {
+    let is_optional = WindowChange::between(own, recorded).is_none() && own.adopt(recorded).is_ok();
+    if is_optional && !derivation::has_new_sink(own, recorded) {
         return Ok(None);
     }
-    if let Some((derivation, _)) = Derivation::between(own, recorded) {
-        let fields = if derivation.from == own.stage { field_changes(own, recorded) } else { Vec::new() };
-        return Ok(Some(Migration {
-            stage: own.stage.clone(),
-            fields,
-            longer_grace: None,
-            derivation: Some(derivation),
-            window: None,
-        }));
+    if let Some(derived) = derivation::of_store(own, recorded) {
+        return Ok(Some(Migration { is_optional, ..derived }));
     }
-    let migration = Migration {
-        stage: own.stage.clone(),
-        fields: if recorded.is_empty { Vec::new() } else { field_changes(own, recorded) },
-        longer_grace: (own.grace > recorded.grace).then_some((recorded.grace, own.grace)),
-        derivation: None,
-        window,
-    };
-    migration.identity(own, recorded, i64::MIN)?;
-    Ok(Some(migration))
+    let mut migration = Migration { is_optional, ..Migration::converting(own, recorded) };
+    migration.derivation = Derivation::downstream(own, recorded, &migration);
+    match migration.identity(own, recorded, i64::MIN) {
+        Ok(_) => Ok(Some(migration)),
+        Err(_) if emptying::starts_empty(own, recorded) => Ok(Some(Migration::discarding(own, recorded))),
+        Err(edit) => Err(edit),
+    }
 }
 
 /// Like [`verdict`], but takes an encoded record value.
@@ -201,6 +250,19 @@ pub fn verdict_of_record(own: &StateIdentity, record: &[u8]) -> Result<Option<Mi
     }
 }
 
+/// What to do about an edit of `service` that no migration covers.
+pub fn remedy(service: &str) -> String {
+    format!(
+        "revert the edit; or run `topology migrate {service} --force`, which discards what it cannot convert; or rebuild \
+         all state from the sources with `topology apply` and `topology replay {service}` (add `--restart` under `topology up`)"
+    )
+}
+
+/// Whether a store is an aggregation that applies retractions.
+pub fn retracts(identity: &StateIdentity) -> bool {
+    identity.dependencies.values().any(|one| one.kind == DependencyKind::Retractions && one.stage == identity.stage)
+}
+
 /// The event time up to which windows had closed when their grace period was last extended; `i64::MIN` if it never was.
 pub fn closed_until(identity: &StateIdentity) -> i64 {
     identity.properties.get(CLOSED_UNTIL).and_then(|time| time.parse().ok()).unwrap_or(i64::MIN)
@@ -208,6 +270,5 @@ pub fn closed_until(identity: &StateIdentity) -> i64 {
 
 /// Whether stored accumulators have fields and no retractions. Release 0.2.0 does not record [`MIGRATABLE`].
 fn is_convertible(recorded: &StateIdentity) -> bool {
-    let retracts = |one: &Dependency| one.kind == DependencyKind::Retractions && one.stage == recorded.stage;
-    recorded.fields.first().is_some_and(|field| !field.name.is_empty()) && !recorded.dependencies.values().any(retracts)
+    recorded.fields.first().is_some_and(|field| !field.name.is_empty()) && !retracts(recorded)
 }

@@ -16,6 +16,9 @@ pub const DERIVED_FROM: &str = "derived from";
 /// The names of the dependencies whose results a migration can recompute from the rows of this store.
 pub const DERIVABLE: &str = "derivable";
 
+/// Follows a name in [`DERIVABLE`] if that dependency needs the values of the rows, and not only their keys.
+pub const READS_VALUES: &str = "values";
+
 /// Records pairs of a name and a value as one of these parts.
 pub fn record(identity: &mut StateIdentity, part: &str, steps: Vec<(String, String)>) {
     let dependency = Dependency {

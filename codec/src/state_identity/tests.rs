@@ -32,7 +32,7 @@ fn format_1_stays_readable() {
     assert_eq!(digest(tokens("amount > 100")), "8411fbf5e51cedbe");
     for unknown in [&b"\x02{}"[..], b"\x01{", b""] {
         let refused = read.adopt_record(unknown, Some(true)).expect_err("it cannot be checked");
-        assert!(refused.to_string().contains("stage `sums` has to be rebuilt: the identity of its state is damaged"));
+        assert!(refused.to_string().contains("cannot migrate stage `sums`: the identity of its state is damaged"));
     }
 }
 

@@ -15,7 +15,7 @@ mod settings;
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
-use codec::internal::migration::{Derivation, MigrateRequest, MigratedStore, SinkChanges, WindowChange};
+use codec::internal::migration::{MigrateRequest, MigratedStore, SinkChanges, WindowChange};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
 use launch::supervisor::Action;
@@ -97,7 +97,8 @@ impl<'a> ProcessorMigration<'a> {
             loses_values: false,
         };
         // A plan only samples the changelogs, so the service decides what is converted.
-        let mut stores = prepared.start(MigrateRequest { dry_run: true }, observer)?.finish()?;
+        let mut stores =
+            prepared.start(MigrateRequest { dry_run: true, ..MigrateRequest::default() }, observer)?.finish()?;
         settings::require_declared(&stores, plan, name)?;
         prepared.sinks = stores.iter_mut().find_map(|store| store.sinks.take()).unwrap_or_default();
         // The partitions of a store can differ, for example if some are empty. The largest change is reported.
@@ -109,7 +110,7 @@ impl<'a> ProcessorMigration<'a> {
                 verbs.push(WindowChange::LINE.to_owned());
                 prepared.sinks.lines.push(window.describe(&migration.stage));
             }
-            verbs.extend(migration.derivation.iter().flat_map(Derivation::lines));
+            verbs.extend(migration.effects());
             prepared
                 .stores
                 .push(StoreReport { loses_values: migration.loses_values(), ..report(&migration.stage, verbs) });
@@ -162,7 +163,7 @@ impl<'a> ProcessorMigration<'a> {
     /// after a failure, because their executable is already the new build.
     pub fn stop_and_convert(&self, observer: &dyn Observer) -> Result<Vec<String>, Failure> {
         let name = self.processor();
-        let migrator = self.start(MigrateRequest { dry_run: false }, observer)?;
+        let migrator = self.start(MigrateRequest { dry_run: false, ..MigrateRequest::default() }, observer)?;
         let savepoint = savepoint::reach(self.context, name, observer)?;
         self.require_no_partial_aggregates()?;
         let group = self.context.group(name)?;

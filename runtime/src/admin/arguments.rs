@@ -2,7 +2,7 @@
 
 use topology_codec::admin::{RepartitionRequest, TimelineRequest};
 use topology_codec::internal::adoption::AdoptRequest;
-use topology_codec::internal::migration::MigrateRequest;
+use topology_codec::internal::migration::{Force, MigrateRequest};
 use topology_codec::{TimestampMillis, duration};
 
 use super::migrate::Losses;
@@ -13,7 +13,7 @@ pub(super) const USAGE: &str = "\
 Usage: SERVICE admin COMMAND [--format human|json]
 
 Stateful processors:
-  migrate [--dry-run] [--yes]                 Convert the state of an earlier flow for this one
+  migrate [--dry-run] [--yes] [--force]       Convert the state of an earlier flow for this one
   replay [--dry-run] [--yes] [--skip-failed]  Rebuild the state from the source topics
   repartition [--dry-run] [--no-move]         Move the state into partitions that were added
 
@@ -76,7 +76,8 @@ pub(super) fn parse(arguments: &[String]) -> Result<(AdminCommand, OutputFormat)
     let command = match words.positional().ok_or("`admin` needs a command")? {
         "migrate" => {
             let losses = if words.flag("--yes") || words.flag("-y") { Losses::Accepted } else { Losses::Refused };
-            AdminCommand::Migrate(MigrateRequest { dry_run: words.flag("--dry-run") }, losses)
+            let force = if words.flag("--force") { Force::StoresAndRecords } else { Force::No };
+            AdminCommand::Migrate(MigrateRequest { force, dry_run: words.flag("--dry-run") }, losses)
         }
         "replay" => AdminCommand::Replay(ReplayArguments {
             mode: replay(&mut words)?,

@@ -28,7 +28,7 @@ use super::writer::StateWriter;
 use crate::processor::Processor;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::Recovery;
-use partition::PartitionMigration;
+pub(super) use partition::PartitionMigration;
 use read_ahead::ReadAhead;
 pub(super) use status::RowCounter;
 use transaction::LockedGroup;
@@ -62,11 +62,11 @@ pub(super) async fn migrate(
     blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown())?.check_cluster_if_unknown())??;
     let mut ahead = None;
     if !request.dry_run {
-        ahead = ReadAhead::start(survey::outdated(&processor, &driver).await?, &driver).await?;
+        ahead = ReadAhead::start(survey::outdated(&processor, request.force, &driver).await?, &driver).await?;
         status::await_cli(&driver).await?;
     }
     let group = if request.dry_run { None } else { Some(LockedGroup::join(&processor, layout, &driver)?) };
-    let mut partitions = survey::outdated(&processor, &driver).await?;
+    let mut partitions = survey::outdated(&processor, request.force, &driver).await?;
     if partitions.is_empty() {
         if driver.terminal.is_some() {
             note("no store needs a migration");
@@ -82,11 +82,9 @@ pub(super) async fn migrate(
         }
         group.check_drained().await?;
     }
-    let derivations = partitions.iter().flat_map(|one| &one.migration.derivation);
-    let stages: Vec<&str> = derivations.flat_map(|derivation| &derivation.stages).map(String::as_str).collect();
-    let mut derived = Box::pin(DerivedRows::compute(processor, &stages, &driver)).await?;
     read_ahead::read(&mut partitions, ahead, &driver).await?;
     partition::windows::share_boundaries(&mut partitions);
+    let mut derived = Box::pin(DerivedRows::compute(processor, &partitions, &driver)).await?;
     // A first pass writes nothing, so an unreadable value opens no transaction, and the size of that is known.
     let (mut stores, size) = block_in_place(|| convert(&partitions, None, &driver))?;
     if let Some((last, derived)) = stores.last_mut().zip(derived.as_ref()) {
@@ -139,6 +137,9 @@ fn convert(
     let with_fields = stores.iter().filter(|store| !store.migration.fields.is_empty());
     let with_fields: Vec<String> = with_fields.map(|store| store.topic.clone()).collect();
     stores.retain(|store| !store.migration.fields.is_empty() || !with_fields.contains(&store.topic));
+    for store in stores.iter_mut().filter(|store| store.migration.is_emptied) {
+        store.migration.discarded.push(format!("stored entries that are deleted: {}", store.entries));
+    }
     Ok((stores, size))
 }
 

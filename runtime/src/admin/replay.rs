@@ -13,6 +13,7 @@
 //! * [`losses`]: what a swap would lose or repeat, through [`lookups`] and [`final_windows`].
 
 mod flow;
+mod complete_state;
 mod derive;
 mod base_rows;
 mod derived_sinks;

@@ -8,7 +8,7 @@ use topology_codec::admin::{
     AggregateDiff, EventMetadata, HistoryOutput, MovedState, Progress, ReplayMessage, ReplayOutput, TimelineEvent,
     TopicDiff, VersionedState,
 };
-use topology_codec::internal::migration::{Derivation, FieldChange, MigratedStore, Migration};
+use topology_codec::internal::migration::{FieldChange, MigratedStore, Migration};
 
 use super::driver::send_line;
 use crate::service::ServiceError;
@@ -85,13 +85,14 @@ impl Printable for Progress {
 
 impl Printable for MigratedStore {
     fn text(&self) -> String {
-        let Self { migration: Migration { stage, fields, longer_grace, derivation }, entries, .. } = self;
+        let Self { migration: Migration { stage, fields, longer_grace, .. }, entries, .. } = self;
         let count = if self.migration.rewrites_values() { format!(": {entries} entries") } else { String::new() };
         let fields = fields.iter().filter(|field| !field.name.is_empty());
         let fields = fields.map(|FieldChange { name, verb, .. }| format!("  {name}: {verb}\n"));
         let grace = longer_grace.map(|(old, new)| format!("  grace: {old} ms to {new} ms; closed windows stay closed"));
         let sinks = self.sinks.iter().flat_map(|sinks| &sinks.lines).map(|line| format!("\n{line}"));
-        let derived = derivation.iter().flat_map(Derivation::lines).map(|line| format!("  {line}\n"));
+        let window = self.migration.window.map(|window| window.describe(stage));
+        let derived = self.migration.effects().chain(window).map(|line| format!("  {line}\n"));
         [format!("stage {stage}{count}\n")].into_iter().chain(fields).chain(derived).chain(grace).chain(sinks).collect()
     }
 }

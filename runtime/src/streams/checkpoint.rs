@@ -40,7 +40,7 @@ mod task;
 mod unmigrated;
 
 pub(crate) use copied::CopiedCheckpoints;
-pub(crate) use format::{LogIdentity, STORE_KEY, is_reserved};
+pub(crate) use format::{LogIdentity, STORE_KEY, is_reserved, with_added_keys};
 pub(crate) use guard::CheckpointGuard;
 pub(crate) use loss::Repair;
 pub(crate) use recovery::{Layout, Recovery};

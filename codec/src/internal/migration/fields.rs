@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::derivation::changed_settings;
+use super::{COMPARED_FIELD, COMPARISONS};
 use crate::state_identity::{AccumulatorField, StateIdentity};
 
 /// What an edit does to one field.
@@ -37,13 +39,14 @@ type IsSame = fn(&AccumulatorField, &AccumulatorField) -> bool;
 
 /// The verbs of the fields of `own`, followed by those of the dropped fields.
 pub fn field_changes(own: &StateIdentity, recorded: &StateIdentity) -> Vec<FieldChange> {
-    let mut sources = field_sources(own, recorded);
+    let kept = field_sources(own, recorded);
+    let mut sources = kept.clone();
     assign(&mut sources, own, recorded, |new, old| new.name == old.name || is_alias(new, old));
-    let current = own.fields.iter().zip(&sources).map(|(new, source)| {
+    let current = own.fields.iter().zip(&sources).zip(kept).map(|((new, source), kept)| {
         let old = source.map(|position| &recorded.fields[position]);
         let verb = match old {
             None => Verb::Add,
-            Some(old) if old.format != new.format => Verb::Restart,
+            Some(_) if kept.is_none() => Verb::Restart,
             Some(old) if old.arguments != new.arguments => Verb::Continue,
             Some(_) => Verb::Keep,
         };
@@ -60,9 +63,33 @@ pub fn field_sources(own: &StateIdentity, recorded: &StateIdentity) -> Vec<Optio
     let rules: [IsSame; 3] = [|new, old| new.name == old.name, is_alias, |new, old| new.arguments == old.arguments];
     let mut sources = vec![None; own.fields.len()];
     for is_same in rules {
-        assign(&mut sources, own, recorded, |new, old| new.format == old.format && is_same(new, old));
+        assign(&mut sources, own, recorded, |new, old| {
+            new.format == old.format && is_same(new, old) && is_comparable((own, new), (recorded, old))
+        });
     }
     sources
+}
+
+/// Whether a field stores hashes or ranks.
+pub(super) fn compares(own: &StateIdentity, field: &str) -> bool {
+    own.properties.contains_key(&format!("{COMPARED_FIELD}{field}"))
+}
+
+/// Whether new values may be comparable with the hashes or ranks of a field. All such fields share one dependency, so
+/// an edit of the code is attributed only to a single one.
+fn is_comparable(
+    (own, new): (&StateIdentity, &AccumulatorField),
+    (recorded, old): (&StateIdentity, &AccumulatorField),
+) -> bool {
+    let both = own.dependencies.get(COMPARISONS).zip(recorded.dependencies.get(COMPARISONS));
+    let Some((now, before)) = both.filter(|_| compares(own, &new.name)) else { return true };
+    if !now.digests.iter().any(|digest| before.digests.contains(digest)) {
+        return new.arguments == old.arguments;
+    }
+    // The settings of a migration may not be those of the deployment, so they restart nothing.
+    now.difference(Some(before)).is_none()
+        || own.fields.iter().filter(|field| compares(own, &field.name)).count() > 1
+        || !changed_settings(own, recorded).is_empty()
 }
 
 /// Gives each field without a source the first unused recorded field that matches it.

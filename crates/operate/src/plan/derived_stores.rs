@@ -1,27 +1,38 @@
-//! Removes the warning that a new store starts empty, if a migration derives that store from existing rows.
+//! Makes a plan report each derived store once, and never as starting empty.
 
-use codec::internal::migration::Derivation;
 use codegen::services::{Store, stores};
 use provision::Plan;
 use provision::plan::{Change, Notice};
 use topology::Topology;
+use topology::compatibility::internal::derivable_branches;
 
 pub(super) fn remove_risks(topology: &Topology, plan: &mut Plan) {
     if !plan.notices.iter().any(|notice| matches!(notice, Notice::StoreChanged { .. })) {
         return;
     }
-    for store in stores(topology).iter().filter(|store| plan.notices.iter().any(|notice| derives(notice, store))) {
+    for store in stores(topology).iter().filter(|store| is_derived(topology, store)) {
         for step in &mut plan.steps {
             if matches!(&step.change, Change::CreateTopic(new) if new.topic.as_str() == store.changelog.as_str()) {
                 step.risks.retain(|risk| !risk.starts_with("New store"));
             }
         }
+        if let Some(position) = plan.notices.iter().position(|notice| is_repeated(notice, store, &plan.notices)) {
+            plan.notices.remove(position);
+        }
     }
 }
 
-fn derives(notice: &Notice, store: &Store<'_>) -> bool {
-    let Notice::StoreChanged { processor, stage, verbs, .. } = notice else { return false };
-    let derivation =
-        Derivation { from: stage.clone(), stages: [store.stage.name.to_string()].into(), ..Derivation::default() };
-    processor == store.service.name.as_str() && derivation.lines().all(|line| verbs.contains(&line))
+fn is_derived(topology: &Topology, store: &Store<'_>) -> bool {
+    let mut stages = derivable_branches(topology, store.service).into_iter().flat_map(|branch| branch.stages);
+    store.service.processor().is_some_and(|processor| stages.any(|id| processor.stage(id).name == store.stage.name))
+}
+
+/// Whether this is the notice of a derived store, and that of its base says the same.
+fn is_repeated(notice: &Notice, store: &Store<'_>, all: &[Notice]) -> bool {
+    let Notice::StoreChanged { processor: own, stage: derived, verbs: lines, .. } = notice else { return false };
+    let says_the_same = |other: &Notice| {
+        matches!(other, Notice::StoreChanged { processor, stage, verbs, needs_migration: true, .. }
+            if processor == own && stage != derived && lines.iter().all(|line| verbs.contains(line)))
+    };
+    own == store.service.name.as_str() && derived == store.stage.name.as_str() && all.iter().any(says_the_same)
 }

@@ -6,6 +6,7 @@ mod pending;
 mod recorded;
 
 use codec::flow_record::CHANGELOG_SUFFIX;
+use codec::internal::migration;
 use codec::state_schema::WRITER_KEY;
 use codegen::services::{Store, stores};
 use provision::internal::store_changed;
@@ -115,17 +116,20 @@ pub(super) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Res
     refuse_incompatible_schemas(topology, plan)?;
     refuse_conflicts(topology, plan)?;
     for notice in &plan.notices {
-        let Notice::RebuildRequired { processor, stage, .. } = notice else { continue };
+        let Notice::RebuildRequired { processor, stage, reason } = notice else { continue };
         let flows = topology.processors().filter(|(service, _)| service.name.as_str() == processor);
         let mut stages = flows.flat_map(|(_, processor)| &processor.flow);
         if stages.any(|own| own.name.as_str() == stage && !allows_state_change(topology, own)) {
-            return Err(Failure::findings(format!("stage `{stage}` of `{processor}` has to be rebuilt")).help(format!(
-                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, and run `topology apply` and \
-                 `topology replay {processor}` before you deploy it"
-            )));
+            return Err(cannot_migrate(processor, stage, reason));
         }
     }
     Ok(())
+}
+
+/// The refusal of an edit that no migration covers.
+pub(crate) fn cannot_migrate(processor: &str, stage: &str, reason: &str) -> Failure {
+    Failure::findings(format!("cannot migrate stage `{stage}` of `{processor}`: {reason}"))
+        .help(migration::remedy(processor))
 }
 
 fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
@@ -142,8 +146,7 @@ fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), F
     let (service, command) =
         (&store.service.name, if store.service.is_aggregate() { "aggregates rebuild" } else { "replay" });
     Err(Failure::findings(format!("the new version of `{service}` cannot read its state")).help(format!(
-        "make the schema change compatible; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{service}`, and run `topology apply` \
-         and `topology {command} {service}` before you deploy it"
+        "make the schema change compatible; or run `topology apply` and `topology {command} {service}` before you deploy it"
     )))
 }
 
@@ -187,7 +190,11 @@ impl<'r> ChangelogTail<'r> {
     fn of(records: &'r [Record]) -> Self {
         let last = |is_chosen: fn(&[u8]) -> bool| {
             let mut chosen = records.iter().rev().filter(|record| is_chosen(record.key.as_deref().unwrap_or_default()));
-            chosen.find_map(|record| record.value.as_deref())
+            let mut deleted = Vec::new();
+            chosen.find_map(|record| {
+                deleted.extend(record.value.is_none().then_some(&record.key));
+                record.value.as_deref().filter(|_| !deleted.contains(&&record.key))
+            })
         };
         Self { writer: last(|key| key == WRITER_KEY), value: last(|key| !key.starts_with(CHECKPOINT)) }
     }
@@ -212,11 +219,14 @@ pub fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
             rename_hint(plan)
         )));
     }
+    for notice in &plan.notices {
+        if let Notice::RebuildRequired { processor, stage, reason } = notice {
+            return Err(cannot_migrate(processor, stage, &format!("{reason}; nothing was changed or restarted")));
+        }
+    }
     let repair = plan.notices.iter().find_map(|notice| match notice {
         Notice::StateOutdated { aggregate } => Some((aggregate, "aggregates rebuild")),
-        Notice::StageOutdated { processor, .. } | Notice::RebuildRequired { processor, .. } => {
-            Some((processor, "replay"))
-        }
+        Notice::StageOutdated { processor, .. } => Some((processor, "replay")),
         Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) } => {
             Some((service, if stage.is_some() { "replay" } else { "aggregates rebuild" }))
         }

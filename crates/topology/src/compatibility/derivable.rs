@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use codec::internal::reported::{DERIVABLE, DERIVED_FROM, record};
-use codec::state_identity::tokens;
+use codec::internal::reported::{DERIVABLE, DERIVED_FROM, READS_VALUES, record};
+use codec::state_identity::{Dependency, DependencyKind, digest, tokens};
 
 use super::identity::StateIdentities;
 use crate::ir::{
@@ -68,11 +68,20 @@ pub(super) fn mark(all: &mut StateIdentities, processor: &Processor, branches: &
         let stages = branches.iter().filter(|branch| branch.base == *id).flat_map(|branch| &branch.stages);
         let stages: Vec<&str> = stages.map(|stage| processor.stage(*stage).name.as_str()).collect();
         let derivable = identity.dependencies.iter().filter(|(_, one)| stages.contains(&one.stage.as_str()));
-        let derivable: Vec<_> = derivable.map(|(name, _)| (name.clone(), String::new())).collect();
+        let need = |one: &Dependency| if reads_values(one, processor.stage(*id)) { READS_VALUES } else { "" };
+        let derivable: Vec<_> = derivable.map(|(name, one)| (name.clone(), need(one).to_owned())).collect();
         if !derivable.is_empty() {
             record(identity, DERIVABLE, derivable);
         }
     }
+}
+
+/// Whether a retraction or a deletion depends on the values of a store's old rows. The step of a lineage that needs only
+/// their keys has the digest of the stage's name.
+pub(super) fn reads_values(dependency: &Dependency, store: &Stage) -> bool {
+    let only_keys = digest([store.origin().to_string()]);
+    matches!(dependency.kind, DependencyKind::Retractions | DependencyKind::Deletions)
+        && dependency.steps.iter().any(|(name, step)| name == store.name.as_str() && *step != only_keys)
 }
 
 impl Search<'_> {

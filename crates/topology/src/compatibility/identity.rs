@@ -21,7 +21,7 @@ mod reported;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use codec::internal::migration::verdict;
+use codec::internal::migration::{COMPARISONS, REPARTITIONED_TYPE, verdict};
 use codec::offset_metadata::rows_of;
 use codec::state_identity::{
     AccumulatorField, Dependency, DependencyKind, FunctionIndex, IncompatibleEdit, Properties, SettingValue,
@@ -224,6 +224,7 @@ impl<'t> Analysis<'t> {
                 }
             }
         }
+        derivable::mark(&mut all, self.processor, &derivable_branches(self.topology, self.service));
         for (id, identity) in &mut all {
             self.mark_migratable(*id, identity);
         }
@@ -234,7 +235,6 @@ impl<'t> Analysis<'t> {
             }
         }
         self.add_reported(&mut all);
-        derivable::mark(&mut all, self.processor, &derivable_branches(self.topology, self.service));
         all
     }
 
@@ -245,7 +245,7 @@ impl<'t> Analysis<'t> {
             for input in &part.inputs {
                 let Input::Own(FlowRole::Repartition(from)) = input else { continue };
                 let from = self.processor.stage(*from);
-                let what = format!("the value type in the repartition topic of `{}`", from.origin());
+                let what = format!("{REPARTITIONED_TYPE}`{}`", from.origin());
                 for (_, identity) in all.iter_mut().filter(|(store, _)| part.stages.contains(*store)) {
                     identity
                         .properties
@@ -318,7 +318,7 @@ impl<'t> Analysis<'t> {
                         Some(lineage.retracting(id, aggregate))
                     });
                 }
-                add("comparisons".to_owned(), DependencyKind::Comparisons, &|lineage| lineage.compared(id, aggregate));
+                add(COMPARISONS.to_owned(), DependencyKind::Comparisons, &|lineage| lineage.compared(id, aggregate));
             }
             _ => {}
         }

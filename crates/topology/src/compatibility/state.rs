@@ -9,12 +9,14 @@ use std::mem::discriminant;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use codec::internal::migration::remedy;
 use codec::state_identity::{digest, tokens};
 use codec::state_schema::Mismatch;
 use schema::avro::{NamedKind, Type};
 use schema::compatibility::Direction;
 use serde_json::Value;
 
+use super::derivable::derivable_branches;
 use super::identity;
 use super::store_change::StoreChange;
 use super::stored::{LOSSY, RowSchemas, Unreadable};
@@ -77,7 +79,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             None => match left.iter().find(|earlier| stateful.may_have_been(earlier)) {
                 Some(earlier) => vec![stateful.left_behind(earlier)],
                 None if is_refused || identity::predecessor(&old, stateful.processor).is_none() => Vec::new(),
-                None if stateful.is_derived(&accepted) => Vec::new(),
+                None if stateful.is_derived() => Vec::new(),
                 None => vec![super::store_change::new_store(stateful.service, stateful.stage)],
             },
         }
@@ -92,13 +94,10 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
 }
 
 fn needs_rebuild(Service { name: service, .. }: &Service, stage: &Stage, reason: &str) -> Diagnostic {
-    Diagnostic::error(STATE_CHANGED, format!("stage `{}` of `{service}` has to be rebuilt: {reason}", stage.name))
+    Diagnostic::error(STATE_CHANGED, format!("cannot migrate stage `{}` of `{service}`: {reason}", stage.name))
         .label(stage.declared, "the results of this stage would be wrong")
         .note(REFUSES_TO_START)
-        .help(format!(
-            "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply` and \
-             `topology replay {service}` when you deploy it (add `--restart` under `topology up`)"
-        ))
+        .help(remedy(service.as_str()))
 }
 
 /// The stateful stages, by the names of their changelogs.
@@ -117,11 +116,8 @@ fn stateful_stages(topology: &Topology) -> BTreeMap<TopicName, StatefulStage<'_>
 }
 
 impl StatefulStage<'_> {
-    /// Whether the change of another store of the processor says that this one is derived from it.
-    fn is_derived(&self, changes: &[(&Stage, StoreChange)]) -> bool {
-        let own = changes.iter().filter(|(base, _)| self.processor.flow.iter().any(|it| it.declared == base.declared));
-        let mut derivations = own.filter_map(|(_, change)| change.migration.as_ref()?.derivation.as_ref());
-        derivations.any(|derivation| derivation.stages.contains(self.stage.name.as_str()))
+    fn is_derived(&self) -> bool {
+        derivable_branches(self.topology, self.service).iter().any(|branch| branch.stages.contains(&self.id))
     }
 
     fn moved_or_unreadable(&self, earlier: &Self) -> Option<Diagnostic> {
@@ -233,7 +229,7 @@ impl StatefulStage<'_> {
         Diagnostic::error(STATE_CHANGED, message)
             .label(self.stage.declared, "this stage stores the schema")
             .note(note)
-            .help(format!("{remedy}; or add `allow: {{ {STATE_CHANGED}: REASON }}` and {}", self.rebuild()))
+            .help(format!("{remedy}; or {}", self.rebuild()))
     }
 
     fn changed(&self, earlier: &Self) -> Option<Diagnostic> {

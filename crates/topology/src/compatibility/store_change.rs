@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use codec::internal::migration::{Derivation, FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
+use codec::internal::migration::{FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
 use codec::internal::reported::{PARTIALS, UPSTREAM, steps};
 use codec::state_identity::{DependencyKind, StateIdentity};
 
@@ -19,7 +19,7 @@ use crate::rule::STATE_CHANGED;
 pub struct StoreChange {
     /// A line for each field, such as `cents: keep`, and for each other effect.
     pub verbs: Vec<String>,
-    /// The conversion without which the new flow does not start.
+    /// What `topology migrate` does to the store.
     pub migration: Option<Migration>,
     /// Whether the old flow must stop at a savepoint. Every migration needs that.
     pub needs_savepoint: bool,
@@ -29,9 +29,9 @@ impl StoreChange {
     /// Compares the identity of a store with the recorded one; `None` if the edit has no effect, or is refused.
     pub fn between(own: &StateIdentity, recorded: &StateIdentity) -> Option<Self> {
         let migration = verdict(own, recorded).ok()?;
-        let derived: Vec<String> = migration.iter().flat_map(|it| &it.derivation).flat_map(Derivation::lines).collect();
-        if migration.as_ref().is_some_and(Migration::is_derived) {
-            return Some(Self { verbs: derived, migration, needs_savepoint: true });
+        let derived: Vec<String> = migration.iter().flat_map(Migration::effects).collect();
+        if migration.as_ref().is_some_and(|migration| migration.is_derived() || migration.is_emptied) {
+            return migration.map(Self::discarding);
         }
         let mut fields = field_changes(own, recorded);
         let needs_savepoint = migration.is_some() || breaks_partial_aggregates(own, recorded, &fields);
@@ -56,6 +56,18 @@ impl StoreChange {
             ));
         }
         Some(Self { verbs, migration, needs_savepoint })
+    }
+
+    /// The change of a store that is derived or emptied, so that no edit upstream of it matters.
+    pub fn discarding(migration: Migration) -> Self {
+        let verbs =
+            Self::lines(&migration.fields, migration.longer_grace).into_iter().chain(migration.effects()).collect();
+        Self { verbs, migration: Some(migration), needs_savepoint: true }
+    }
+
+    /// Whether the new flow does not start until the store is migrated.
+    pub fn needs_migration(&self) -> bool {
+        self.migration.as_ref().is_some_and(|migration| !migration.is_optional)
     }
 
     /// The lines for these fields, and for a grace period that grows from the first number of milliseconds to the second.
@@ -84,7 +96,7 @@ impl StoreChange {
     pub(super) fn finding(&self, Service { name: service, .. }: &Service, stage: &Stage) -> Diagnostic {
         let subject = format!("stage `{}` of `{service}`", stage.name);
         let finding = if self.needs_savepoint {
-            let need = if self.migration.is_some() { "migration" } else { "savepoint" };
+            let need = if self.needs_migration() { "migration" } else { "savepoint" };
             Diagnostic::warning(STATE_CHANGED, format!("{subject} needs a {need}")).help(format!(
                 "run `topology apply` and `topology migrate {service}` before the new version starts; on a local \
                  cluster, `topology up` does both"

@@ -7,7 +7,7 @@ pub(super) mod windows;
 use std::collections::BTreeMap;
 use std::io;
 
-use topology_codec::internal::migration::{Migration, field_sources};
+use topology_codec::internal::migration::{Migration, NULLABLE_SUM, field_sources};
 use topology_codec::state_identity::{self, StateIdentity};
 use topology_codec::state_schema::{SCHEMA_KEY, StateSchema, WRITER_KEY};
 
@@ -16,6 +16,7 @@ use crate::admin::driver::error;
 use crate::admin::writer::StateRecord;
 use crate::engine::RawRecord;
 use crate::service::ServiceError;
+use crate::streams::checkpoint::{STORE_KEY, with_added_keys};
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::scratch::ScratchStore;
 use crate::streams::state::elements::ElementStore;
@@ -26,18 +27,18 @@ use crate::streams::watermark::checkpoint::{self, Checkpoint};
 
 /// A store as this build declares it.
 #[derive(Clone)]
-pub(super) struct DeclaredStore {
-    pub(super) changelog: &'static str,
+pub(in crate::admin) struct DeclaredStore {
+    pub(in crate::admin) changelog: &'static str,
     pub(super) identity: StateIdentity,
     pub(super) schema: Option<StoreSchema>,
     pub(super) keys: Option<KeyLayout>,
     pub(super) window_fingerprint: Option<u32>,
 }
 
-pub(super) struct PartitionMigration {
-    pub(super) store: DeclaredStore,
-    pub(super) partition: i32,
-    pub(super) migration: Migration,
+pub(in crate::admin) struct PartitionMigration {
+    pub(in crate::admin) store: DeclaredStore,
+    pub(in crate::admin) partition: i32,
+    pub(in crate::admin) migration: Migration,
     recorded: StateIdentity,
     content: StoredContent,
 }
@@ -51,6 +52,8 @@ struct StoredContent {
     schemas: BTreeMap<Vec<u8>, StateSchema>,
     last_fingerprint: Option<u32>,
     checkpoint: Checkpoint,
+    /// The offset checkpoint, which has the number of keys.
+    offsets: Option<Vec<u8>>,
     /// The latest timestamp of an accumulator, which is the stream time of a store without a watermark.
     stream_time: Option<i64>,
 }
@@ -81,6 +84,8 @@ impl PartitionMigration {
         if key == checkpoint::KEY {
             let checkpoint = raw.value.map(Checkpoint::read).transpose().map_err(|_| self.unreadable())?;
             self.content.checkpoint = checkpoint.unwrap_or_default();
+        } else if key == STORE_KEY {
+            self.content.offsets = raw.value.map(<[u8]>::to_vec);
         } else if key.starts_with(SCHEMA_KEY) {
             self.content.schemas.remove(key);
             self.content.schemas.extend(raw.value.and_then(StateSchema::read).map(|schema| (key.to_vec(), schema)));
@@ -108,16 +113,20 @@ impl PartitionMigration {
     }
 
     /// Passes the records of the migration to `sink`, and returns the number of accumulators among them.
-    pub(super) fn convert(&self, sink: RecordSink<'_>) -> Result<u64, ServiceError> {
+    pub(in crate::admin) fn convert(&self, sink: RecordSink<'_>) -> Result<u64, ServiceError> {
         let mut count = 0;
         if let Some((entries, fingerprint)) = self.content.entries.as_ref().zip(self.fingerprint_without_schema()) {
             count = self.replace_fingerprints(entries, fingerprint, sink)?;
         } else if let Some(entries) = &self.content.entries {
-            let own = self.store.schema.as_ref().ok_or_else(|| self.unreadable())?;
+            let own = self.store.schema.as_ref();
             self.content.schemas.keys().try_for_each(|key| sink(self.record(key, None, None)))?;
-            sink(self.record(&own.key(), Some(&own.to_record()), None))?;
-            count = self.convert_entries(entries, own, sink)?;
-            sink(self.record(WRITER_KEY, Some(&own.id.to_be_bytes()), None))?;
+            own.map_or(Ok(()), |own| sink(self.record(&own.key(), Some(&own.to_record()), None)))?;
+            count = if self.migration.is_emptied {
+                self.delete_entries(entries, sink)?
+            } else {
+                self.convert_entries(entries, own.ok_or_else(|| self.unreadable())?, sink)?
+            };
+            sink(self.record(WRITER_KEY, own.map(|own| own.id.to_be_bytes().to_vec()).as_deref(), None))?;
         }
         let watermark = self.content.checkpoint.watermark.or(self.content.stream_time).unwrap_or(i64::MIN);
         let identity = self.migration.identity(&self.store.identity, &self.recorded, watermark);
@@ -133,6 +142,10 @@ impl PartitionMigration {
     ) -> Result<u64, ServiceError> {
         let sources = field_sources(&self.store.identity, &self.recorded);
         let mut fields = FieldMigration::new(own, sources, &self.content.schemas, self.content.last_fingerprint);
+        let identity = &self.store.identity;
+        let is_null = |name: &str| identity.properties.contains_key(&format!("{NULLABLE_SUM}{name}"));
+        fields.nullable_sums = identity.fields.iter().map(|field| is_null(&field.name)).collect();
+        let mut added = 0;
         // The tombstones come first, because an element can move to the old key of another.
         if self.content.has_elements {
             each_entry(entries, |key, _, time| {
@@ -143,13 +156,17 @@ impl PartitionMigration {
         let mut count = 0;
         each_entry(entries, |key, value, time| {
             if ElementStore::owns(key) {
-                let Some(key) = fields.element_key(key) else { return Ok(()) };
+                let Some(key) = fields.element_key(key) else {
+                    added -= 1;
+                    return Ok(());
+                };
                 let value = fields.element(&key, value).ok_or_else(|| self.unreadable())?;
                 return sink(self.record(&key, Some(&value), Some(time)));
             }
             let record_key = self.store.keys.and_then(|layout| layout.record_key(key)).unwrap_or_default();
             let (value, moved) = fields.accumulator(record_key, value).ok_or_else(|| self.unreadable())?;
             for (old, new) in moved {
+                added += 1;
                 let (time, element) =
                     entries.get(&old, decode).map_err(disk_error)?.ok_or_else(|| self.unreadable())?;
                 sink(self.record(&new, Some(&element), Some(time)))?;
@@ -157,7 +174,25 @@ impl PartitionMigration {
             count += 1;
             sink(self.record(key, Some(&value), Some(time)))
         })?;
-        Ok(count)
+        self.recount(added, sink).map(|()| count)
+    }
+
+    fn delete_entries(&self, entries: &ScratchStore, sink: RecordSink<'_>) -> Result<u64, ServiceError> {
+        let mut count = 0;
+        let mut added = 0;
+        each_entry(entries, |key, _, time| {
+            count += u64::from(!ElementStore::owns(key));
+            added -= 1;
+            sink(self.record(key, None, Some(time)))
+        })?;
+        self.recount(added, sink).map(|()| count)
+    }
+
+    /// Corrects the key count, with which a restore verifies a copy of the partition on another cluster.
+    fn recount(&self, added: i64, sink: RecordSink<'_>) -> Result<(), ServiceError> {
+        let checkpoint =
+            self.content.offsets.as_deref().filter(|_| added != 0).and_then(|old| with_added_keys(old, added));
+        checkpoint.map_or(Ok(()), |checkpoint| sink(self.record(STORE_KEY, Some(&checkpoint), None)))
     }
 
     fn record<'r>(&self, key: &'r [u8], value: Option<&'r [u8]>, timestamp: Option<i64>) -> StateRecord<'r> {

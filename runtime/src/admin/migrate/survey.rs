@@ -2,12 +2,13 @@
 //!
 //! Each partition has its own verdict, because an idle one can still have the identity of an older flow.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use topology_codec::internal::migration::{MigrateRequest, verdict_of_record};
-use topology_codec::state_identity::{KEY, StateIdentity};
+use topology_codec::internal::migration::{
+    Force, MigrateRequest, Migration, remedy, shared_retractions, verdict_of_record,
+};
+use topology_codec::state_identity::{IncompatibleEdit, KEY, StateIdentity};
 
-use super::needs_rebuild;
 use super::partition::{DeclaredStore, PartitionMigration, windows};
 use crate::admin::driver::{Driver, Phase, blocking, error};
 use crate::admin::reader::MergingReader;
@@ -17,6 +18,8 @@ use crate::service::ServiceError;
 use crate::streams::state::identity::{StoreIdentity, TAIL_LENGTH};
 use crate::streams::state::store::RESERVED_PREFIX;
 
+type Survey = BTreeMap<(&'static str, i32), Found>;
+
 /// What has been read from one changelog partition.
 #[derive(Default)]
 struct Found {
@@ -24,46 +27,100 @@ struct Found {
     has_entries: bool,
 }
 
-/// Fails if any store has to be rebuilt, because neither flow could run after a migration of only the others.
+/// Fails if any store cannot be migrated, because neither flow could run after a migration of only the others.
 pub(super) async fn outdated(
     processor: &Processor,
+    force: Force,
     driver: &Driver<MigrateRequest>,
 ) -> Result<Vec<PartitionMigration>, ServiceError> {
-    let changelogs: Vec<&'static str> = processor.streams.identities.iter().map(|store| store.changelog).collect();
+    let stores: Vec<DeclaredStore> = processor.streams.identities.iter().map(|it| declared(processor, it)).collect();
+    let changelogs: Vec<&'static str> = stores.iter().map(|store| store.changelog).collect();
     let all = read(&changelogs, driver).await?;
+    let refuse = |edit: IncompatibleEdit| error(edit, &remedy(processor.application.info.name));
     let mut outdated = Vec::new();
-    for store in processor.streams.identities.iter().map(|store| declared(processor, store)) {
-        let before = outdated.len();
-        let mut partitions = all.iter().filter(|((topic, _), _)| *topic == store.changelog);
-        for ((_, partition), found) in partitions.clone() {
-            let Some(record) = &found.identity else { continue };
-            let migration = verdict_of_record(&store.identity, record).map_err(needs_rebuild)?;
-            if let Some((migration, recorded)) = migration.zip(StateIdentity::read(record)) {
-                outdated.push(PartitionMigration::new(store.clone(), *partition, recorded, migration));
-            }
+    for store in &stores {
+        outdated.extend(compare(store, &all, force).map_err(refuse)?);
+    }
+    require_identities(&outdated, &all)?;
+    let emptied = outdated.iter().filter(|one| one.migration.is_emptied);
+    let emptied: Vec<_> = emptied.map(|one| (one.store.changelog, one.partition)).collect();
+    let discarded = with_shared_retractions(emptied.iter().map(|(changelog, _)| *changelog).collect(), &stores);
+    for store in stores.iter().filter(|store| discarded.contains(store.changelog)) {
+        let mut partitions = driver.partitions(&[store.changelog])?;
+        // The old identity of an idle partition must not empty those that this flow has written.
+        if shared_retractions(&store.identity).next().is_none() {
+            partitions
+                .retain(|it| emptied.contains(it) || recorded(&all, *it).is_none_or(|recorded| recorded.is_empty));
         }
-        let unknown = partitions.find(|(_, found)| found.has_entries && found.identity.is_none());
-        if let Some(((topic, partition), _)) = unknown.filter(|_| outdated.len() > before) {
-            return Err(error(
-                format!(
-                    "partition {partition} of `{topic}` has state from before release 0.2.0, whose fields are unknown"
-                ),
-                "run the previous flow until it has processed a record of that partition; nothing was changed",
-            ));
-        }
+        outdated.retain(|one| !partitions.contains(&(one.store.changelog, one.partition)));
+        outdated.extend(discard(store, &partitions, &all));
     }
     let mut unused = driver.partitions(&changelogs)?;
-    unused.retain(|partition| all.get(partition).is_none_or(|found| found.identity.is_none()));
+    unused.retain(|partition| recorded(&all, *partition).is_none() && !discarded.contains(partition.0));
     windows::add_unused(&mut outdated, &unused);
     Ok(outdated)
 }
 
+fn recorded(all: &Survey, partition: (&'static str, i32)) -> Option<StateIdentity> {
+    StateIdentity::read(all.get(&partition)?.identity.as_deref()?)
+}
+
+fn compare(store: &DeclaredStore, all: &Survey, force: Force) -> Result<Vec<PartitionMigration>, IncompatibleEdit> {
+    let mut outdated = Vec::new();
+    for ((_, partition), found) in all.iter().filter(|((topic, _), _)| *topic == store.changelog) {
+        let Some(record) = &found.identity else { continue };
+        let recorded = StateIdentity::read(record);
+        let migration = match (verdict_of_record(&store.identity, record), &recorded) {
+            (Err(_), Some(recorded)) if force != Force::No => Some(Migration::forced(&store.identity, recorded)),
+            (verdict, _) => verdict?,
+        };
+        if let Some((migration, recorded)) = migration.zip(recorded) {
+            outdated.push(PartitionMigration::new(store.clone(), *partition, recorded, migration));
+        }
+    }
+    Ok(outdated)
+}
+
+/// Adds the changelogs of the stores that must be emptied together with these.
+fn with_shared_retractions(mut discarded: BTreeSet<&'static str>, stores: &[DeclaredStore]) -> BTreeSet<&'static str> {
+    for _ in stores {
+        let emptied = stores.iter().filter(|store| discarded.contains(store.changelog));
+        let names: BTreeSet<&String> = emptied.flat_map(|store| shared_retractions(&store.identity)).collect();
+        let sharing =
+            stores.iter().filter(|store| shared_retractions(&store.identity).any(|name| names.contains(name)));
+        discarded.extend(sharing.map(|store| store.changelog));
+    }
+    discarded
+}
+
+/// Gives these partitions of a store the same migration, which uses none of their values.
+fn discard(store: &DeclaredStore, partitions: &[(&'static str, i32)], all: &Survey) -> Vec<PartitionMigration> {
+    let typical = partitions
+        .iter()
+        .filter_map(|it| recorded(all, *it))
+        .min_by_key(|recorded| (recorded.grace, recorded.is_empty));
+    let typical = typical.unwrap_or_else(|| store.identity.clone());
+    let migration = Migration::discarding(&store.identity, &typical);
+    let migrations = partitions.iter().map(|partition| {
+        let recorded = recorded(all, *partition).unwrap_or_else(|| typical.clone());
+        PartitionMigration::new(store.clone(), partition.1, recorded, migration.clone())
+    });
+    migrations.collect()
+}
+
+fn require_identities(outdated: &[PartitionMigration], all: &Survey) -> Result<(), ServiceError> {
+    let mut unknown = all.iter().filter(|(_, found)| found.has_entries && found.identity.is_none());
+    let unknown = unknown.find(|((topic, _), _)| outdated.iter().any(|one| one.store.changelog == *topic));
+    let Some(((topic, partition), _)) = unknown else { return Ok(()) };
+    Err(error(
+        format!("partition {partition} of `{topic}` has state from before release 0.2.0, whose fields are unknown"),
+        "run the previous flow until it has processed a record of that partition; nothing was changed",
+    ))
+}
+
 /// Reads the end of each partition, and then the whole of those that have no identity there.
-async fn read(
-    changelogs: &[&'static str],
-    driver: &Driver<MigrateRequest>,
-) -> Result<BTreeMap<(&'static str, i32), Found>, ServiceError> {
-    let mut all: BTreeMap<(&'static str, i32), Found> = BTreeMap::new();
+async fn read(changelogs: &[&'static str], driver: &Driver<MigrateRequest>) -> Result<Survey, ServiceError> {
+    let mut all = Survey::new();
     let mut unknown = driver.partitions(changelogs)?;
     for length in [TAIL_LENGTH, i64::MAX] {
         if unknown.is_empty() {

@@ -5,10 +5,12 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 use topology_codec::state_identity::KEY;
 
 use crate::admin::driver::{Driver, Phase, blocking, error};
+use crate::admin::migrate::PartitionMigration;
 use crate::admin::reader::MergingReader;
 use crate::engine::RawRecord;
 use crate::service::ServiceError;
@@ -37,14 +39,22 @@ struct Description {
     schemas: Vec<(Vec<u8>, Option<Vec<u8>>)>,
 }
 
-/// Restores all partitions of the store that a branch reads.
+/// Restores all partitions of the store that a branch reads, with the rows that `migrations` leave in them.
 pub(super) async fn restore(
     branch: &DerivableBranch,
+    migrations: &[PartitionMigration],
     directory: &StateDirectory,
     driver: &Driver<MigrateRequest>,
 ) -> Result<BTreeMap<i32, BaseRows>, ServiceError> {
-    let mut descriptions: BTreeMap<i32, Description> = BTreeMap::new();
-    read(branch.base, driver, |raw| descriptions.entry(raw.partition).or_default().observe(raw)).await?;
+    let rewritten =
+        migrations.iter().filter(|one| one.store.changelog == branch.base && one.migration.rewrites_values());
+    let rewritten: BTreeMap<i32, &PartitionMigration> = rewritten.map(|one| (one.partition, one)).collect();
+    let mut unchanged = driver.partitions(&[branch.base])?;
+    unchanged.retain(|(_, partition)| !rewritten.contains_key(partition));
+    // A rewritten partition has the schemas and the function order of this build.
+    let converted = rewritten.iter().filter(|(_, one)| !one.migration.is_emptied);
+    let mut descriptions: BTreeMap<i32, _> = converted.map(|(number, _)| (*number, Description::default())).collect();
+    read(&unchanged, driver, |raw| descriptions.entry(raw.partition).or_default().observe(raw)).await?;
     let mut all = BTreeMap::new();
     for (partition, description) in descriptions {
         let mut stores = Checkpointed::new(branch.state_type);
@@ -57,17 +67,33 @@ pub(super) async fn restore(
         let keys = ScratchStore::open(directory, &format!("{}-{partition}.keys", branch.base));
         all.insert(partition, BaseRows { changelog: branch.base, stores, keys: keys.map_err(ServiceError::Disk)? });
     }
-    read(branch.base, driver, |raw| all.get_mut(&raw.partition).into_iter().for_each(|rows| rows.observe(raw))).await?;
+    let observe = |raw: &RawRecord<'_>| {
+        if let Some(rows) = all.get_mut(&raw.partition) {
+            rows.observe(raw.key.unwrap_or_default(), raw.value, raw.timestamp);
+        }
+    };
+    read(&unchanged, driver, observe).await?;
+    for (partition, rows) in &mut all {
+        let Some(migration) = rewritten.get(partition) else { continue };
+        block_in_place(|| {
+            migration.convert(&mut |record| {
+                rows.observe(record.key, record.value, record.timestamp);
+                driver.check_interrupt()
+            })
+        })?;
+    }
     Ok(all)
 }
 
 async fn read(
-    changelog: &'static str,
+    partitions: &[(&'static str, i32)],
     driver: &Driver<MigrateRequest>,
     mut observe: impl FnMut(&RawRecord<'_>),
 ) -> Result<(), ServiceError> {
-    let partitions = driver.partitions(&[changelog])?;
-    let mut reader = blocking(|| MergingReader::open_unread(&driver.config, &partitions, &[]))?;
+    if partitions.is_empty() {
+        return Ok(());
+    }
+    let mut reader = blocking(|| MergingReader::open_unread(&driver.config, partitions, &[]))?;
     let process = |_, raw: &RawRecord<'_>| {
         observe(raw);
         Ok(())
@@ -100,12 +126,10 @@ impl Description {
 }
 
 impl BaseRows {
-    fn observe(&mut self, raw: &RawRecord<'_>) {
-        let key = raw.key.unwrap_or_default();
-        let time = raw.timestamp.unwrap_or_default();
-        let is_readable =
-            of_store(&mut self.stores, self.changelog, |store| store.restore(key, raw.value, time)).is_ok();
-        self.keys.put(key, raw.value.and(Some(&[u8::from(is_readable)][..])));
+    fn observe(&mut self, key: &[u8], value: Option<&[u8]>, time: Option<i64>) {
+        let time = time.unwrap_or_default();
+        let is_readable = of_store(&mut self.stores, self.changelog, |store| store.restore(key, value, time)).is_ok();
+        self.keys.put(key, value.and(Some(&[u8::from(is_readable)][..])));
         self.stores.seal_due(|_| Some(None)).into_iter().for_each(Sealed::flush);
     }
 

@@ -20,8 +20,9 @@ use super::diff::{Difference, StateDiff};
 use super::flow::Flow;
 use super::identities::Identities;
 use super::losses::{Consent, LossCheck};
-use super::{RECORDS_PER_FLUSH, derived_sinks, spill_error};
+use super::{RECORDS_PER_FLUSH, complete_state, derived_sinks, spill_error};
 use crate::admin::driver::{Driver, Phase, ProcessError, RECORDS_PER_BATCH, blocking, error};
+use crate::admin::migrate::PartitionMigration;
 use crate::admin::reader::MergingReader;
 use crate::admin::schemas::RecordedSchemas;
 use crate::admin::writer::StateWriter;
@@ -36,7 +37,7 @@ use crate::processor::stateful::offline::OfflineConfig;
 use crate::record::error::HandlerError;
 use crate::service::{ServiceError, Shutdown, panics};
 use crate::streams::checkpoint::placement::{self, Placement};
-use crate::streams::checkpoint::{Layout, Recovery, Rewrite};
+use crate::streams::checkpoint::{CheckpointRecord, Layout};
 use crate::streams::derivable::DerivableBranch;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
@@ -46,6 +47,7 @@ pub(in crate::admin) struct DerivedRows {
     rows: StateDiff,
     schemas: RecordedSchemas,
     identities: Identities,
+    checkpoints: Vec<CheckpointRecord>,
     /// The number of differing rows, and their size in bytes.
     pub(in crate::admin) size: (u64, u64),
     pub(in crate::admin) sinks: SinkChanges,
@@ -61,12 +63,14 @@ struct Recomputation<'d> {
 }
 
 impl DerivedRows {
-    /// Recomputes the branches that have one of these stages; `None` if there are none.
+    /// Recomputes the branches that these migrations affect, from the rows as they leave them; `None` if there are none.
     pub(in crate::admin) async fn compute(
         mut processor: Processor,
-        stages: &[&str],
+        partitions: &[PartitionMigration],
         driver: &Driver<MigrateRequest>,
     ) -> Result<Option<Self>, ServiceError> {
+        let derivations = partitions.iter().flat_map(|one| &one.migration.derivation);
+        let stages: Vec<&str> = derivations.flat_map(|derivation| &derivation.stages).map(String::as_str).collect();
         let Some(layout) = processor.layout().filter(|_| !stages.is_empty()) else { return Ok(None) };
         let mut branches = std::mem::take(&mut processor.streams.derivable);
         branches.retain(|branch| branch.results.iter().any(|(stage, _)| stages.contains(stage)));
@@ -75,13 +79,14 @@ impl DerivedRows {
         if let Some(stage) = stages.iter().find(|stage| !names.contains(*stage)) {
             return Err(not_derivable(format!("this build cannot recompute stage `{stage}`")));
         }
-        require_usable_state(&layout, driver)?;
+        let bases: Vec<&str> = branches.iter().map(|branch| branch.base).collect();
+        let checkpoints = complete_state::require(&layout, &bases, &topics, driver).await?;
         processor.streams.schemas.retain(|schema| topics.contains(&schema.changelog));
         processor.streams.identities.retain(|store| topics.contains(&store.changelog));
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
         let identities = Identities::new(&processor, driver)?;
-        let rows = Recomputation::run(processor, &branches, topics, driver).await?;
-        let mut derived = Self { rows, schemas, identities, size: (0, 0), sinks: SinkChanges::default() };
+        let rows = Recomputation::run(processor, &branches, partitions, driver).await?;
+        let mut derived = Self { rows, schemas, identities, checkpoints, size: (0, 0), sinks: SinkChanges::default() };
         derived.read_stored(driver).await?;
         block_in_place(|| derived.compare(&layout)).map_err(|cause| spill_error(&cause))?;
         Ok(Some(derived))
@@ -135,18 +140,20 @@ impl DerivedRows {
             }
         })?;
         self.schemas.end_rewrite(writer).map_err(io::Error::other)?;
+        writer.write_checkpoints(&self.checkpoints).map_err(io::Error::other)?;
         self.identities.write(writer, &self.schemas).map_err(io::Error::other)
     }
 }
 
 impl<'d> Recomputation<'d> {
-    /// The rows that the branches write to `topics`.
+    /// The rows that the branches write to their changelogs and sinks.
     async fn run(
         processor: Processor,
         branches: &[DerivableBranch],
-        mut topics: Vec<&'static str>,
+        partitions: &[PartitionMigration],
         driver: &'d Driver<MigrateRequest>,
     ) -> Result<StateDiff, ServiceError> {
+        let mut topics: Vec<_> = branches.iter().flat_map(|branch| &branch.results).map(|(_, topic)| *topic).collect();
         let Driver { service, group, .. } = driver;
         let settings = processor.application.enrich_config.settings.clone();
         let mut offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
@@ -169,7 +176,7 @@ impl<'d> Recomputation<'d> {
         };
         let directory = StateDirectory::new(path, Budget::new(memory));
         for branch in branches {
-            for base in base_rows::restore(branch, &directory, driver).await?.into_values() {
+            for base in base_rows::restore(branch, partitions, &directory, driver).await?.into_values() {
                 block_in_place(|| this.forward(branch, base))?;
                 this.flush(branch).await?;
             }
@@ -217,21 +224,7 @@ impl<'d> Recomputation<'d> {
     }
 }
 
-/// Fails if the new flow would not start anyway. Rows from an incomplete changelog must not replace correct results.
-fn require_usable_state(layout: &Layout, driver: &Driver<MigrateRequest>) -> Result<(), ServiceError> {
-    let recovery = blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown()))?;
-    let offsets = blocking(|| recovery.offsets())?;
-    let stranded = offsets.iter().find_map(|offset| layout.pending.stranded(&offset.topic, &offset.metadata));
-    if let Some(reason) = stranded.or(blocking(|| recovery.outdated())?) {
-        return Err(not_derivable(reason));
-    }
-    if blocking(|| Rewrite::new(&recovery)?.is_needed())? {
-        return Err(not_derivable("a changelog has lost records, or the group has lost its offsets"));
-    }
-    Ok(())
-}
-
-fn not_derivable(reason: impl Display) -> ServiceError {
+pub(super) fn not_derivable(reason: impl Display) -> ServiceError {
     error(
         format!("cannot derive the results: {reason}"),
         "rebuild the state with `topology replay`; nothing was changed",

@@ -43,7 +43,11 @@ impl Identities {
     /// Why the service would refuse to start with the recorded identities.
     pub(super) fn refusals(&self) -> BTreeSet<String> {
         let refusal = |(own, recorded): &OwnAndRecorded| own.adopt_record(recorded.as_deref()?, None).err();
-        self.0.values().filter_map(refusal).map(|edit| edit.to_string()).collect()
+        self.0
+            .values()
+            .filter_map(refusal)
+            .map(|edit| format!("stage `{}` has to be rebuilt: {}", edit.stage, edit.reason))
+            .collect()
     }
 
     /// The final windows that have changed, by changelog.

@@ -32,6 +32,12 @@ pub(crate) fn is_reserved(key: &[u8]) -> bool {
     key.starts_with(STORE_KEY)
 }
 
+/// The checkpoint of a store that has gained this many keys, or lost them; `None` if it has no count.
+pub(crate) fn with_added_keys(checkpoint: &[u8], added: i64) -> Option<Vec<u8>> {
+    let OffsetCheckpoint { store, inputs, flow } = OffsetCheckpoint::read(checkpoint).ok()?;
+    Some(flow.checkpoint(Some(StoreSummary { keys: Some(store?.keys? + added), ..store? }), &inputs))
+}
+
 /// Whether the key of a checkpoint is that of an [announcement](FlowSummary::announcement).
 pub(super) fn is_announcement(key: &[u8]) -> bool {
     key.ends_with(ANNOUNCEMENT_SUFFIX.as_bytes())

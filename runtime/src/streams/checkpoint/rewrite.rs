@@ -6,6 +6,7 @@
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
 
+use super::changelog_ids::ChangelogIds;
 use super::format::{FlowSummary, InputOffset, LogIdentity, STORE_KEY, StoreSummary, flow_record, store_record};
 use super::recovery::Recovery;
 use super::recreated_sources::RecreatedSource;
@@ -29,6 +30,9 @@ pub(crate) struct CheckpointRecord {
     pub(crate) value: Option<Vec<u8>>,
 }
 
+/// A changelog partition, and the number of keys in its checkpoint.
+type MovedLog = ((&'static str, i32), Option<i64>);
+
 impl<'r> Rewrite<'r> {
     pub(crate) fn new(recovery: &'r Recovery) -> KafkaResult<Self> {
         let Recovery { layout, probe, .. } = recovery;
@@ -47,9 +51,22 @@ impl<'r> Rewrite<'r> {
         if self.recovery.verify(&self.flow.changelogs)?.is_err() {
             return Ok(true);
         }
+        Ok(!self.moved_logs()?.is_empty())
+    }
+
+    /// Whether the group's offsets show that a changelog was recreated, although the flow needs its state.
+    pub(crate) fn has_recreated_changelog(&self) -> KafkaResult<bool> {
+        let offsets = self.recovery.probe.committed(&self.recovery.layout.inputs)?;
+        let mut flows = offsets.iter().map(|offset| ChangelogIds::in_metadata(&offset.metadata));
+        Ok(flows.any(|before| self.recovery.lost_changelog((&before, &self.flow.changelogs), &offsets).is_some()))
+    }
+
+    /// The changelog partitions whose topic id or log start offset is not that of their checkpoint.
+    pub(crate) fn moved_logs(&self) -> KafkaResult<Vec<MovedLog>> {
         let scan = self.recovery.read(|_| true)?;
         let summary = |tp| scan.get(tp, STORE_KEY).and_then(|checkpoint| checkpoint.store);
-        Ok(self.logs.iter().any(|(tp, log)| loss(summary(*tp), *log, tp.1).is_some()))
+        let moved = self.logs.iter().filter(|(tp, log)| loss(summary(*tp), *log, tp.1).is_some());
+        Ok(moved.map(|(tp, _)| (*tp, summary(*tp).and_then(|summary| summary.keys))).collect())
     }
 
     /// The checkpoint records for state that reflects its inputs up to `offsets`, and no deleted topic of a `recreated`

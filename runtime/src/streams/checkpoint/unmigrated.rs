@@ -9,8 +9,8 @@ use std::sync::Arc;
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
 use tokio::task::spawn_blocking;
-use topology_codec::internal::migration::{MIGRATABLE, WindowDefinition, earlier_windows};
-use topology_codec::internal::reported::{DERIVABLE, DERIVED_FROM};
+use topology_codec::internal::migration::{WindowDefinition, earlier_windows};
+use topology_codec::internal::reported::DERIVABLE;
 use topology_codec::state_identity::{KEY, StateIdentity};
 
 use super::probe::Probe;
@@ -33,10 +33,7 @@ impl Recovery {
         service: &Service,
     ) -> Result<(), ServiceError> {
         stores.retain(|(_, own)| {
-            own.properties.contains_key(MIGRATABLE)
-                || WindowDefinition::of(own).is_some()
-                || own.dependencies.contains_key(DERIVED_FROM)
-                || own.dependencies.contains_key(DERIVABLE)
+            !own.fields.is_empty() || WindowDefinition::of(own).is_some() || own.dependencies.contains_key(DERIVABLE)
         });
         if stores.is_empty() || self.layout.internal.is_empty() {
             return Ok(());

@@ -11,7 +11,7 @@
 
 use std::sync::Once;
 
-use topology_codec::internal::migration::{closed_until, earlier_windows, verdict_of_record};
+use topology_codec::internal::migration::{closed_until, earlier_windows, remedy, verdict_of_record};
 pub(crate) use topology_codec::state_identity::KEY;
 use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, SettingValue, StateIdentity};
 
@@ -167,7 +167,10 @@ impl IdentityRecord {
     }
 
     fn migration_error(&self, service: &str, settings: &FlowSettings) -> Option<ServiceError> {
-        migration_error(service, self.own.changelog, &self.own.resolve(settings), self.recorded.as_deref()?)
+        let own = self.own.resolve(settings);
+        let record = self.recorded.as_deref()?;
+        let refused = || Some(refusal(service, &verdict_of_record(&own, record).err()?));
+        migration_error(service, self.own.changelog, &own, record).or_else(refused)
     }
 
     fn use_order(&mut self, order: Vec<usize>, catalog: &mut Option<SchemaCatalog>) {
@@ -191,9 +194,8 @@ impl Checkpointed {
             let Some(identity) = identity else { continue };
             let (own, topic) = (identity.own.resolve(settings), identity.own.changelog);
             let adopted = if let Some(recorded) = &identity.recorded {
-                let refuse = |edit| {
-                    identity.migration_error(service, settings).unwrap_or_else(|| refusal(service, topic, &edit))
-                };
+                let refuse =
+                    |edit| identity.migration_error(service, settings).unwrap_or_else(|| refusal(service, &edit));
                 own.adopt_record(recorded, Some(size == 0)).map_err(refuse)?
             } else {
                 if size > 0 {
@@ -212,7 +214,7 @@ impl Checkpointed {
         Ok(())
     }
 
-    /// Replaces the error of a restore that found the values of another flow, if a migration would convert them.
+    /// Replaces the error of a restore that found the values of another flow, if their identity shows the cause.
     pub(crate) fn explain(&self, error: ServiceError, service: &str, settings: &FlowSettings) -> ServiceError {
         let ServiceError::Foreign { topic } = &error else { return error };
         let identity = self.identities.iter().flatten().find(|one| one.own.changelog == topic.as_str());
@@ -328,14 +330,14 @@ pub(crate) fn migration_error(
     own: &StateIdentity,
     record: &[u8],
 ) -> Option<ServiceError> {
-    // An idle partition can still have the windows of an earlier flow. If it is empty, it stops no service.
+    // Neither a new sink nor an empty partition with the windows of an earlier flow stops a service.
     own.adopt_record(record, None).err()?;
     let migration = verdict_of_record(own, record).ok()??;
-    let what = if migration.rewrites_values() { "other fields" } else { "a shorter grace period" };
-    let what = if migration.window.is_some() { "other windows" } else { what };
-    let what = if migration.derivation.is_some() { "been used with other stages, functions or settings" } else { what };
     Some(ServiceError::Record {
-        record: format!("stage `{}` has to be migrated: its state has {what}", migration.stage),
+        record: format!(
+            "stage `{}` has to be migrated: its state was written with other stages, functions or settings",
+            migration.stage
+        ),
         help: format!(
             "run `topology migrate {service}` with this version, or stop all instances and run this binary with the arguments \
              `admin migrate`; or roll back to the flow that wrote `{changelog}`"
@@ -343,12 +345,8 @@ pub(crate) fn migration_error(
     })
 }
 
-fn refusal(service: &str, changelog: &str, edit: &IncompatibleEdit) -> ServiceError {
-    let help = format!(
-        "run `topology replay {service}` with this version to rebuild the state (add `--restart` under `topology up`), or roll back to \
-         the flow and the settings that wrote `{changelog}`"
-    );
-    ServiceError::Record { record: edit.to_string(), help }
+fn refusal(service: &str, edit: &IncompatibleEdit) -> ServiceError {
+    ServiceError::Record { record: edit.to_string(), help: remedy(service) }
 }
 
 #[cfg(test)]

@@ -302,7 +302,8 @@ impl Store for WithCheckpoint<'_> {
         } else if is_schema_key(key) {
             return self.catalog.as_mut().map_or(Ok(()), |catalog| catalog.restore(key, value));
         } else if !is_reserved(key) {
-            return self.restore_entry(key, value, time);
+            // A migration that empties a store also deletes keys that its new operation cannot parse.
+            return self.restore_entry(key, value, time).or_else(|error| value.map_or(Ok(()), |_| Err(error)));
         }
         Ok(())
     }

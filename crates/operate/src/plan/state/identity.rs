@@ -76,7 +76,9 @@ pub(super) fn adoption(store: &Store<'_>, own: &StateIdentity) -> Vec<Notice> {
 pub(super) fn change(own: &StateIdentity, records: &[Vec<u8>]) -> Option<StoreChange> {
     let mut recorded: Vec<StateIdentity> = records.iter().filter_map(|record| StateIdentity::read(record)).collect();
     let changes = recorded.iter().filter_map(|recorded| StoreChange::between(own, recorded));
-    let migration = changes.filter(|change| change.migration.is_some()).max_by_key(StoreChange::rewrites_values);
+    let migration = changes
+        .filter(|change| change.migration.is_some())
+        .max_by_key(|change| (change.needs_migration(), change.rewrites_values(), change.verbs.len()));
     migration.or_else(|| {
         let is_empty = recorded.iter().all(|recorded| recorded.is_empty);
         let newest = recorded.pop()?;

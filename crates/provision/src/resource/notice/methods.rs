@@ -10,8 +10,8 @@ pub fn store_changed(processor: &str, stage: &str, change: StoreChange) -> Notic
     Notice::StoreChanged {
         processor: processor.to_owned(),
         stage: stage.to_owned(),
+        needs_migration: change.needs_migration(),
         verbs: change.verbs,
-        needs_migration: change.migration.is_some(),
         needs_savepoint: change.needs_savepoint,
     }
 }

@@ -136,8 +136,8 @@ impl Display for Notice {
              `topology up`)"
         ),
         Notice::RebuildRequired { processor, stage, reason } => format!(
-            "Processor {processor} will not start, because stage `{stage}` has to be rebuilt: {reason}. Run `topology replay {processor}` \
-             when you deploy this change (add `--restart` under `topology up`)"
+            "Processor {processor} will not start: cannot migrate stage `{stage}`: {reason}. To continue, {}",
+            codec::internal::migration::remedy(processor)
         ),
         Notice::StoreChanged { processor, stage, verbs, needs_savepoint: false, .. } => {
             format!("Stage `{stage}` of processor {processor} continues with its existing state:\n    {}", verbs.join("\n    "))

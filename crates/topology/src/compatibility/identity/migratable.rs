@@ -3,24 +3,39 @@
 //!
 //! Each of them is either present with the same value or absent, so none makes two identities incompatible.
 
-use codec::internal::migration::{COMPARED_TYPE, MIGRATABLE, NEEDS_A_RECORD};
-use codec::state_identity::{DependencyKind, StateIdentity, digest};
+use codec::internal::migration::{COMPARED_FIELD, COMPARED_TYPE, MIGRATABLE, NEEDS_A_RECORD, NULLABLE_SUM};
+use codec::internal::reported::{DERIVABLE, steps};
+use codec::state_identity::{DependencyKind, StateIdentity};
 use schema::avro::{NamedKind, Type};
 
 use super::Analysis;
-use crate::ir::{Aggregate, Function, Operation, Payload, Results, Stage, StageId};
+use crate::compatibility::derivable::reads_values;
+use crate::ir::{Aggregate, Function, Operation, Outcome, Payload, Results, Stage, StageId};
 
 impl Analysis<'_> {
     /// Completes the identity of a store, which must already have its dependencies.
     pub(super) fn mark_migratable(&self, id: StageId, identity: &mut StateIdentity) {
         let stage = self.processor.stage(id);
         let Operation::Aggregate(aggregate) = &stage.operation else { return };
+        for (field, outcome) in aggregate.results.iter() {
+            if let Outcome::Function { function: Function::CountDistinct, .. }
+            | Outcome::Function { ranking: Some(_), .. } = outcome
+            {
+                let name = field.map_or("", |field| field.value.as_str());
+                identity.properties.insert(format!("{COMPARED_FIELD}{name}"), String::new());
+            }
+        }
         let Results::Fields(fields) = &aggregate.results else { return };
         if identity.fields.is_empty() || self.retractions.are_consumed_by(id) || are_rows_recomputed(stage, identity) {
             return;
         }
         identity.properties.insert(MIGRATABLE.to_owned(), String::new());
         for (field, outcome) in fields {
+            if matches!(outcome, Outcome::Function { function: Function::Sum, .. })
+                && self.is_optional(aggregate, &field.value)
+            {
+                identity.properties.insert(format!("{NULLABLE_SUM}{}", field.value), String::new());
+            }
             if outcome.typed_as().is_some_and(Function::needs_a_record) && !self.is_optional(aggregate, &field.value) {
                 identity.properties.insert(format!("{NEEDS_A_RECORD}{}", field.value), String::new());
             }
@@ -42,10 +57,8 @@ impl Analysis<'_> {
     }
 }
 
-/// Whether a retraction or a deletion depends on the values of the stage's old rows. The step of a lineage that needs
-/// only their keys has the digest of the stage's name.
+/// Whether a result that cannot be derived depends on the values of the stage's old rows.
 fn are_rows_recomputed(stage: &Stage, identity: &StateIdentity) -> bool {
-    let only_keys = digest([stage.origin().to_string()]);
-    let lineages = identity.dependencies.values().filter(|one| one.kind != DependencyKind::Comparisons);
-    lineages.flat_map(|one| &one.steps).any(|(name, step)| *name == identity.stage && *step != only_keys)
+    let is_derivable = |name: &str| steps(identity, DERIVABLE).unwrap_or_default().iter().any(|step| step.0 == name);
+    identity.dependencies.iter().any(|(name, one)| reads_values(one, stage) && !is_derivable(name))
 }

@@ -35,7 +35,9 @@ pub(in crate::admin::migrate) fn share_boundaries(partitions: &mut [PartitionMig
 impl PartitionMigration {
     /// The new fingerprint, if the windows change and the values have no schema by which they could be converted.
     pub(super) fn fingerprint_without_schema(&self) -> Option<u32> {
-        self.store.window_fingerprint.filter(|_| self.store.schema.is_none() && self.migration.window.is_some())
+        self.store
+            .window_fingerprint
+            .filter(|_| self.store.schema.is_none() && self.migration.window.is_some() && !self.migration.is_emptied)
     }
 
     /// Writes all entries again, and returns the number of accumulators.

@@ -149,6 +149,11 @@ impl<T: Number> Sum<T> {
     }
 }
 
+impl Sum<()> {
+    /// Encodes what precedes the zero of any type in a sum that is null.
+    pub(crate) const NULL_PREFIX: Self = Self { wrapped: (), carry: 0, values: Some(0), exact: None };
+}
+
 impl Sum<f64> {
     /// The sum divided by a number, also while the sum itself is out of range.
     pub(super) fn divided_by(&self, divisor: f64) -> f64 {

@@ -13,7 +13,7 @@ use topology_codec::{Cursor, Decode as _, Encode as _};
 use super::function::{Encoding, StoredFunction, measure};
 use super::shape::Shape;
 use super::{SchemaCatalog, StoreSchema, declaration};
-use crate::streams::operator::aggregate::{CountDistinct, Owner};
+use crate::streams::operator::aggregate::{CountDistinct, Owner, Sum};
 use crate::streams::state::elements::ElementStore;
 
 const DISTINCT: &str = "count_distinct";
@@ -32,6 +32,8 @@ pub(crate) struct FieldMigration {
     /// The positions of the functions that are collections.
     old_collections: Vec<usize>,
     new_collections: Vec<usize>,
+    /// For each new function, whether it is a sum that is null until it has a value.
+    pub(crate) nullable_sums: Vec<bool>,
 }
 
 /// The old and the new changelog key of an element.
@@ -61,7 +63,7 @@ impl FieldMigration {
         catalog.mark_complete();
         let old_collections = collections(&old_names);
         let new_collections = collections(&function_names(&described));
-        Self { catalog, sources, old_names, shapes, old_collections, new_collections }
+        Self { catalog, sources, old_names, shapes, old_collections, new_collections, nullable_sums: Vec::new() }
     }
 
     /// Converts an accumulator. Also returns the elements of dropped functions that it still needs.
@@ -77,7 +79,10 @@ impl FieldMigration {
         }
         let moved = self.move_distinct_log(record_key, &mut parts).unwrap_or_default();
         let (conversion, own) = self.catalog.conversion(Some(fingerprint)).ok()??;
-        for (source, function) in self.sources.iter().zip(&own.functions) {
+        for (index, (source, function)) in self.sources.iter().zip(&own.functions).enumerate() {
+            if source.is_none() && self.nullable_sums.get(index) == Some(&true) {
+                Sum::NULL_PREFIX.encode(&mut body);
+            }
             match source {
                 Some(position) => body.extend_from_slice(&parts[*position]),
                 None => body.extend_from_slice(empty(function)?),
