@@ -10,7 +10,7 @@
 //!   instances from running during an operation.
 //! * [`migrate`]: `topology migrate`.
 //! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
-//!   [`inactive_group`] checks that no instance runs.
+//!   [`inactive_group`] checks that no instance runs. [`savepoint`] drains the instances first.
 
 mod driver;
 mod connection;
@@ -27,6 +27,7 @@ mod arguments;
 mod standalone;
 mod terminal;
 mod inactive_group;
+mod savepoint;
 
 use std::process::ExitCode;
 

@@ -6,7 +6,6 @@
 //! * [`state`]: state stores, changelogs, restoration and standby replicas.
 //! * [`watermark`]: event-time progress within a task and across repartition topics.
 //! * [`checkpoint`]: the input offsets that the state reflects, and what happens when either is lost.
-//! * [`savepoint`]: pausing the sources on request, so that the internal topics drain.
 //! * [`derivable`]: the branches that a migration can recompute from stored rows.
 //! * [`query`]: interactive queries.
 //! * [`mod@format`], [`output`]: what stages add to the formats and the output of the lower layers.
@@ -19,7 +18,6 @@ pub mod operator;
 mod output;
 pub mod query;
 pub(crate) mod resources;
-pub(crate) mod savepoint;
 pub(crate) mod state;
 pub(crate) mod sub_topology;
 mod task;

@@ -4,6 +4,7 @@ use launch::control;
 use launch::run::recover;
 use launch::supervisor::{Event, Urgency};
 use operate::internal::local::running;
+use operate::internal::savepoint::stop_at_savepoints;
 use operate::local::failed;
 
 use crate::args::DownArgs;
@@ -19,6 +20,9 @@ pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let terminal = scope.terminal;
     running::check_environment(&project, scope.global.env.as_deref())?;
     let purged = if args.purge { Some(environment(&project, scope)?) } else { None };
+    if !args.purge {
+        stop_at_savepoints(&project, |_| true, &terminal)?;
+    }
     interrupt::block_on(stop(&project, args, terminal))?;
     if let Some(name) = purged {
         let folder = running::folder(&project).environment(&name);

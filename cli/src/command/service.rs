@@ -5,6 +5,7 @@ use std::time::Duration;
 use launch::control;
 use launch::supervisor::{Action, Changes};
 use operate::internal::local::{names, running};
+use operate::internal::savepoint::stop_at_savepoints;
 use operate::local::failed;
 
 use crate::args::ServicesArgs;
@@ -37,11 +38,16 @@ pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<
         selected.retain(|process| !wanted.contains(process));
         wanted.extend(selected);
     }
-    let changes = interrupt::block_on(async {
+    let mut drained = Vec::new();
+    if action == Action::Stop {
+        drained = stop_at_savepoints(&project, |name| wanted.iter().any(|other| other == name), &scope.terminal)?;
+    }
+    let mut changes = interrupt::block_on(async {
         let cannot = |error: launch::Error| failed(what_failed(action), &error);
         let client = control::connect(&running::folder(&project)).await.map_err(cannot)?.ok_or_else(nothing)?;
         client.act(action, wanted, READY_TIMEOUT, notices(scope.terminal)).await.map_err(cannot)
     })?;
+    changes.unchanged.retain(|name| !drained.contains(name));
     report(action, &changes, scope.terminal);
     Ok(ExitStatus::Clean)
 }

@@ -1,16 +1,32 @@
 //! The messages with which a command brings a running processor to a savepoint.
 //!
 //! They are the offset metadata of a [`group`] without members, because that needs no topic and no route to the
-//! instances. The [`Request`] is at partition 0 of every changelog, and each input partition has the [`Status`] of its
-//! task. Readers ignore further fields, and messages with another label.
+//! instances. The [`Instruction`] is at partition 0 of every changelog, or of every input of a stateless flow. Each input
+//! partition has the [`Status`] of its task. Readers ignore further fields, and messages with another label.
+//!
+//! The side of the command is here too, because the CLI and the admin commands of a service share it:
+//!
+//! * `cluster`: what it needs from the cluster.
+//! * `lease`: keeps an instruction alive.
+//! * `drain`: decides what is requested.
+
+mod cluster;
+mod lease;
+mod drain;
 
 use std::str::FromStr;
 use std::time::Duration;
+
+pub use cluster::{GroupTopics, INTERNAL_SUFFIXES, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError};
+pub use drain::{Backlog, Step, drain, empty_group, next_step};
+pub use lease::Lease;
 
 /// Follows the processor's group id in the name of the [`group`].
 pub const GROUP_SUFFIX: &str = ".savepoint";
 /// Instances continue if the request has not been renewed for this long.
 pub const LEASE: Duration = Duration::from_secs(10);
+/// An instruction that does not change for this long after it was first seen was left by a command that has ended.
+pub const ABANDONED_AFTER: Duration = Duration::from_secs(3);
 
 const REQUEST_LABEL: &str = "savepoint1=";
 const STATUS_LABEL: &str = "paused1=";
@@ -18,6 +34,40 @@ const STATUS_LABEL: &str = "paused1=";
 /// The group that carries the messages for the processor with this group id.
 pub fn group(processor_group: &str) -> String {
     format!("{processor_group}{GROUP_SUFFIX}")
+}
+
+/// What a command prints before a drain.
+pub fn pausing_notice(name: &str) -> String {
+    format!("pausing the sources of `{name}`, and draining its internal topics")
+}
+
+/// What a command prints after a drain.
+pub fn paused_notice(name: &str) -> String {
+    format!("`{name}` is paused at a savepoint")
+}
+
+/// What a command prints if the instances have not followed it.
+pub fn unanswered_notice(name: &str, processor_group: &str) -> String {
+    format!(
+        "continuing without a savepoint, because not all instances of `{name}` have answered. Unless they have just \
+         stopped, they need release 0.3.0 or later, and both they and this command need Read on group `{}`",
+        group(processor_group)
+    )
+}
+
+/// What the command that has the [`Lease`] wants from the instances.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Instruction {
+    /// Nothing yet.
+    Claim,
+    /// Pause the sources.
+    Pause(Request),
+    /// Stay out of the group.
+    Leave,
+    /// The command has ended, and has replaced the flow.
+    Retire,
+    /// The command has ended, and the flow may continue.
+    Continue,
 }
 
 /// Tells all tasks how far they may read their sources.
@@ -45,6 +95,35 @@ pub struct Status {
     pub topics: usize,
     /// How long `max_producer_delay` can hold up the drain of the whole flow.
     pub delay: Duration,
+}
+
+impl Instruction {
+    /// Decodes an instruction.
+    pub fn parse(metadata: &str) -> Option<Self> {
+        match metadata.split_once('=')?.0 {
+            "claim1" => Some(Self::Claim),
+            "leave1" => Some(Self::Leave),
+            "retire1" => Some(Self::Retire),
+            "continue1" => Some(Self::Continue),
+            _ => Request::parse(metadata).map(Self::Pause),
+        }
+    }
+
+    /// Whether the command has ended.
+    pub fn is_final(self) -> bool {
+        matches!(self, Self::Retire | Self::Continue)
+    }
+
+    fn to_metadata(self, renewal: u64, owner: u32) -> String {
+        let label = match self {
+            Self::Pause(request) => return format!("{},{owner}", request.to_metadata(renewal)),
+            Self::Claim => "claim1",
+            Self::Leave => "leave1",
+            Self::Retire => "retire1",
+            Self::Continue => "continue1",
+        };
+        format!("{label}={renewal},{owner}")
+    }
 }
 
 impl Request {
@@ -95,6 +174,16 @@ mod tests {
         assert_eq!(request.to_metadata(3), "savepoint1=7,-5,3");
         for request in [request, Request { until: None, ..request }] {
             assert_eq!(Request::parse(&request.to_metadata(3)), Some(request));
+        }
+        for (instruction, metadata) in [
+            (Instruction::Claim, "claim1=3,9"),
+            (Instruction::Pause(request), "savepoint1=7,-5,3,9"),
+            (Instruction::Leave, "leave1=3,9"),
+            (Instruction::Retire, "retire1=3,9"),
+            (Instruction::Continue, "continue1=3,9"),
+        ] {
+            assert_eq!(instruction.to_metadata(3, 9), metadata);
+            assert_eq!(Instruction::parse(metadata), Some(instruction));
         }
         let delay = Duration::from_secs(2);
         let status = Status { round: 7, time: 9, is_committed: true, is_internal: false, topics: 3, delay };

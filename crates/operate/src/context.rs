@@ -65,7 +65,7 @@ impl ClusterContext {
         Self::open(self.connection.clone(), self.cluster_id.clone())
     }
 
-    fn open(connection: Connection, cluster_id: String) -> Result<Self, Failure> {
+    pub(crate) fn open(connection: Connection, cluster_id: String) -> Result<Self, Failure> {
         let cluster = cluster(&connection);
         let client = Partitions::connect(&cluster, None)?;
         Ok(Self { topology: None, environment: None, folder: None, connection, cluster_id, cluster, client })

@@ -8,6 +8,7 @@
 //! * [`local`]: the processes of `topology up`; [`group_status`]: the status of its consumer groups.
 //! * [`console`]: the backend of the console; [`content`]: the notation of keys, values and headers.
 //! * [`offsets`]: skipping one record of a pack.
+//! * [`savepoint`]: draining processors before they stop.
 //! * [`adoption`]: `topology processors adopt`.
 //! * [`remedy`]: the checks before a replay or a reset.
 //! * [`migrate`]: the steps of `topology migrate`.
@@ -33,6 +34,10 @@ pub mod remedy {
     pub use crate::processor::reset::reset_effects;
     pub use crate::processor::reset_effects::ResetEffects;
     pub use crate::rebuild::confirmation::{Confirmation, require_confirmation};
+}
+
+pub mod savepoint {
+    pub use crate::savepoint::stop::stop_at_savepoints;
 }
 
 pub mod git {

@@ -159,14 +159,22 @@ impl<'a> ProcessorMigration<'a> {
         self.control(Action::Start, &stopped, observer)
     }
 
-    /// Migrates the processor, and returns the instances of `topology up` that it has stopped. They also stay stopped
-    /// after a failure, because their executable is already the new build.
+    /// Migrates the processor, and returns the instances of `topology up` that it has stopped. After a failure they
+    /// continue, unless they have not followed the savepoint: their executable is already the new build.
     pub fn stop_and_convert(&self, observer: &dyn Observer) -> Result<Vec<String>, Failure> {
         let name = self.processor();
         let migrator = self.start(MigrateRequest { dry_run: false, ..MigrateRequest::default() }, observer)?;
         let savepoint = savepoint::reach(self.context, name, observer)?;
         self.require_no_partial_aggregates()?;
         let group = self.context.group(name)?;
+        if savepoint.is_group_empty() {
+            let instances = pause::supervised(self.context, &group)?;
+            let instances: Vec<String> = instances.into_iter().map(|process| process.name).collect();
+            migrator.finish()?;
+            let stopped = self.control(Action::Stop, &instances, observer);
+            savepoint.retire();
+            return stopped.map(|()| instances);
+        }
         if !group.status.consumers.is_empty() && pause::supervised(self.context, &group)?.is_empty() {
             observer.notify(Event::Notice(&format!("after the migration, start only the new version of `{name}`")));
         }
@@ -182,9 +190,8 @@ impl<'a> ProcessorMigration<'a> {
         let instances: Vec<String> = instances.into_iter().map(|process| process.name).collect();
         self.control(Action::Stop, &instances, observer)?;
         let converted = pause::wait_until_empty(self.context, &group).and_then(|()| {
-            drop(savepoint);
             self.require_no_partial_aggregates()?;
-            migrator.finish()
+            migrator.finish().inspect(|_| savepoint.retire())
         });
         converted.map(|_| instances).map_err(|failure| {
             let remedy = failure.remedy().unwrap_or("run the command again").to_owned();

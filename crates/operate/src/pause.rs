@@ -111,6 +111,11 @@ pub(crate) fn require_no_supervised_members(context: &ClusterContext, group: &Gr
     if external.len() < group.status.consumers.len() { Err(active(group, &[])) } else { Ok(()) }
 }
 
+/// Whether the group has members, and `topology up` runs all of them.
+pub(crate) fn has_only_supervised_members(context: &ClusterContext, group: &Group) -> Result<bool, Failure> {
+    Ok(!group.status.consumers.is_empty() && external(group, &supervised(context, group)?).is_empty())
+}
+
 /// Asks the user to stop the external members of a group, and waits until they have left. `None` if cancelled.
 pub(crate) fn wait_for_external_members(
     context: &ClusterContext,

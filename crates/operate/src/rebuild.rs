@@ -149,7 +149,7 @@ impl<'a> Rebuild<'a> {
                     return Ok(());
                 }
                 let savepoint = if needs_savepoint(topology, program.service) {
-                    savepoint::reach(context, name, options.observer)?
+                    savepoint::pause(context, name, options.observer)?
                 } else {
                     Savepoint::default()
                 };

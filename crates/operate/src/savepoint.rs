@@ -1,58 +1,122 @@
 //! Brings a running processor to a savepoint: its instances stop reading their sources, and drain their internal topics.
 //!
-//! The result is no proof, because an instance can start or lose its connection afterwards. An operation that relies on
-//! drained topics checks them again while it has locked the group. All topics are taken from the cluster, because the
-//! manifest may already describe the next flow.
+//! `codec::internal::savepoint` has the algorithm, which services share.
 //!
-//! * [`lease`]: keeps a request alive.
-//! * [`drain`]: decides what is requested.
+//! * [`clients`]: its access to the cluster.
+//! * [`stop`]: the savepoint before `topology up` stops a processor.
 
-mod lease;
-mod drain;
+mod clients;
+pub(crate) mod stop;
 
-use codec::flow_record::CHANGELOG_SUFFIX;
+use std::sync::atomic::Ordering;
 
-use self::drain::Drain;
-use self::lease::Lease;
-use crate::context::ClusterContext;
+use codec::internal::savepoint::{self, Lease, ProcessorGroup as _, SavepointError};
+use records::Cluster;
+use records::internal::delete_group;
+
+use self::clients::GroupClient;
+use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::plan::abandoned::SUFFIXES;
 
-/// Keeps the instances paused until it is dropped. Drop it after they have stopped, and before others start.
+/// Keeps the instances from processing, and other commands from taking a savepoint. Dropping it lets them continue.
 #[derive(Debug, Default)]
 pub(crate) struct Savepoint {
-    _lease: Option<Lease>,
+    /// With the cluster and the id of the group that carries the messages.
+    lease: Option<(Lease, Cluster, String)>,
+    is_group_empty: bool,
 }
 
-/// Blocks until the processor is at a savepoint. Also succeeds if it does not run, has no internal topics, or does not
-/// answer, as with 0.2.0. After a failure, the processor continues.
+/// Blocks until the processor is at a savepoint, and its instances have left their group. Also succeeds if it does not
+/// run, or if it is idle and does not answer, as with 0.2.0. After a failure, the processor continues.
 pub(crate) fn reach(context: &ClusterContext, name: &str, observer: &dyn Observer) -> Result<Savepoint, Failure> {
     let group = context.group(name)?;
-    let prefix = format!("{}-", group.id());
-    let mut changelogs = context.client.topics()?;
-    changelogs.retain(|topic| topic.starts_with(&prefix) && topic.ends_with(CHANGELOG_SUFFIX));
-    let is_internal = |topic: &String| topic.starts_with(&prefix) && SUFFIXES.iter().any(|end| topic.ends_with(end));
-    let has_internal = group.status.partitions.iter().any(|partition| is_internal(&partition.topic));
-    if group.status.consumers.is_empty() || changelogs.is_empty() || !has_internal {
+    take(context, &group, observer, |savepoint, client| {
+        savepoint.is_group_empty = savepoint::empty_group(savepoint.lease(), client)?;
+        Ok(savepoint.is_group_empty)
+    })
+}
+
+/// Like [`reach`], but the instances stay in their group. Drop the result after they have stopped, and before others start.
+pub(crate) fn pause(context: &ClusterContext, name: &str, observer: &dyn Observer) -> Result<Savepoint, Failure> {
+    let group = context.group(name)?;
+    if group.status.consumers.is_empty() {
         return Ok(Savepoint::default());
     }
-    observer.notify(Event::Notice(&format!("pausing the sources of `{name}`, and draining its internal topics")));
-    let mut lease = None;
-    let is_reached = interrupt::block_on(async {
-        lease = Lease::acquire(context, &group, changelogs).await?;
-        let Some(lease) = &mut lease else { return Ok(false) };
-        Drain::new(context, &group, lease)?.run().await
+    take(context, &group, observer, |savepoint, client| savepoint.drain(client))
+}
+
+/// Acquires the lease and runs `direct`, which returns whether all instances have followed.
+fn take(
+    context: &ClusterContext,
+    group: &Group,
+    observer: &dyn Observer,
+    direct: impl FnOnce(&mut Savepoint, &GroupClient<'_>) -> Result<bool, SavepointError> + Send,
+) -> Result<Savepoint, Failure> {
+    let name = group.name();
+    let notify = |text: String| {
+        if !group.status.consumers.is_empty() {
+            observer.notify(Event::Notice(&text));
+        }
+    };
+    let (outcome, signal) = interrupt::orderly(observer, |stop| {
+        notify(savepoint::pausing_notice(name));
+        let is_interrupted = || stop.load(Ordering::Relaxed);
+        let client = GroupClient::connect(context, group, &is_interrupted)?;
+        let mut savepoint = Savepoint::claim(&client)?;
+        let is_reached = direct(&mut savepoint, &client)?;
+        notify(if is_reached {
+            savepoint::paused_notice(name)
+        } else {
+            savepoint::unanswered_notice(name, group.id())
+        });
+        Ok::<_, SavepointError>(savepoint)
     })?;
-    if is_reached {
-        observer.notify(Event::Notice(&format!("`{name}` is paused at a savepoint")));
-        return Ok(Savepoint { _lease: lease });
+    match signal {
+        Some(signal) => Err(Failure::interrupt(signal)),
+        None => outcome.map_err(|error| Failure::environment(error.message(name)).help(error.help(group.id()))),
     }
-    observer.notify(Event::Notice(&format!(
-        "continuing without a savepoint, because not all instances of `{name}` have answered. Unless they have just \
-         stopped, they need release 0.3.0 or later, and both they and this command need Read on group `{}`",
-        codec::internal::savepoint::group(group.id())
-    )));
-    Ok(Savepoint::default())
+}
+
+impl Savepoint {
+    /// Whether all instances have left their group. Otherwise they have to be stopped.
+    pub(crate) fn is_group_empty(&self) -> bool {
+        self.is_group_empty
+    }
+
+    /// Tells the instances that their flow was replaced, so that they never process again.
+    pub(crate) fn retire(mut self) {
+        if let Some((lease, ..)) = self.lease.take() {
+            lease.retire();
+        }
+    }
+
+    fn claim(client: &GroupClient<'_>) -> Result<Self, SavepointError> {
+        let cluster = &client.context.cluster;
+        let id = savepoint::group(client.group.id());
+        let lease = Lease::acquire(clients::messages(cluster, &id)?, client.topics())?;
+        Ok(Self { lease: lease.map(|lease| (lease, cluster.clone(), id)), is_group_empty: false })
+    }
+
+    fn drain(&self, client: &GroupClient<'_>) -> Result<bool, SavepointError> {
+        self.lease().map_or(Ok(false), |lease| savepoint::drain(lease, client))
+    }
+
+    fn lease(&self) -> Option<&Lease> {
+        self.lease.as_ref().map(|(lease, ..)| lease)
+    }
+}
+
+impl Drop for Savepoint {
+    fn drop(&mut self) {
+        let Some((lease, cluster, id)) = self.lease.take() else { return };
+        // The caller's thread may belong to a runtime. If these steps fail, the lease and the offsets expire.
+        let cleanup = std::thread::spawn(move || {
+            if let (true, Ok(runtime)) = (lease.withdraw(), interrupt::runtime()) {
+                runtime.block_on(delete_group(&cluster, &id)).ok();
+            }
+        });
+        cleanup.join().ok();
+    }
 }

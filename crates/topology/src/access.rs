@@ -216,11 +216,14 @@ fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
     }
 }
 
-/// The group through which commands pause a stateful processor, if it has internal topics to drain.
+/// The group through which commands pause a processor that has state, or whose output may reach the state of another.
 pub(crate) fn savepoint_group(topology: &Topology, service: &Service) -> Option<String> {
-    let group = service.group().filter(|_| service.processor().is_some_and(Processor::has_state))?;
-    let has_internal = topology.flow_topics(service).iter().any(|topic| !topic.role.is_changelog());
-    has_internal.then(|| codec::internal::savepoint::group(group.as_str()))
+    let processor = service.processor().filter(|_| !service.is_aggregate())?;
+    let feeds = |(reader, _): (&Service, &Processor)| {
+        reader.reads().any(|source| service.writes().any(|sink| sink.value == source.value))
+    };
+    (processor.has_state() || topology.processors().any(feeds))
+        .then(|| codec::internal::savepoint::group(processor.reading.group.as_str()))
 }
 
 /// Adds the extra ACLs of an aggregate. It writes the commands that it receives over HTTP, and reads its own events to

@@ -48,7 +48,7 @@ impl<O: Operation> Driver<O> {
         self.require_inactive_group()
     }
 
-    fn members(&self) -> Result<String, ServiceError> {
+    pub(super) fn members(&self) -> Result<String, ServiceError> {
         blocking(|| {
             Ok(group_members(QuietContext::consumer(&self.config)?.client(), self.group, REQUEST_TIMEOUT)?.join(", "))
         })

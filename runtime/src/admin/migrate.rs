@@ -3,11 +3,13 @@
 //! All stores are converted in one transaction, while the group is locked. Every entry of a converted store is written
 //! again, so a restore arrives at the new state from any snapshot. Other stores, watermarks and offsets stay as they are.
 //!
+//! * [`rollout`]: decides whether a command without the CLI has anything to do.
 //! * [`survey`]: finds the changelog partitions that need a migration.
 //! * [`partition`]: collects the entries of one of them, and converts them.
 //! * [`read_ahead`]: reads them before the instances stop. [`status`] reports the progress.
 //! * [`transaction`]: locks the group, and commits.
 
+mod rollout;
 mod survey;
 mod partition;
 mod read_ahead;
@@ -23,6 +25,7 @@ use topology_codec::internal::migration_status::MigrationStatus;
 
 use super::driver::{Driver, blocking, error};
 use super::replay::DerivedRows;
+use super::savepoint::Savepoint;
 use super::terminal::note;
 use super::writer::StateWriter;
 use crate::processor::Processor;
@@ -60,10 +63,19 @@ pub(super) async fn migrate(
     // This names a changelog that does not exist yet.
     driver.partitions(&layout.changelogs)?;
     blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown())?.check_cluster_if_unknown())??;
+    let mut savepoint = None;
+    if driver.terminal.is_some() && !request.dry_run {
+        savepoint = Box::pin(rollout::claim_if_needed(&processor, losses, &driver)).await?;
+        if savepoint.is_none() {
+            note("no store needs a migration");
+            return Ok(());
+        }
+    }
     let mut ahead = None;
     if !request.dry_run {
         ahead = ReadAhead::start(survey::outdated(&processor, request.force, &driver).await?, &driver).await?;
         status::await_cli(&driver).await?;
+        savepoint.iter().try_for_each(Savepoint::empty_group)?;
     }
     let group = if request.dry_run { None } else { Some(LockedGroup::join(&processor, layout, &driver)?) };
     let mut partitions = survey::outdated(&processor, request.force, &driver).await?;
@@ -74,12 +86,7 @@ pub(super) async fn migrate(
         return Ok(());
     }
     if let Some(group) = &group {
-        if let Some(lossy) = partitions.iter().find(|one| losses == Losses::Refused && one.migration.loses_values()) {
-            return Err(error(
-                format!("the migration deletes stored values of stage `{}`", lossy.migration.stage),
-                "see the fields with `--dry-run`, and pass `--yes` to migrate anyway; nothing was changed",
-            ));
-        }
+        require_consent(&partitions, losses)?;
         group.check_drained().await?;
     }
     read_ahead::read(&mut partitions, ahead, &driver).await?;
@@ -107,7 +114,18 @@ pub(super) async fn migrate(
             convert(&partitions, Some(writer), &driver).map(drop)
         })?;
     }
+    savepoint.into_iter().for_each(Savepoint::retire);
     stores.iter().try_for_each(|store| driver.send(store))
+}
+
+fn require_consent(partitions: &[PartitionMigration], losses: Losses) -> Result<(), ServiceError> {
+    if let Some(lossy) = partitions.iter().find(|one| losses == Losses::Refused && one.migration.loses_values()) {
+        return Err(error(
+            format!("the migration deletes stored values of stage `{}`", lossy.migration.stage),
+            "see the fields with `--dry-run`, and pass `--yes` to migrate anyway; nothing was changed",
+        ));
+    }
+    Ok(())
 }
 
 /// Converts all partitions, and writes the records if there is a `writer`. Blocks.

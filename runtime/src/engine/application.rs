@@ -5,6 +5,7 @@
 
 use std::any::Any;
 use std::fmt;
+use std::future::ready;
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use super::group::{self, GroupHooks, Membership};
 use super::offset_metadata::MemberMetadata;
 use super::output::Output;
 use super::policy::{OnError, Start};
+use super::savepoint::{SavepointExchange, follower};
 use super::transactions::Transactions;
 use crate::client::config;
 use crate::client::producer::Producer;
@@ -216,6 +218,17 @@ impl<R: Clone> Application<R> {
         Some(Arc::new(FlowCheck::new(self.flow.clone()?, inputs, add_identities)))
     }
 
+    /// Lets a migration stop a stateless processor whose output reaches a state store.
+    pub(crate) fn follow_savepoints_without_state(
+        &self,
+        service: &Service,
+    ) -> Result<Option<Arc<SavepointExchange>>, ServiceError> {
+        let feeds_store = self.flow.as_ref().is_some_and(|flow| !flow.downstream_stores.is_empty());
+        let Some(input) = self.inputs.first().filter(|_| feeds_store) else { return Ok(None) };
+        let exchange = SavepointExchange::new(Vec::new(), Vec::new(), Duration::ZERO);
+        follower::spawn(exchange, input.topic, self.group, service).map(Some)
+    }
+
     /// Connects a producer for `topics` once they and their schemas exist; none if there are no topics.
     pub(crate) async fn connect(
         &self,
@@ -321,12 +334,14 @@ impl Application {
     }
 
     async fn join_group(mut self, service: &Service) -> Result<(), ServiceError> {
+        let savepoint = self.follow_savepoints_without_state(service)?;
         let producer = self.connect(&self.outputs(), service).await?;
         service.look_up_optional(&self.inputs).await?;
-        let membership = self.membership(producer.as_ref(), OffsetMetadata::default(), service)?;
+        let mut membership = self.membership(producer.as_ref(), OffsetMetadata::default(), service)?;
+        membership.hooks.savepoint = savepoint;
         let resources = self.take_resources(producer.clone(), Arc::clone(service.metrics()));
         let resources = TaskResources { batch_wait: self.batch_wait, ..resources };
-        let outcome = group::run(service, membership, self.take_routes(&resources)).await;
+        let outcome = group::run(service, membership, self.take_routes(&resources), || ready(Ok(()))).await;
         outcome.and(flush(producer))
     }
 }

@@ -18,6 +18,7 @@ pub(crate) mod recreated;
 pub(crate) mod serving;
 mod start;
 
+use std::future::pending;
 use std::sync::Arc;
 
 use tokio::time::sleep;
@@ -30,11 +31,12 @@ pub(crate) use member::{GroupHooks, Membership};
 /// Joins the group and processes records until the service shuts down.
 ///
 /// The last commit and leaving the group wait for the coordinator without a timeout, so they are abandoned at a
-/// deadline.
-pub(crate) async fn run(
+/// deadline. After a savepoint, the member repeats its startup checks and `check_state` before it joins again.
+pub(crate) async fn run<F: Future<Output = Result<(), ServiceError>>>(
     service: &Service,
     membership: Membership,
     routes: Vec<Arc<dyn Route>>,
+    check_state: impl Fn() -> F,
 ) -> Result<(), ServiceError> {
     let (group, shutdown) = (membership.group, service.shutdown().clone());
     // Run the timer on the `watch` runtime, because blocking handlers can stall the timers of their own runtime.
@@ -42,7 +44,23 @@ pub(crate) async fn run(
         shutdown.wait().await;
         sleep(ShutdownDeadline::GROUP).await;
     });
+    let GroupHooks { savepoint, checkpointer, .. } = membership.hooks.clone();
+    let flow_check = membership.flow_check.clone();
+    let check = || async {
+        check_state().await?;
+        if let Some(flow_check) = &flow_check {
+            flow_check.admit(service, group).await?;
+        }
+        start::verify(service, checkpointer.as_ref()).await.map(drop)
+    };
+    let readmission = Box::pin(async {
+        if let Some(savepoint) = &savepoint {
+            service.shutdown().fail(savepoint.readmit(service, check).await);
+        }
+        pending().await
+    });
     tokio::select! {
+        never = readmission => never,
         outcome = member::run(service, membership, routes) => outcome,
         _ = overdue => {
             tracing::warn!(

@@ -1,13 +1,20 @@
 //! Passes the request for a savepoint to the tasks of an instance, and collects their answers.
 //!
-//! `streams::savepoint` exchanges both with the cluster.
+//! * [`follower`]: exchanges both with the cluster.
+//! * [`absence`]: the time that an instance spends outside its group.
+
+pub(crate) mod follower;
+mod absence;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::watch;
 use topology_codec::internal::savepoint::{Request, Status};
+
+use absence::Presence;
 
 /// The status of the task of each input partition.
 pub(crate) type Statuses = BTreeMap<(&'static str, i32), Status>;
@@ -22,11 +29,22 @@ pub(crate) struct SavepointExchange {
     /// See [`Status::delay`].
     pub(crate) delay: Duration,
     statuses: Mutex<Statuses>,
+    presence: watch::Sender<Presence>,
+    /// Whether the instance has been in its group. One that starts during a migration may have the new flow.
+    has_joined: AtomicBool,
 }
 
 impl SavepointExchange {
     pub(crate) fn new(inputs: Vec<&'static str>, internal: Vec<&'static str>, delay: Duration) -> Self {
-        Self { request: watch::Sender::new(None), inputs, internal, delay, statuses: Mutex::default() }
+        Self {
+            request: watch::Sender::new(None),
+            inputs,
+            internal,
+            delay,
+            statuses: Mutex::default(),
+            presence: watch::Sender::new(Presence::Member),
+            has_joined: AtomicBool::new(false),
+        }
     }
 
     /// The latest answers of the tasks.

@@ -9,6 +9,7 @@ use launch::run::Run;
 use launch::supervisor::{Others, Settings, Supervisor, Urgency};
 use operate::internal::local::cluster::{self, Infrastructure};
 use operate::internal::local::{Endpoints, REGISTRY, console, worker};
+use operate::internal::savepoint::stop_at_savepoints;
 use operate::local::failed;
 use topology::ir::Cluster;
 
@@ -58,6 +59,10 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
         Ok(Some(name)) => terminal.step("Stopping", &format!("({name}; again to kill)")),
         Ok(None) => terminal.step("Stopping", "(requested by `topology down`)"),
         Err(_) => terminal.step("Stopping", "all started processes"),
+    }
+    if matches!(outcome, Ok(Some(_))) {
+        // Another signal ends the drain, and `stop` receives it too.
+        tokio::task::block_in_place(|| stop_at_savepoints(job.project, |_| true, &terminal)).ok();
     }
     stop(&supervisor, &mut signals).await;
     lines.abort();

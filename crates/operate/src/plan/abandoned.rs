@@ -15,7 +15,7 @@ use topology::name::GroupId;
 use super::backlog;
 
 /// The suffixes of the internal topics that carry records from one sub-topology to another.
-pub(crate) const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
+pub(crate) const SUFFIXES: [&str; 3] = codec::internal::savepoint::INTERNAL_SUFFIXES;
 
 /// An internal topic that exists on the cluster, but that its processor's flow no longer has.
 struct Abandoned<'a> {

@@ -17,6 +17,7 @@ use super::Replay;
 use super::diff::Difference;
 use crate::admin::driver::{blocking, error, interrupted};
 use crate::admin::group_lock::GroupLock;
+use crate::admin::savepoint::Savepoint;
 use crate::admin::writer::{StateRecord, StateWriter};
 use crate::client::config;
 use crate::client::producer::TransactionWriter;
@@ -39,6 +40,9 @@ impl Replay<'_> {
         let (driver, writer) = (self.driver, self.connect_writer(difference)?);
         let transaction = block_in_place(|| TransactionWriter::begin(writer.producer.clone())).map_err(not_replaced)?;
         if driver.terminal.is_some() {
+            let needs_savepoint = self.stream_after_repartition().is_some() && !driver.members()?.is_empty();
+            let savepoint = needs_savepoint.then(|| Savepoint::claim(driver)).transpose()?;
+            savepoint.iter().try_for_each(Savepoint::pause)?;
             driver.await_inactive_group().await?;
         } else {
             let confirmation = await_confirmation(driver.service.shutdown().clone());
@@ -100,12 +104,16 @@ impl Replay<'_> {
         ))
     }
 
+    /// An output that a replay does not write, if the flow has repartition topics.
+    fn stream_after_repartition(&self) -> Option<&'static str> {
+        let is_stream = |topic: &&str| !self.rows.has(topic) && self.repartitions.iter().all(|(it, _)| it != topic);
+        self.outputs.iter().map(|schemas| schemas.topic).find(is_stream).filter(|_| !self.repartitions.is_empty())
+    }
+
     /// Fails if the flow writes a stream and the instances left unprocessed records in repartition topics. The rebuilt
     /// rows include those records, but their results would never reach the stream.
     async fn check_in_flight(&self) -> Result<(), ServiceError> {
-        let is_stream = |topic: &&str| !self.rows.has(topic) && self.repartitions.iter().all(|(it, _)| it != topic);
-        let stream = self.outputs.iter().map(|schemas| schemas.topic).find(is_stream);
-        let Some(stream) = stream.filter(|_| !self.repartitions.is_empty()) else { return Ok(()) };
+        let Some(stream) = self.stream_after_repartition() else { return Ok(()) };
         if !self.has_records_in_flight().await? {
             return Ok(());
         }

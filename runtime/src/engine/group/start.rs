@@ -14,6 +14,7 @@ use rdkafka::metadata::MetadataTopic;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 
 use super::assignment::add_offset;
+use super::checkpointer::Checkpointer;
 use super::member::Client;
 use crate::engine::policy::Start;
 use crate::service::backoff::Backoff;
@@ -33,7 +34,7 @@ pub(crate) async fn position(
     if let Some(flow_check) = &client.context().flow_check {
         flow_check.admit(service, client.context().group).await?;
     }
-    let checkpointed = verify(service, client).await?;
+    let checkpointed = verify(service, client.context().checkpointer.as_ref()).await?;
     if start == Start::Earliest {
         return Ok(());
     }
@@ -51,8 +52,11 @@ pub(crate) async fn position(
 }
 
 /// The topics that have a checkpoint.
-async fn verify(service: &Service, client: &Client) -> Result<Vec<&'static str>, ServiceError> {
-    let Some(checkpointer) = &client.context().checkpointer else { return Ok(Vec::new()) };
+pub(super) async fn verify(
+    service: &Service,
+    checkpointer: Option<&Arc<dyn Checkpointer>>,
+) -> Result<Vec<&'static str>, ServiceError> {
+    let Some(checkpointer) = checkpointer else { return Ok(Vec::new()) };
     service.set_waiting_quietly(Need::Topics, "verifying the group's offsets against the changelogs");
     let mut backoff = Backoff::startup();
     while !service.shutdown().is_set() {

@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use auth::kafka::ClientConfig;
 use topology_codec::offset_metadata::parts::OffsetMetadata;
@@ -12,6 +13,7 @@ use crate::client::standalone::for_bulk_reads;
 use crate::engine::application::{self, TaskResources};
 use crate::engine::group::{self, GroupHooks};
 use crate::engine::reply::PendingReplies;
+use crate::engine::savepoint::{SavepointExchange, follower};
 use crate::eventsourcing::gateway::{CommandGateway, CommandTopic};
 use crate::eventsourcing::routes as command_routes;
 use crate::eventsourcing::routes::CommandServer;
@@ -26,7 +28,6 @@ use crate::streams::query::dispatch::{Queries, StoreCatalog};
 use crate::streams::query::routes as query_routes;
 use crate::streams::query::routes::QueryServer;
 use crate::streams::resources::StreamResources;
-use crate::streams::savepoint;
 use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
@@ -58,6 +59,19 @@ impl Processor {
         embed::spawn(info, config, routes, async move |service| self.join_group(endpoints, &service).await)
     }
 
+    fn follow_savepoints(&self, service: &Service) -> Result<Option<Arc<SavepointExchange>>, ServiceError> {
+        let Some(layout) = self.layout() else { return self.application.follow_savepoints_without_state(service) };
+        if layout.repair.is_aggregate {
+            return Ok(None);
+        }
+        // Each shuffle can wait for an idle input twice: in the task that writes it, and in the task that reads it.
+        let declared = &self.streams.event_time;
+        let waits = u32::try_from(2 * declared.shuffles.len()).unwrap_or(u32::MAX);
+        let delay = Duration::from_millis(declared.limits.producer_delay.unsigned_abs()).saturating_mul(waits);
+        let exchange = SavepointExchange::new(layout.inputs, layout.internal, delay);
+        follower::spawn(exchange, layout.changelogs[0], self.application.group, service).map(Some)
+    }
+
     async fn join_group(mut self, endpoints: Endpoints, service: &Service) -> Result<(), ServiceError> {
         if let Some(delay) = service.settings().max_producer_delay() {
             self = self.max_producer_delay(delay);
@@ -65,10 +79,7 @@ impl Processor {
         let config = for_bulk_reads(config::consumer_config(service, self.application.group));
         let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.shutdown()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
-        let savepoint = match self.layout() {
-            Some(layout) => savepoint::spawn(layout, &self.streams.event_time, &config, service.shutdown())?,
-            None => None,
-        };
+        let savepoint = self.follow_savepoints(service)?;
         let formats = self.repartition_formats(service.settings().write_format());
         let Self { mut application, streams, .. } = self;
         let has_state = !streams.catalogs.is_empty() || !streams.globals.is_empty();
@@ -82,11 +93,14 @@ impl Processor {
             formats.start(producer, recovery);
         }
         let guard = CheckpointGuard::start(recovery.as_ref(), service).await?;
-        if let Some(recovery) = &recovery {
-            let settings = &application.enrich_config.settings;
-            let stores = streams.identities.iter().map(|store| (store.changelog, store.resolve(settings))).collect();
-            recovery.refuse_unmigrated(stores, service).await?;
-        }
+        let settings = &application.enrich_config.settings;
+        let stores: Vec<_> =
+            streams.identities.iter().map(|store| (store.changelog, store.resolve(settings))).collect();
+        let check_state = || async {
+            let Some(recovery) = &recovery else { return Ok(()) };
+            recovery.refuse_unmigrated(stores.clone(), service).await
+        };
+        check_state().await?;
         service.look_up_optional(&application.inputs).await?;
         let calls = match streams.commands {
             Some(commands) => Some(endpoints.accept_commands(commands, &streams.catalogs, service).await?),
@@ -98,7 +112,7 @@ impl Processor {
             endpoints.accept_queries(streams.catalogs, guard.as_deref().filter(|_| calls.is_none()), service);
         let mut membership = application.membership(producer.as_ref(), metadata, service)?;
         // The checkpoints use the outcome of the check, so both must share it.
-        membership.flow_check = recovery.and_then(|recovery| recovery.flow_check()).or(membership.flow_check);
+        membership.flow_check = recovery.as_ref().and_then(|recovery| recovery.flow_check()).or(membership.flow_check);
         membership.hooks = GroupHooks {
             checkpointer: guard.clone().map(|guard| guard as _),
             handle: Arc::clone(&endpoints.queries.group),
@@ -129,7 +143,7 @@ impl Processor {
         let inputs = application.inputs.iter().map(|schemas| schemas.topic).collect();
         poller::spawn(&resources.ends, inputs, &config, service)?;
         let outcome = tokio::select! {
-            outcome = group::run(service, membership, routes) => outcome,
+            outcome = group::run(service, membership, routes, check_state) => outcome,
             never = memory_limit::watch(service), if has_state => match never {},
         };
         if let Some(snapshots) = snapshots {

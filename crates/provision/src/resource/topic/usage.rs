@@ -64,6 +64,7 @@ impl Cluster {
     async fn readers_of(&self, topics: &BTreeMap<String, u32>) -> Result<Readers, Error> {
         let mut groups = self.listed_groups().await?;
         groups.retain(|group| !group.group_id.starts_with(PROGRESS_GROUP_PREFIX));
+        groups.retain(|group| !group.group_id.ends_with(codec::internal::savepoint::GROUP_SUFFIX));
         let names: Vec<&str> = groups.iter().map(|group| group.group_id.as_str()).collect();
         let described = self.admin.describe_consumer_groups(&names, DescribeConsumerGroupsOptions::default());
         let (described, mut committed) = tokio::join!(described, committed(&self.admin, &names));

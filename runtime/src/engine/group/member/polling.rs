@@ -136,12 +136,18 @@ fn poll_until_shutdown(
     if shutdown.is_set() {
         return Ok(());
     }
-    client.subscribe(leading_topics).map_err(ServiceError::client)?;
+    let mut is_subscribed = false;
     let member = Arc::clone(client.context());
     let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
     let mut purge = Purge::new(client.client());
     let (mut recreation_watch, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
     while !shutdown.is_set() {
+        let is_admitted = member.savepoint.as_ref().is_none_or(|savepoint| savepoint.admits_member());
+        match (std::mem::replace(&mut is_subscribed, is_admitted), is_admitted) {
+            (false, true) => client.subscribe(leading_topics).map_err(ServiceError::client)?,
+            (true, false) => client.unsubscribe(),
+            _ => {}
+        }
         // Polling returns no records, because each partition has its own queue.
         if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
             member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;

@@ -4,6 +4,7 @@
 //! `codec::internal::savepoint` has the messages, and `watermark::sequencer::savepoint` explains where sources stop.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -11,52 +12,49 @@ use auth::kafka::ClientConfig;
 use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
-use topology_codec::internal::savepoint::{self, LEASE, Request};
+use topology_codec::internal::savepoint::{self, ABANDONED_AFTER, Instruction, LEASE, Request};
 
-use super::checkpoint::Layout;
-use super::watermark::plan::Declared;
-use crate::client::standalone::{QuietContext, StandaloneConsumer};
-use crate::engine::savepoint::{SavepointExchange, Statuses};
+use super::{Presence, SavepointExchange, Statuses};
+use crate::client::config::consumer_config;
+use crate::client::standalone::{QuietContext, StandaloneConsumer, for_bulk_reads};
 use crate::librdkafka::partitions::offset_metadata;
-use crate::service::{ServiceError, Shutdown};
+use crate::service::{Service, ServiceError, Shutdown};
 
-/// How often the request is fetched while there is none, and while there is one.
+/// How often the instruction is fetched while there is none, and while there is one.
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
-const ACTIVE_INTERVAL: Duration = Duration::from_millis(100);
+const ACTIVE_INTERVAL: Duration = Duration::from_millis(50);
 /// The pause after the ACLs have denied access. Brokers log each denial.
 const DENIED_INTERVAL: Duration = Duration::from_mins(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Follows the requests until the service ends. Returns `None` for a flow that has no internal topic to drain.
+/// Follows the instructions at the offset of `topic` until the service ends.
 pub(crate) fn spawn(
-    layout: Layout,
-    declared: &Declared,
-    config: &ClientConfig,
-    shutdown: &Shutdown,
-) -> Result<Option<Arc<SavepointExchange>>, ServiceError> {
-    let Some(changelog) = layout.changelogs.first().copied().filter(|_| !layout.internal.is_empty()) else {
-        return Ok(None);
-    };
-    // Each shuffle can wait for an idle input twice: in the task that writes it, and in the task that reads it.
-    let waits = u32::try_from(2 * declared.shuffles.len()).unwrap_or(u32::MAX);
-    let delay = Duration::from_millis(declared.limits.producer_delay.unsigned_abs()).saturating_mul(waits);
-    let exchange = Arc::new(SavepointExchange::new(layout.inputs, layout.internal, delay));
+    exchange: SavepointExchange,
+    topic: &'static str,
+    group: &str,
+    service: &Service,
+) -> Result<Arc<SavepointExchange>, ServiceError> {
+    let exchange = Arc::new(exchange);
+    let config = message_config(for_bulk_reads(consumer_config(service, group)));
+    let follower = RequestFollower { exchange: Arc::clone(&exchange), topic, shutdown: service.shutdown().clone() };
+    let thread = thread::Builder::new().name("savepoint".to_owned());
+    thread.spawn(move || follower.run(&config)).map_err(ServiceError::Threads)?;
+    Ok(exchange)
+}
+
+/// Changes the configuration of a processor's group into that of the group that carries the messages.
+pub(crate) fn message_config(mut config: ClientConfig) -> ClientConfig {
     let group = savepoint::group(config.get("group.id").unwrap_or_default());
-    let mut config = config.clone();
     config.set("group.id", &group);
     for membership in ["group.instance.id", "group.protocol", "group.remote.assignor"] {
         config.remove(membership);
     }
-    let follower = RequestFollower { exchange: Arc::clone(&exchange), changelog, shutdown: shutdown.clone() };
-    let thread = thread::Builder::new().name("savepoint".to_owned());
-    thread.spawn(move || follower.run(&config)).map_err(ServiceError::Threads)?;
-    Ok(Some(exchange))
+    config
 }
 
 struct RequestFollower {
     exchange: Arc<SavepointExchange>,
-    /// The topic whose offset has the request.
-    changelog: &'static str,
+    topic: &'static str,
     shutdown: Shutdown,
 }
 
@@ -64,7 +62,7 @@ impl RequestFollower {
     fn run(&self, config: &ClientConfig) {
         while let Err(error) = QuietContext::consumer(config).and_then(|client| self.follow(&client)) {
             tracing::debug!("cannot follow the requests for a savepoint: {error}");
-            self.announce(None);
+            self.obey(Instruction::Continue);
             if !self.sleep(DENIED_INTERVAL) {
                 return;
             }
@@ -79,25 +77,46 @@ impl RequestFollower {
             while let Some(event) = client.poll(Duration::ZERO) {
                 event.map(drop).or_else(fail_if_denied)?;
             }
-            match offset_metadata(client, &[(self.changelog, 0)], REQUEST_TIMEOUT) {
+            match offset_metadata(client, &[(self.topic, 0)], REQUEST_TIMEOUT) {
                 Ok(mut found) => lease.observe(found.pop().flatten().unwrap_or_default()),
                 Err(error) => fail_if_denied(error)?,
             }
-            let request = lease.request();
-            self.announce(request);
+            let instruction = lease.take_instruction();
+            self.obey(instruction);
             let mut changed = self.exchange.statuses().clone();
             changed.retain(|partition, status| {
-                request.is_some_and(|request| request.round == status.round)
+                matches!(instruction, Instruction::Pause(request) if request.round == status.round)
                     && published.get(partition) != Some(&*status)
             });
             match publish(client, &changed) {
                 Ok(()) => published.extend(changed),
                 Err(error) => fail_if_denied(error)?,
             }
-            if !self.sleep(if request.is_some() { ACTIVE_INTERVAL } else { IDLE_INTERVAL }) {
+            if !self.sleep(if instruction.is_final() { IDLE_INTERVAL } else { ACTIVE_INTERVAL }) {
                 return Ok(());
             }
         }
+    }
+
+    fn obey(&self, instruction: Instruction) {
+        let SavepointExchange { presence, has_joined, .. } = &*self.exchange;
+        presence.send_if_modified(|presence| {
+            let next = match (*presence, instruction) {
+                (Presence::Retired, _) | (_, Instruction::Claim) => *presence,
+                (_, Instruction::Retire) if has_joined.load(Ordering::Relaxed) => Presence::Retired,
+                (_, Instruction::Leave) => Presence::Absent,
+                (Presence::Absent, _) | (_, Instruction::Retire) => Presence::Returning,
+                (unchanged, _) => unchanged,
+            };
+            std::mem::replace(presence, next) != next
+        });
+        let is_absent = matches!(*presence.borrow(), Presence::Absent | Presence::Retired);
+        self.announce(match instruction {
+            // The tasks stay paused until their partitions are revoked.
+            _ if is_absent => Some(Request { round: 0, until: None }),
+            Instruction::Pause(request) => Some(request),
+            _ => None,
+        });
     }
 
     fn announce(&self, request: Option<Request>) {
@@ -115,31 +134,38 @@ impl RequestFollower {
     fn sleep(&self, duration: Duration) -> bool {
         let start = Instant::now();
         while start.elapsed() < duration && !self.shutdown.is_set() {
-            thread::sleep(ACTIVE_INTERVAL);
+            thread::sleep(duration.min(2 * ACTIVE_INTERVAL));
         }
         !self.shutdown.is_set()
     }
 }
 
-/// The last request, and when it was seen to change. No clocks of two machines are compared.
+/// The last instruction, and until when it counts. No clocks of two machines are compared.
 #[derive(Default)]
 struct RequestLease {
     metadata: Option<String>,
-    /// `None` for the first metadata, which a command may have left long ago.
-    renewed: Option<Instant>,
+    current: Option<(Instruction, Instant)>,
 }
 
 impl RequestLease {
     fn observe(&mut self, metadata: String) {
-        if self.metadata.as_ref().is_some_and(|known| *known != metadata) {
-            self.renewed = Some(Instant::now());
-        }
+        let instruction = Instruction::parse(&metadata);
+        let duration = match &self.metadata {
+            Some(known) if *known == metadata => return,
+            Some(_) => LEASE,
+            // A command may have left the first metadata long ago. If it still runs, joining would make it fail.
+            None if instruction == Some(Instruction::Leave) => ABANDONED_AFTER,
+            None => Duration::ZERO,
+        };
+        self.current = instruction.map(|instruction| (instruction, Instant::now() + duration));
         self.metadata = Some(metadata);
     }
 
-    fn request(&self) -> Option<Request> {
-        self.renewed.filter(|renewed| renewed.elapsed() < LEASE)?;
-        Request::parse(self.metadata.as_ref()?)
+    /// Returns a final instruction only once, because it does not apply to an instance that joins afterwards.
+    fn take_instruction(&mut self) -> Instruction {
+        let current = self.current.filter(|(_, expiry)| Instant::now() < *expiry);
+        self.current = current.filter(|(instruction, _)| !instruction.is_final());
+        current.map_or(Instruction::Continue, |(instruction, _)| instruction)
     }
 }
 

@@ -1,0 +1,167 @@
+//! Publishes the instructions of one command, and renews them until the lease ends.
+//!
+//! Offsets have no compare-and-set, so a command writes its claim, waits, and checks that the claim is still there. That
+//! keeps commands from disturbing each other. The state itself is protected by the lock on the processor's group.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::{ABANDONED_AFTER, GroupTopics, Instruction, MessageGroup, Partition, SavepointError};
+
+const RENEWAL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a command leaves [`Instruction::Retire`] in place, so that the instances see it.
+const RETIREMENT_NOTICE: Duration = Duration::from_millis(500);
+
+/// The exclusive use of a processor's savepoint. Dropping it lets the instances continue.
+pub struct Lease(Arc<Mutex<InstructionWriter>>);
+
+struct InstructionWriter {
+    messages: Box<dyn MessageGroup>,
+    /// The partitions whose metadata is the instruction.
+    partitions: Vec<Partition>,
+    /// A random number that identifies this command.
+    owner: u32,
+    renewal: u64,
+    instruction: Instruction,
+}
+
+impl Lease {
+    /// Claims the savepoint, which does not affect the instances yet. Returns `None` if the ACLs do not allow that, or
+    /// if the processor has no topics. Blocks.
+    pub fn acquire(messages: Box<dyn MessageGroup>, topics: &GroupTopics) -> Result<Option<Self>, SavepointError> {
+        let partitions = if topics.changelogs.is_empty() { first_inputs(topics) } else { topics.changelogs.clone() };
+        if partitions.is_empty() {
+            return Ok(None);
+        }
+        let owner = u32::try_from(RandomState::new().hash_one(0_u8) >> 32).unwrap_or_default();
+        let mut writer = InstructionWriter { messages, partitions, owner, renewal: 0, instruction: Instruction::Claim };
+        match writer.require_free().and_then(|()| writer.write()) {
+            Err(SavepointError::Denied) => return Ok(None),
+            written => written?,
+        }
+        thread::sleep(RENEWAL_INTERVAL);
+        writer.renew()?;
+        let lease = Self(Arc::new(Mutex::new(writer)));
+        let writer = Arc::downgrade(&lease.0);
+        thread::spawn(move || keep_renewing(&writer));
+        Ok(Some(lease))
+    }
+
+    /// Tells the instances that have run before never to process again.
+    pub fn retire(self) {
+        // An instance that misses this still repeats its startup checks.
+        self.publish(Instruction::Retire).or_else(|_| self.publish(Instruction::Retire)).ok();
+    }
+
+    /// Lets the instances continue, and waits for their last answers. Returns whether the group may then be deleted.
+    pub fn withdraw(self) -> bool {
+        self.publish(Instruction::Continue).is_ok() && {
+            thread::sleep(RENEWAL_INTERVAL);
+            lock(&self.0).require_own().is_ok()
+        }
+    }
+
+    /// Stops renewing, so that the instances follow the last instruction for another [`LEASE`](super::LEASE).
+    pub fn let_expire(self) {
+        lock(&self.0).instruction = Instruction::Continue;
+    }
+
+    /// A round that no earlier command has used.
+    pub(super) fn first_round(&self) -> i64 {
+        i64::from(lock(&self.0).owner) << 20
+    }
+
+    pub(super) fn publish(&self, instruction: Instruction) -> Result<(), SavepointError> {
+        let mut writer = lock(&self.0);
+        writer.instruction = instruction;
+        writer.renew()
+    }
+
+    /// Also addresses a stateless flow whose group has the changelogs of an earlier or a later flow.
+    pub(super) fn include_inputs(&self, topics: &GroupTopics) {
+        let mut writer = lock(&self.0);
+        let inputs = first_inputs(topics);
+        if !topics.changelogs.is_empty() && !inputs.is_empty() && writer.messages.write(&inputs, "").is_ok() {
+            writer.partitions.extend(inputs);
+        }
+    }
+
+    pub(super) fn read(&self, partitions: &[Partition]) -> Result<BTreeMap<Partition, String>, SavepointError> {
+        lock(&self.0).messages.read(partitions)
+    }
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        if !lock(&self.0).instruction.is_final() {
+            // If this fails, the lease expires.
+            self.publish(Instruction::Continue).ok();
+        }
+    }
+}
+
+impl fmt::Debug for Lease {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Lease").finish_non_exhaustive()
+    }
+}
+
+impl InstructionWriter {
+    /// Fails if another command renews its lease.
+    fn require_free(&self) -> Result<(), SavepointError> {
+        let before = self.messages.read(&self.partitions)?;
+        let waits = before.values().map(|metadata| match Instruction::parse(metadata) {
+            None | Some(Instruction::Continue) => Duration::ZERO,
+            Some(Instruction::Retire) => RETIREMENT_NOTICE,
+            Some(_) => ABANDONED_AFTER,
+        });
+        let deadline = Instant::now() + waits.max().unwrap_or_default();
+        while Instant::now() < deadline {
+            thread::sleep(RENEWAL_INTERVAL);
+            if self.messages.read(&self.partitions)? != before {
+                return Err(SavepointError::Taken);
+            }
+        }
+        Ok(())
+    }
+
+    fn require_own(&self) -> Result<(), SavepointError> {
+        let own = format!(",{}", self.owner);
+        let is_foreign = |metadata: &String| Instruction::parse(metadata).is_some() && !metadata.ends_with(&own);
+        if self.messages.read(&self.partitions)?.values().any(is_foreign) { Err(SavepointError::Taken) } else { Ok(()) }
+    }
+
+    fn renew(&mut self) -> Result<(), SavepointError> {
+        self.require_own()?;
+        self.write()
+    }
+
+    fn write(&mut self) -> Result<(), SavepointError> {
+        self.renewal += 1;
+        self.messages.write(&self.partitions, &self.instruction.to_metadata(self.renewal, self.owner))
+    }
+}
+
+fn keep_renewing(writer: &Weak<Mutex<InstructionWriter>>) {
+    loop {
+        thread::sleep(RENEWAL_INTERVAL);
+        let Some(writer) = writer.upgrade() else { return };
+        let mut writer = lock(&writer);
+        // After any other error, the next renewal is the retry.
+        if writer.instruction.is_final() || writer.renew() == Err(SavepointError::Taken) {
+            return;
+        }
+    }
+}
+
+fn first_inputs(topics: &GroupTopics) -> Vec<Partition> {
+    topics.inputs.iter().filter(|(_, partition)| *partition == 0).cloned().collect()
+}
+
+fn lock(writer: &Mutex<InstructionWriter>) -> MutexGuard<'_, InstructionWriter> {
+    writer.lock().unwrap_or_else(PoisonError::into_inner)
+}

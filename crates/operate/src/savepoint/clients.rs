@@ -1,0 +1,99 @@
+//! Gives the savepoint algorithm access to the cluster, through the clients of the CLI.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use codec::internal::savepoint::{GroupTopics, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError};
+use records::Cluster;
+use records::internal::{committed, is_denied};
+use records::partitions::Partitions;
+use records::read::{Range, Reader};
+use tokio::time::timeout;
+
+use crate::context::{ClusterContext, Group};
+use crate::failure::Failure;
+use crate::interrupt;
+
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The group of a processor.
+pub(super) struct GroupClient<'a> {
+    pub(super) context: &'a ClusterContext,
+    pub(super) group: &'a Group,
+    topics: GroupTopics,
+    offsets: Partitions,
+    is_interrupted: &'a dyn Fn() -> bool,
+}
+
+struct MessageClient(Partitions);
+
+/// Connects to the group that carries the messages.
+pub(super) fn messages(cluster: &Cluster, id: &str) -> Result<Box<dyn MessageGroup>, SavepointError> {
+    Ok(Box::new(MessageClient(Partitions::connect(cluster, Some(id)).map_err(failed)?)))
+}
+
+impl<'a> GroupClient<'a> {
+    pub(super) fn connect(
+        context: &'a ClusterContext,
+        group: &'a Group,
+        is_interrupted: &'a dyn Fn() -> bool,
+    ) -> Result<Self, SavepointError> {
+        let offsets = Partitions::connect(&context.cluster, Some(group.id())).map_err(failed)?;
+        let all = context.client.topics().map_err(failed)?;
+        let topics = GroupTopics::new(group.id(), &all, group.positions.keys().cloned().collect());
+        Ok(Self { context, group, topics, offsets, is_interrupted })
+    }
+}
+
+impl ProcessorGroup for GroupClient<'_> {
+    fn topics(&self) -> &GroupTopics {
+        &self.topics
+    }
+
+    fn has_members(&self) -> Result<bool, SavepointError> {
+        Ok(!self.context.group_status(&self.group.owner.group).map_err(failed)?.consumers.is_empty())
+    }
+
+    fn unprocessed(&self, partitions: &[Partition]) -> Result<Ranges, SavepointError> {
+        let offsets = committed(&self.offsets, partitions).map_err(failed)?;
+        let ranges = self.context.client.bounds(partitions).map_err(failed)?.into_iter().map(|(partition, bounds)| {
+            let from = offsets.get(&partition).map_or(bounds.first, |(offset, _)| bounds.first.max(*offset));
+            (partition, from..bounds.end)
+        });
+        Ok(ranges.collect())
+    }
+
+    fn topic_with_record(&self, ranges: &Ranges) -> Result<Option<String>, SavepointError> {
+        let ranges = ranges.iter().map(|(id, range)| (id.clone(), Range { from: range.start, to: Some(range.end) }));
+        let read = async {
+            let mut reader = Reader::open(&self.context.cluster, ranges.collect())?;
+            let record = timeout(READ_TIMEOUT, reader.next()).await;
+            Ok(record.map_err(|_| Failure::environment("the read of its internal topics has timed out"))??)
+        };
+        Ok(interrupt::block_on(read).map_err(failed)?.map(|record| record.place.topic))
+    }
+
+    fn is_interrupted(&self) -> bool {
+        (self.is_interrupted)()
+    }
+}
+
+impl MessageGroup for MessageClient {
+    fn read(&self, partitions: &[Partition]) -> Result<BTreeMap<Partition, String>, SavepointError> {
+        let found = committed(&self.0, partitions).map_err(denied_or_failed)?;
+        Ok(found.into_iter().map(|(partition, (_, metadata))| (partition, metadata)).collect())
+    }
+
+    fn write(&self, partitions: &[Partition], metadata: &str) -> Result<(), SavepointError> {
+        let offsets = partitions.iter().map(|partition| (partition.clone(), 0)).collect();
+        self.0.commit_replacing_metadata(&offsets, |_| metadata.to_owned()).map(drop).map_err(denied_or_failed)
+    }
+}
+
+fn denied_or_failed(error: records::Error) -> SavepointError {
+    if is_denied(&error) { SavepointError::Denied } else { failed(error) }
+}
+
+pub(super) fn failed(error: impl Into<Failure>) -> SavepointError {
+    SavepointError::Cluster(error.into().problem())
+}

@@ -1,0 +1,35 @@
+//! Decides whether `SERVICE admin migrate` has anything to do, without disturbing the running instances.
+//!
+//! An exported deployment runs that command before every start of an instance, and often several at once.
+
+use topology_codec::internal::migration::MigrateRequest;
+
+use super::{Losses, require_consent, survey};
+use crate::admin::driver::Driver;
+use crate::admin::savepoint::Savepoint;
+use crate::processor::Processor;
+use crate::service::ServiceError;
+
+/// Waits for other commands, and claims the savepoint. Returns `None` if no migration is needed, or no longer.
+pub(super) async fn claim_if_needed<'d>(
+    processor: &Processor,
+    losses: Losses,
+    driver: &'d Driver<MigrateRequest>,
+) -> Result<Option<Savepoint<'d, MigrateRequest>>, ServiceError> {
+    if !is_needed(processor, losses, driver).await? {
+        return Ok(None);
+    }
+    let savepoint = Savepoint::claim(driver)?;
+    Ok(is_needed(processor, losses, driver).await?.then_some(savepoint))
+}
+
+/// Fails if the migration would be refused.
+async fn is_needed(
+    processor: &Processor,
+    losses: Losses,
+    driver: &Driver<MigrateRequest>,
+) -> Result<bool, ServiceError> {
+    let partitions = survey::outdated(processor, driver).await?;
+    require_consent(&partitions, losses)?;
+    Ok(!partitions.is_empty())
+}

@@ -1,0 +1,103 @@
+//! Takes a savepoint for a standalone admin command, with the ACLs of the service. The CLI takes its own.
+//!
+//! `topology_codec::internal::savepoint` has the algorithm, and [`clients`] its access to the cluster.
+
+mod clients;
+
+use std::time::{Duration, Instant};
+
+use tokio::task::block_in_place;
+use topology_codec::admin::Operation;
+use topology_codec::internal::savepoint::{self, Lease, ProcessorGroup as _, SavepointError};
+
+use super::driver::{Driver, blocking, error, interrupted};
+use super::terminal::note;
+use crate::service::ServiceError;
+use clients::{GroupClient, MessageClient};
+
+/// How long another command may hold the savepoint.
+const CLAIM_TIMEOUT: Duration = Duration::from_hours(1);
+
+/// Keeps other commands from taking a savepoint. Dropping it lets the instances continue.
+pub(super) struct Savepoint<'d, O> {
+    client: GroupClient<'d, O>,
+    /// `None` if the ACLs allow no savepoint.
+    lease: Option<Lease>,
+}
+
+impl<'d, O: Operation> Savepoint<'d, O> {
+    /// Waits until no other command holds the savepoint. The instances are not affected yet.
+    pub(super) fn claim(driver: &'d Driver<O>) -> Result<Self, ServiceError> {
+        let client = blocking(|| GroupClient::connect(driver))?;
+        let mut waiting_since: Option<Instant> = None;
+        loop {
+            let messages = Box::new(blocking(|| MessageClient::connect(&driver.config))?);
+            match block_in_place(|| Lease::acquire(messages, client.topics())) {
+                Ok(lease) => return Ok(Self { client, lease }),
+                Err(SavepointError::Taken) if waiting_since.is_none() => {
+                    note(&format!("waiting, because {}", SavepointError::Taken));
+                    waiting_since = Some(Instant::now());
+                }
+                Err(SavepointError::Taken) if waiting_since.is_some_and(|since| since.elapsed() < CLAIM_TIMEOUT) => {}
+                Err(cause) => return Err(failed(driver, &cause)),
+            }
+            driver.check_interrupt()?;
+        }
+    }
+
+    /// Drains the instances, and keeps them out of their group. Idle instances that do not answer stay in it.
+    pub(super) fn empty_group(&self) -> Result<(), ServiceError> {
+        self.direct(|| savepoint::empty_group(self.lease.as_ref(), &self.client))
+    }
+
+    /// Drains the instances, which stay in their group.
+    pub(super) fn pause(&self) -> Result<(), ServiceError> {
+        self.direct(|| self.lease.as_ref().map_or(Ok(false), |lease| savepoint::drain(lease, &self.client)))
+    }
+
+    /// Tells the instances that their flow was replaced.
+    pub(super) fn retire(self) {
+        block_in_place(|| self.lease.map(Lease::retire));
+    }
+
+    /// Runs and reports `steps`, which return whether all instances have followed.
+    fn direct(&self, steps: impl FnOnce() -> Result<bool, SavepointError>) -> Result<(), ServiceError> {
+        let driver = self.client.driver;
+        let name = driver.service.context().service().name;
+        let run = || {
+            if !self.client.has_members()? {
+                return steps().map(drop);
+            }
+            note(&savepoint::pausing_notice(name));
+            note(&if steps()? {
+                savepoint::paused_notice(name)
+            } else {
+                savepoint::unanswered_notice(name, driver.group)
+            });
+            Ok(())
+        };
+        block_in_place(run).map_err(|cause| failed(driver, &cause))
+    }
+}
+
+/// `admin drain`: pauses the last instance of a processor at a savepoint, just before that instance is stopped.
+pub(super) fn drain_last_instance<O: Operation>(driver: &Driver<O>) -> Result<(), ServiceError> {
+    let client = blocking(|| GroupClient::connect(driver))?;
+    if client.topics().internal.is_empty() || blocking(|| client.member_count())? != 1 {
+        note("no savepoint is needed: the processor has no internal topics, or does not have exactly one instance");
+        return Ok(());
+    }
+    let messages = Box::new(blocking(|| MessageClient::connect(&driver.config))?);
+    let lease = block_in_place(|| Lease::acquire(messages, client.topics())).map_err(|cause| failed(driver, &cause))?;
+    let savepoint = Savepoint { client, lease };
+    savepoint.pause()?;
+    savepoint.lease.into_iter().for_each(Lease::let_expire);
+    Ok(())
+}
+
+fn failed<O>(driver: &Driver<O>, cause: &SavepointError) -> ServiceError {
+    match cause {
+        SavepointError::Interrupted => interrupted(),
+        _ => error(cause.message(driver.service.context().service().name), &cause.help(driver.group)),
+    }
+}

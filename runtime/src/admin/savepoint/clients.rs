@@ -1,0 +1,154 @@
+//! Gives the savepoint algorithm access to the cluster, through the clients of a service. Everything here blocks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use auth::kafka::ClientConfig;
+use rdkafka::consumer::{CommitMode, Consumer as _};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use topology_codec::internal::savepoint::{
+    GroupTopics, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError,
+};
+
+use crate::admin::driver::Driver;
+use crate::admin::reader::REQUEST_TIMEOUT;
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
+use crate::engine::savepoint::follower::message_config;
+use crate::librdkafka::group_members;
+
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// The group of the processor.
+pub(super) struct GroupClient<'d, O> {
+    pub(super) driver: &'d Driver<O>,
+    topics: GroupTopics,
+    /// Waits for no open transaction.
+    offsets: StandaloneConsumer,
+    records: StandaloneConsumer,
+}
+
+/// The group that carries the messages.
+pub(super) struct MessageClient(StandaloneConsumer);
+
+impl<'d, O> GroupClient<'d, O> {
+    pub(super) fn connect(driver: &'d Driver<O>) -> KafkaResult<Self> {
+        let records = QuietContext::consumer(&driver.config)?;
+        let offsets = QuietContext::consumer(driver.config.clone().set("isolation.level", "read_uncommitted"))?;
+        let counts = &driver.partition_counts;
+        // The running flow may read other topics than this one, and each of its tasks commits an offset when it starts.
+        let firsts: Vec<Partition> = counts.keys().map(|topic| (topic.clone(), 0)).collect();
+        let read = committed(&offsets, &firsts)?.into_keys();
+        let inputs = read.flat_map(|(topic, _)| (0..counts[&topic]).map(move |partition| (topic.clone(), partition)));
+        Ok(Self { driver, topics: GroupTopics::new(driver.group, counts.keys(), inputs.collect()), offsets, records })
+    }
+
+    pub(super) fn member_count(&self) -> KafkaResult<usize> {
+        Ok(group_members(self.offsets.client(), self.driver.group, REQUEST_TIMEOUT)?.len())
+    }
+
+    /// Whether a topic has a record from the start of one of its ranges on.
+    fn has_record(&self, topic: &str, ranges: &Ranges) -> KafkaResult<bool> {
+        let mut list = TopicPartitionList::new();
+        let mut unread = BTreeSet::new();
+        for ((_, partition), range) in ranges.iter().filter(|(id, range)| id.0 == topic && range.start < range.end) {
+            list.add_partition_offset(topic, *partition, Offset::Offset(range.start))?;
+            unread.insert(*partition);
+        }
+        self.records.assign(&list)?;
+        let start = Instant::now();
+        while !unread.is_empty() {
+            match self.records.poll(POLL_TIMEOUT) {
+                Some(Ok(_)) => break,
+                Some(Err(KafkaError::PartitionEOF(partition))) => unread.retain(|other| *other != partition),
+                _ if start.elapsed() < REQUEST_TIMEOUT => {}
+                _ => return Err(KafkaError::MessageConsumption(RDKafkaErrorCode::OperationTimedOut)),
+            }
+        }
+        self.records.unassign()?;
+        Ok(!unread.is_empty())
+    }
+}
+
+impl<O> ProcessorGroup for GroupClient<'_, O> {
+    fn topics(&self) -> &GroupTopics {
+        &self.topics
+    }
+
+    fn has_members(&self) -> Result<bool, SavepointError> {
+        Ok(self.member_count().map_err(failed)? > 0)
+    }
+
+    fn unprocessed(&self, partitions: &[Partition]) -> Result<Ranges, SavepointError> {
+        let offsets = committed(&self.offsets, partitions).map_err(failed)?;
+        let range = |id: &Partition| {
+            let (first, end) = self.offsets.fetch_watermarks(&id.0, id.1, REQUEST_TIMEOUT).map_err(failed)?;
+            Ok((id.clone(), offsets.get(id).map_or(first, |(offset, _)| first.max(*offset))..end))
+        };
+        partitions.iter().map(range).collect()
+    }
+
+    fn topic_with_record(&self, ranges: &Ranges) -> Result<Option<String>, SavepointError> {
+        for topic in ranges.keys().map(|(topic, _)| topic).collect::<BTreeSet<_>>() {
+            if self.has_record(topic, ranges).map_err(failed)? {
+                return Ok(Some(topic.clone()));
+            }
+        }
+        Ok(None)
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.driver.service.shutdown().is_set()
+    }
+}
+
+impl MessageClient {
+    pub(super) fn connect(config: &ClientConfig) -> KafkaResult<Self> {
+        QuietContext::consumer(&message_config(config.clone())).map(Self)
+    }
+
+    /// A denied search for the coordinator is reported only as an event, and the request then times out.
+    fn denied_or_failed(&self, error: KafkaError) -> SavepointError {
+        use RDKafkaErrorCode::{GroupAuthorizationFailed, TopicAuthorizationFailed};
+        let events = std::iter::from_fn(|| self.0.poll(POLL_TIMEOUT)?.err()).take(10);
+        let mut codes = std::iter::once(error.clone()).chain(events).filter_map(|error| error.rdkafka_error_code());
+        let is_denied = codes.any(|code| matches!(code, GroupAuthorizationFailed | TopicAuthorizationFailed));
+        if is_denied { SavepointError::Denied } else { failed(error) }
+    }
+}
+
+impl MessageGroup for MessageClient {
+    fn read(&self, partitions: &[Partition]) -> Result<BTreeMap<Partition, String>, SavepointError> {
+        let found = committed(&self.0, partitions).map_err(|error| self.denied_or_failed(error))?;
+        Ok(found.into_iter().map(|(partition, (_, metadata))| (partition, metadata)).collect())
+    }
+
+    fn write(&self, partitions: &[Partition], metadata: &str) -> Result<(), SavepointError> {
+        let mut list = TopicPartitionList::new();
+        for (topic, partition) in partitions {
+            let mut element = list.add_partition(topic, *partition);
+            element.set_offset(Offset::Offset(0)).map_err(failed)?;
+            element.set_metadata(metadata);
+        }
+        self.0.commit(&list, CommitMode::Sync).map_err(|error| self.denied_or_failed(error))
+    }
+}
+
+/// The offset and the metadata of those partitions that have them.
+fn committed(client: &StandaloneConsumer, partitions: &[Partition]) -> KafkaResult<BTreeMap<Partition, (i64, String)>> {
+    let mut list = TopicPartitionList::new();
+    for (topic, partition) in partitions {
+        list.add_partition(topic, *partition);
+    }
+    let mut found = BTreeMap::new();
+    for element in client.committed_offsets(list, REQUEST_TIMEOUT)?.elements() {
+        if let Offset::Offset(offset) = element.offset() {
+            found.insert((element.topic().to_owned(), element.partition()), (offset, element.metadata().to_owned()));
+        }
+    }
+    Ok(found)
+}
+
+fn failed(error: impl std::error::Error) -> SavepointError {
+    SavepointError::Cluster(error.to_string())
+}
