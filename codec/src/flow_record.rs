@@ -189,7 +189,7 @@ impl FlowRecord {
         (&self.topology, &self.prefix) == (&other.topology, &other.prefix)
     }
 
-    fn pending(&self) -> PendingResults {
+    pub(crate) fn pending(&self) -> PendingResults {
         PendingResults {
             service: self.service.clone(),
             has_state: !self.changelogs.is_empty(),

@@ -5,6 +5,7 @@ mod encoding;
 #[cfg(feature = "admin")]
 pub mod adoption;
 pub mod bytes_root;
+pub mod dropped;
 pub mod savepoint;
 #[cfg(feature = "admin")]
 pub mod migration;
@@ -15,3 +16,8 @@ pub mod reported;
 
 pub use encoding::{SchemaText, encode_identically};
 pub use tokens::Tokens;
+
+/// The metadata of a committed offset.
+pub mod offset_metadata {
+    pub use crate::offset_metadata::parts::{CommittedTopic, HolderList, Mark, OffsetMetadata, name_hashes};
+}

@@ -8,8 +8,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use codec::state_identity::KEY;
-use rdkafka::ClientConfig;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 use serde_json::json;
 use topology_tests::binary::{self, assert_contains};
 use topology_tests::cluster::Cluster;
@@ -70,6 +71,18 @@ fn record_identities(project: &Path, servers: &str) {
     producer.flush(Duration::from_mins(1)).expect("the cluster is running");
 }
 
+/// Commits an offset that lists the pending results of the flow.
+fn record_pending_results(servers: &str) {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", servers).set("group.id", "stall-summary");
+    let consumer: BaseConsumer = config.create().expect("the configuration is valid");
+    let mut offsets = TopicPartitionList::new();
+    let mut offset = offsets.add_partition("sales", 0);
+    offset.set_offset(Offset::Offset(0)).expect("the offset is valid");
+    offset.set_metadata("host - changelogs1= pending2=totals:the rows of stage `totals`,");
+    consumer.commit(&offsets, CommitMode::Sync).expect("the group has no members");
+}
+
 fn words(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -88,10 +101,11 @@ fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
     run(&["apply", "--yes"]).expect_code(0);
     run(&["offsets", "reset", "summary", "--to", "earliest"]).expect_code(0);
     record_identities(project.path(), &cluster.servers);
+    record_pending_results(&cluster.servers);
     assert!(!run(&["plan"]).expect_code(0).stdout.contains("Stage `"));
 
     let edits = edits();
-    assert_eq!(edits.len(), 11);
+    assert_eq!(edits.len(), 12);
     for Edit { before, after, output, .. } in &edits {
         declare(project.path(), &MANIFEST.replace(before, after));
         assert_contains(&words(&run(&["plan"]).expect_code(0).stdout), &[&words(output)]);

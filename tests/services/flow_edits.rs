@@ -263,7 +263,8 @@ pub(crate) fn a_holding_stage_cannot_leave_with_all_sources() {
 pub(crate) fn a_holding_stage_cannot_leave_after_the_offsets_have_expired() {
     let (shop, new) = (Shop::after(&[processor("p", "a", HOLD, "x")]), [processor("p", "a", COPY, "x")]);
     shop.expire_offsets("shop-p");
-    shop.expect_refusal(&new, ("p", "`middle` has held back would never reach topic `x`"), &Remedy::Reset);
+    shop.declare(&new, "");
+    shop.expect_refusal_on_cluster(&new, ("p", "`middle` has held back would never reach topic `x`"), &Remedy::Reset);
 }
 
 pub(crate) fn a_removed_stage_cannot_return_after_the_offsets_have_expired() {

@@ -18,12 +18,12 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let session = Session::open(scope, &args.endpoints)?;
     let (project, topology) = session.checked(terminal)?;
     let named = args.processor.as_deref().map(|name| session::processor(topology, name)).transpose()?;
-    let mut services = migrate::candidates(topology);
-    services.retain(|service| named.is_none_or(|named| named.name == service.name));
 
     let request = planning::request(project, topology, scope.global.environment(topology)?);
     let connection = session.context.connection.clone().skipping_connectors();
     let plan = unresponsive::block_on(&connection, terminal, request.plan(&connection))?.plan;
+    let mut services = migrate::candidates(topology, &plan);
+    services.retain(|service| named.is_none_or(|named| named.name == service.name));
     let selected = topology.services.iter().filter(|service| named.is_none_or(|named| named.name == service.name));
     for service in selected {
         migrate::require_no_rebuild(&plan, service)?;

@@ -95,6 +95,10 @@ impl OffsetMetadata {
         self.pending.iter().flat_map(|list| &list.holders).map(|(topic, holder)| (topic.as_str(), holder.as_str()))
     }
 
+    pub(crate) fn retain_holders(&mut self, mut is_kept: impl FnMut(&str, &str) -> bool) {
+        self.pending.iter_mut().for_each(|list| list.holders.retain(|(topic, holder)| is_kept(topic, holder)));
+    }
+
     /// Records which of the [`sinks`](Self::sinks) the topic of the offset reaches.
     pub fn set_reached(&mut self, reached: &BTreeSet<String>) {
         self.reached = self.sinks.as_ref().filter(|all| all.len() > reached.len()).map(|_| name_hashes(reached));

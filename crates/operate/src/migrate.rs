@@ -6,15 +6,18 @@
 //!
 //! * `preconditions`: what a plan must show before a migration, and the order of several.
 //! * `process`: runs the new build, and shows its progress.
+//! * `dropped`: discards the pending results of removed stages.
 //! * `settings`: the settings with which results may be derived.
 
 mod preconditions;
+mod dropped;
 mod process;
 mod settings;
 
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
+use codec::internal::dropped::DroppedStages;
 use codec::internal::migration::{MigrateRequest, MigratedStore, SinkChanges, WindowChange};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
@@ -120,6 +123,10 @@ impl<'a> ProcessorMigration<'a> {
             if processor != name {
                 continue;
             }
+            if verbs.iter().any(|line| DroppedStages::is_line(line)) {
+                prepared.stores.push(prepared.dropped_stage(report(stage, verbs.clone()))?);
+                continue;
+            }
             match prepared.stores.iter_mut().find(|store| store.stage == *stage) {
                 // Only the plan reports the edits upstream of a store.
                 Some(store) if store.verbs.len() < verbs.len() => store.verbs.clone_from(verbs),
@@ -170,6 +177,7 @@ impl<'a> ProcessorMigration<'a> {
         if savepoint.is_group_empty() {
             let instances = pause::supervised(self.context, &group)?;
             let instances: Vec<String> = instances.into_iter().map(|process| process.name).collect();
+            self.drop_stages()?;
             migrator.finish()?;
             let stopped = self.control(Action::Stop, &instances, observer);
             savepoint.retire();
@@ -191,6 +199,7 @@ impl<'a> ProcessorMigration<'a> {
         self.control(Action::Stop, &instances, observer)?;
         let converted = pause::wait_until_empty(self.context, &group).and_then(|()| {
             self.require_no_partial_aggregates()?;
+            self.drop_stages()?;
             migrator.finish().inspect(|_| savepoint.retire())
         });
         converted.map(|_| instances).map_err(|failure| {

@@ -5,12 +5,14 @@
 //!
 //! * [`rollout`]: decides whether a command without the CLI has anything to do.
 //! * [`survey`]: finds the changelog partitions that need a migration.
+//! * [`conflicts`]: refuses the edits that only the CLI can migrate.
 //! * [`partition`]: collects the entries of one of them, and converts them.
 //! * [`read_ahead`]: reads them before the instances stop. [`status`] reports the progress.
 //! * [`transaction`]: locks the group, and commits.
 
 mod rollout;
 mod survey;
+mod conflicts;
 mod partition;
 mod read_ahead;
 mod status;
@@ -84,6 +86,9 @@ pub(super) async fn migrate(
             note("no store needs a migration");
         }
         return Ok(());
+    }
+    if !request.dry_run || driver.terminal.is_some() {
+        conflicts::refuse(&processor, &driver)?;
     }
     if let Some(group) = &group {
         require_consent(&partitions, losses)?;

@@ -91,6 +91,16 @@ impl FlowCheck {
         Ok(conflicts.into_iter().find(|conflict| conflict.kind() != Refusal::Unrecorded))
     }
 
+    /// Why the flow would be refused even after a migration of its stores. Blocks.
+    pub(crate) fn conflict_outside_stores(
+        &self,
+        config: &ClientConfig,
+        shutdown: &Shutdown,
+    ) -> KafkaResult<Option<Conflict>> {
+        let (conflicts, _) = self.check(config, shutdown, |_| {})?;
+        Ok(conflicts.into_iter().find(|it| it.kind() != Refusal::Unrecorded && !matches!(it, Conflict::Outdated(_))))
+    }
+
     /// Why the flow must not start. Blocks.
     fn check_start(&self, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Vec<Conflict>> {
         let (conflicts, checked) = self.check(config, shutdown, |_| {})?;

@@ -1,5 +1,7 @@
 //! Edits a processor with two instances under traffic, and compares its totals with the records that were sent.
 
+mod windows;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::thread;
@@ -126,7 +128,7 @@ fn edits_and_rollbacks_under_traffic_keep_the_totals() {
     let manifest = stall.folder.join("topology.yaml");
     project::edit(&manifest, "totals:   { from", "sums: { from");
     project::edit(&manifest, "from: totals", "from: sums");
-    assert_contains(&stall.run(&["up"]).expect_code(1).stderr, &["from now (starts empty)", "`was: totals`"]);
+    assert_contains(&stall.run(&["up"]).expect_code(2).stderr, &["from now (starts empty)", "`was: totals`"]);
     project::edit(&manifest, "sums: {", "sums: { was: totals,");
     project::edit(&manifest, "to_string", "to_lowercase");
     let output = stall.run(&["up"]).expect_code(0).stderr;

@@ -88,7 +88,7 @@ fn a_new_internal_topic_gets_the_partition_count_of_its_sub_topology() {
 }
 
 #[test]
-fn an_edit_that_would_drop_results_is_refused_after_the_source_is_renamed() {
+fn an_edit_that_would_drop_results_needs_a_migration_after_the_source_is_renamed() {
     let shop = Shop::new();
     let producer: BaseProducer = shop.config().create().expect("a valid client config");
     for topic in ["clicks", "shop-report-totals-changelog"] {
@@ -106,6 +106,9 @@ fn an_edit_that_would_drop_results_is_refused_after_the_source_is_renamed() {
     shop.apply().expect_code(0);
     binary::run(shop.folder.path(), &["plan"]).expect_code(0);
     shop.edit("from: totals, sink", "from: all, sink");
-    let refused = binary::run(shop.folder.path(), &["plan"]).expect_code(1).transcript();
-    assert!(refused.contains("the rows of stage `totals` would stay in topic `counts`"), "{refused}");
+    let plan = binary::run(shop.folder.path(), &["plan"]).expect_code(0).stdout;
+    binary::assert_contains(
+        &plan,
+        &["Stage `totals` of processor report needs a migration", "rows for `counts`: drop"],
+    );
 }

@@ -47,12 +47,13 @@ processors: { counter: { group: counters, flow: { orders: { source: orders }, ou
     let expect_refusal = |reason: &str| {
         let remedy = "`topology processors reset counter --to TIME`";
         expect_stop(counter.start("stateless counter"), reason, remedy);
-        let plan = run(&["plan"]).expect_code(1);
-        assert!(plan.stdout.contains(reason) && plan.stderr.contains("would lose results"), "{}", plan.transcript());
+        run(&["plan"])
     };
-    expect_refusal(STRANDED);
+    binary::assert_contains(&expect_refusal(STRANDED).expect_code(0).stdout, &["pending results for `counts`: drop"]);
     commit(&cluster, &counter.offsets(), "host - changelogs1=0123456789abcdef");
-    expect_refusal("a state store that the flow no longer has");
+    let reason = "a state store that the flow no longer has";
+    let plan = expect_refusal(reason).expect_code(1);
+    assert!(plan.stdout.contains(reason) && plan.stderr.contains("would lose results"), "{}", plan.transcript());
 
     run(&["processors", "reset", "counter", "--to", "+0"]).expect_code(0);
     run(&["plan"]).expect_code(0);

@@ -78,7 +78,7 @@ impl Job<'_> {
     }
 
     fn unmigrated(&self, plan: &Plan) -> Vec<&Service> {
-        let mut services = migrate::candidates(self.topology);
+        let mut services = migrate::candidates(self.topology, plan);
         services.retain(|service| migrate::needs_savepoint(plan, service));
         services
     }

@@ -10,8 +10,8 @@ use topology::name::GroupId;
 
 use crate::failure::Failure;
 
-/// The processors that have an aggregation or a table, upstream first.
-pub fn candidates(topology: &Topology) -> Vec<&Service> {
+/// The processors that have an aggregation or a table, or that need a savepoint, upstream first.
+pub fn candidates<'t>(topology: &'t Topology, plan: &Plan) -> Vec<&'t Service> {
     let mut remaining: Vec<&Service> = topology.processors().map(|(service, _)| service).collect();
     let mut ordered = Vec::new();
     let feeds = |writer: &Service, reader: &Service| {
@@ -25,7 +25,8 @@ pub fn candidates(topology: &Topology) -> Vec<&Service> {
     }
     ordered.retain(|service| {
         let mut stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
-        stages.any(|stage| matches!(stage.operation, Operation::Aggregate(_) | Operation::Table { .. }))
+        needs_savepoint(plan, service)
+            || stages.any(|stage| matches!(stage.operation, Operation::Aggregate(_) | Operation::Table { .. }))
     });
     ordered
 }

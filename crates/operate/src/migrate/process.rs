@@ -47,6 +47,10 @@ impl<'a> MigratorProcess<'a> {
         process: Helper,
         observer: &'a dyn Observer,
     ) -> Result<Self, Failure> {
+        // A processor that has lost its last store has nothing to convert.
+        if program.service.processor().is_some_and(|processor| !processor.has_state()) {
+            return Ok(Self { running: None, stores: Vec::new(), runtime: interrupt::runtime()? });
+        }
         let (stdin, input) = unbounded_channel();
         let (ready, is_ready) = oneshot::channel();
         let exit: Exit<'a> = Box::pin(run(program, process.words(input), ready, observer));
@@ -109,7 +113,7 @@ async fn run(
     let receive = |reply: Reply<MigratorMessage>| match reply {
         Reply::Progress(Progress::Replaying { read, of }) => show(format!("replayed {read} of {of} source records")),
         Reply::Progress(Progress::Comparing { compared, of }) => {
-            show(format!("read {compared} of {of} stored records"))
+            show(format!("read {compared} of {of} stored records"));
         }
         Reply::Output(MigratorMessage::Status(MigrationStatus::Ready)) => {
             if let Some(ready) = ready.take() {

@@ -1,7 +1,9 @@
 //! Reports the [conflicts](Conflict) between the flows of two revisions, which `plan` and the services would refuse.
 
 use codec::flow_record::{Conflict, FlowRecord, Repeat};
+use codec::internal::dropped::DroppedStages;
 
+use super::store_change::StoreChange;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, Processor, Service, Topology};
 use crate::rule::STATE_CHANGED;
@@ -23,7 +25,9 @@ pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for (service, processor) in new.processors() {
         let Some(mut flow) = flows.get(&service.name).cloned() else { continue };
-        let before = earlier.iter().find(|before| before.group == flow.group);
+        let mut before = earlier.iter().find(|before| before.group == flow.group).cloned();
+        found.extend(before.as_mut().and_then(|before| drop_stages(&flow, before, (service, processor))));
+        let before = before.as_ref();
         if before.is_none() {
             new.add_identities(&mut flow, None);
         }
@@ -55,6 +59,36 @@ pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         }
     }
     found
+}
+
+/// Removes the stages that a migration drops from the earlier flow, and reports them, unless others would be stranded.
+fn drop_stages(
+    flow: &FlowRecord,
+    before: &mut FlowRecord,
+    (service, processor): (&Service, &Processor),
+) -> Option<Diagnostic> {
+    let stranded = |before: &FlowRecord| {
+        flow.conflicts(Some(before), &[], Vec::new()).into_iter().find(|it| matches!(it, Conflict::Stranded(_)))
+    };
+    // A migration finds the stages in the offsets from which the flow continues.
+    let is_read = |topic: &String| flow.sources.contains(flow.renames.get(topic).unwrap_or(topic));
+    if before.holders.is_subset(&flow.holders) || !before.sources.iter().any(is_read) {
+        return None;
+    }
+    let reason = stranded(before)?;
+    let mut dropped = DroppedStages::default();
+    dropped.take_from_record(flow, before);
+    let effects = dropped.0.into_iter().map(|(stage, lines)| {
+        let lines = StoreChange::dropped_lines(&stage, lines, processor);
+        format!("The effect on stage `{stage}` is:\n    {}", lines.join("\n    "))
+    });
+    let name = &service.name;
+    stranded(before).is_none().then(|| {
+        Diagnostic::warning(STATE_CHANGED, format!("processor `{name}` needs a migration: {reason}"))
+            .label(service.declared, "this flow has changed")
+            .note(effects.collect::<Vec<_>>().join("\n"))
+            .help(format!("run `topology migrate {name}` before the new version starts; on a local cluster, `topology up` does that"))
+    })
 }
 
 /// The location, the label and the note of a conflict.

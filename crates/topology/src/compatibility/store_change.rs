@@ -3,6 +3,7 @@
 //! `lint --against`, `plan`, `apply`, `up` and `migrate` all print this description. Whether an edit is accepted is
 //! decided by [`verdict`], not here.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use codec::internal::migration::{FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
@@ -11,7 +12,7 @@ use codec::state_identity::{DependencyKind, StateIdentity};
 
 use super::STATE_LEFT_BEHIND;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Service, Stage, format_duration};
+use crate::ir::{Processor, Service, Stage, format_duration};
 use crate::rule::STATE_CHANGED;
 
 /// What an accepted edit does to one state store.
@@ -68,6 +69,13 @@ impl StoreChange {
     /// Whether the new flow does not start until the store is migrated.
     pub fn needs_migration(&self) -> bool {
         self.migration.as_ref().is_some_and(|migration| !migration.is_optional)
+    }
+
+    /// The lines for a [dropped](codec::internal::dropped) stage, with a hint if `processor` may have renamed it.
+    pub fn dropped_lines(stage: &str, lines: BTreeSet<String>, processor: &Processor) -> Vec<String> {
+        let may_be_renamed = processor.has_state() && processor.flow.iter().all(|own| own.origin().as_str() != stage);
+        let hint = may_be_renamed.then(|| format!("if the stage was renamed, write `was: {stage}` to keep its state"));
+        lines.into_iter().chain(hint).collect()
     }
 
     /// The lines for these fields, and for a grace period that grows from the first number of milliseconds to the second.

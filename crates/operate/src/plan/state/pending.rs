@@ -5,13 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, Continuation, FlowRecord, History, Refusal, TopicGraph};
+use codec::internal::dropped::DroppedStages;
+use codec::internal::migration::Migration;
 use codec::offset_metadata::{PendingResults, RetiredChangelogs, changelog_id};
+use provision::internal::store_changed;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
 use records::{Cluster, Partitions};
 use tokio::task::block_in_place;
 use topology::Topology;
 use topology::compatibility::allows_stranded_results;
+use topology::compatibility::internal::StoreChange;
 use topology::ir::{self, Service};
 
 use super::marks::RefusalMarks;
@@ -62,6 +66,11 @@ pub(super) async fn conflicts(
         let Some(all_offsets) = committed.get(processor.reading.group.as_str()) else { continue };
         let own = topology.pending_results(service, processor);
         let offsets = current(all_offsets, &own, (topology, service));
+        // The other checks see the cluster as it is once a migration has dropped the removed stages.
+        let mut dropped = DroppedStages::default();
+        let without = |(topic, metadata): (String, String)| (topic, dropped.take_from_metadata(&own, &metadata));
+        let offsets: Vec<(String, String)> = offsets.into_iter().map(without).collect();
+        notices.extend(dropped_notices(&dropped, (service, processor)));
         let stranded = offsets.iter().find_map(|(topic, metadata)| refusal(&own, (topic, metadata), observed));
         let is_stranded = stranded.is_some();
         notices.extend(stranded.map(|reason| Notice::ResultsStranded {
@@ -71,7 +80,7 @@ pub(super) async fn conflicts(
         }));
         let Some(flow) = flows.remove(&service.name).filter(|_| !service.is_aggregate()) else { continue };
         let mut flow = FlowRecord { prefix: topology.prefix().to_owned(), ..flow };
-        history.offsets = offsets.into_iter().collect();
+        history.offsets = offsets;
         // The group is new, or has dropped a source.
         let may_replace = history.committed().next().is_none() || history.offsets.len() < all_offsets.len();
         if flow.needs_other_changelogs(&history) {
@@ -79,6 +88,9 @@ pub(super) async fn conflicts(
             history.records.extend(last.records);
             unread.extend(last.unread);
             topology.add_identities(&mut flow, Some(request.environment));
+        }
+        if !dropped.0.is_empty() {
+            history.records.values_mut().for_each(|earlier| dropped.take_from_record(&flow, earlier));
         }
         let Continuation { mut conflicts, suspected, .. } = flow.continue_from(&history);
         conflicts.extend(suspected.into_iter().filter(|conflict| {
@@ -208,6 +220,15 @@ fn unchecked_notice(flow: &FlowRecord, input: &str, (store, changelog): (&str, &
              `topology offsets reset {processor} --topic {input} --to POINT`"
     );
     Notice::RecordsRepeated { processor, reason, remedy }
+}
+
+fn dropped_notices(dropped: &DroppedStages, (service, processor): (&Service, &ir::Processor)) -> Vec<Notice> {
+    let notices = dropped.0.iter().map(|(stage, lines)| {
+        let verbs = StoreChange::dropped_lines(stage, lines.clone(), processor);
+        let change = StoreChange { verbs, migration: Some(Migration::default()), needs_savepoint: true };
+        store_changed(service.name.as_str(), stage, change)
+    });
+    notices.collect()
 }
 
 /// The flow records that are in the sample.

@@ -85,6 +85,12 @@ fn findings(new: &Topology, old: &Topology, severities: &[Severity]) -> Vec<Stri
     found.map(|finding| format!("{} {}", finding.message, finding.note.unwrap_or_default())).collect()
 }
 
+/// The errors, and the warnings about stages that the service refuses to lose without a migration.
+fn errors_and_drops(new: &Topology, old: &Topology) -> Vec<String> {
+    let drops = findings(new, old, &[Severity::Warning]).into_iter().filter(|it| it.contains(": drop (they"));
+    findings(new, old, &[Severity::Error]).into_iter().chain(drops).collect()
+}
+
 /// The findings after these replacements in all files.
 fn after(replacements: &[(&str, &str)], severities: &[Severity]) -> Vec<String> {
     let all = [MANIFEST, ORDER, SUMS, CART, RULES, "1000"].concat();
@@ -272,10 +278,10 @@ fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending
         ("event + 1, into: long", "event.to_string(), into: string", "the repartition topic of `keyed`", true),
     ] {
         let edited = load(PENDING, &|text| text.replace(old, new));
-        for found in [findings(&edited, &original, &[Severity::Error]), stored_refusals(&edited, &original)] {
+        for found in [errors_and_drops(&edited, &original), stored_refusals(&edited, &original)] {
             assert!(matches!(&found[..], [finding] if finding.contains(cause)), "{old}: {found:?}");
         }
-        for found in [findings(&original, &edited, &[Severity::Error]), stored_refusals(&original, &edited)] {
+        for found in [errors_and_drops(&original, &edited), stored_refusals(&original, &edited)] {
             assert_eq!(!found.is_empty(), is_refused_in_reverse, "{old}: {found:?}");
         }
     }

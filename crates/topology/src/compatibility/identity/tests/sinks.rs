@@ -27,12 +27,12 @@ fn loaded(manifest: &str) -> Topology {
     load(manifest, &str::to_owned)
 }
 
-/// Checks that `lint --against`, `plan` and the service all refuse an edit for this cause, and accept each of the two
+/// Checks that `lint --against`, `plan` and the service all refuse an edit or need a migration for this cause, and accept each of the two
 /// flows if it is unchanged.
 #[track_caller]
 fn expect_refusal(old: &str, new: &str, cause: &str) {
     let (before, after) = (loaded(old), loaded(new));
-    for found in [findings(&after, &before, &[Severity::Error]), stored_refusals(&after, &before)] {
+    for found in [errors_and_drops(&after, &before), stored_refusals(&after, &before)] {
         assert!(found.iter().any(|finding| finding.contains(cause)), "{old}{new}{found:?}");
     }
     for same in [&before, &after] {
