@@ -13,6 +13,7 @@
 //!   [`inactive_group`] checks that no instance runs. [`savepoint`] drains the instances first.
 
 mod driver;
+#[cfg_attr(test, path = "streams/tests/simulation/admin/connection.rs")]
 mod connection;
 mod reader;
 mod writer;
@@ -22,6 +23,7 @@ mod history;
 mod replay;
 mod repartition;
 mod migrate;
+#[cfg_attr(test, path = "streams/tests/simulation/admin/group_lock.rs")]
 mod group_lock;
 mod arguments;
 mod standalone;
@@ -83,3 +85,6 @@ impl AdminMode {
         }
     }
 }
+
+#[cfg(test)]
+pub(crate) mod tests;

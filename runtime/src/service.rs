@@ -113,7 +113,7 @@ pub(crate) struct Service {
 
 impl Service {
     /// Creates the resources of a service whose routes are served at `http`.
-    fn new(info: ServiceInfo, settings: Settings, http: SocketAddr) -> Result<Self, ServiceError> {
+    pub(crate) fn new(info: ServiceInfo, settings: Settings, http: SocketAddr) -> Result<Self, ServiceError> {
         let registry = Registry::new(settings.registry());
         registry.check_certificates()?;
         settings.security().credentials.certificate()?;

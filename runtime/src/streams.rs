@@ -7,9 +7,11 @@
 //! * [`watermark`]: event-time progress within a task and across repartition topics.
 //! * [`checkpoint`]: the input offsets that the state reflects, and what happens when either is lost.
 //! * [`derivable`]: the branches that a migration can recompute from stored rows.
+//! * [`admin_io`]: the clients of admin operations, which the simulation replaces.
 //! * [`query`]: interactive queries.
 //! * [`mod@format`], [`output`]: what stages add to the formats and the output of the lower layers.
 
+pub(crate) mod admin_io;
 pub(crate) mod checkpoint;
 pub(crate) mod derivable;
 pub(crate) mod erased;
@@ -25,4 +27,4 @@ pub(crate) mod task_factory;
 pub mod watermark;
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -2,6 +2,7 @@
 //!
 //! librdkafka reports every failure of this request as a transport error, and the real cause as a separate event.
 
+use std::collections::HashMap;
 use std::iter;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -36,8 +37,15 @@ struct Failures {
     connection: Option<String>,
 }
 
+/// The number of partitions of each topic.
+pub(super) fn partition_counts(config: &ClientConfig) -> Result<HashMap<String, i32>, ServiceError> {
+    let metadata = fetch_metadata(config)?;
+    let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
+    Ok(metadata.topics().iter().map(|topic| (topic.name().to_owned(), count(topic.partitions().len()))).collect())
+}
+
 /// Fetches the metadata of all topics. The error includes the reason that the broker or identity provider gave.
-pub(super) fn fetch_metadata(config: &ClientConfig) -> Result<Metadata, ServiceError> {
+fn fetch_metadata(config: &ClientConfig) -> Result<Metadata, ServiceError> {
     let client: Authenticated<BaseConsumer<FailureContext>> =
         blocking(|| config.create_with_context(FailureContext::default()))?;
     block_in_place(|| client.fetch_metadata(None, REQUEST_TIMEOUT)).map_err(|cause| {

@@ -5,7 +5,6 @@
 
 use std::collections::HashMap;
 use std::fmt::Display;
-use std::io;
 use std::io::Write as _;
 use std::marker::PhantomData;
 use std::process::ExitCode;
@@ -29,6 +28,7 @@ use crate::record::error::Chain;
 use crate::schema::topic_schemas::SideSchemas;
 use crate::service::settings::Settings;
 use crate::service::{self, Service, ServiceError};
+use crate::streams::admin_io::stdout;
 use crate::streams::operator::global_table::follow::fetch_schema;
 
 /// The number of records that [`Scan::next_batch`] reads.
@@ -110,10 +110,7 @@ impl<O: Operation> Driver<O> {
         config.set("queued.min.messages", "10000").set("queued.max.messages.kbytes", "2048");
         // A static member would fence an instance with the same id, and would stay in the group after the operation.
         config.remove("group.instance.id");
-        let metadata = connection::fetch_metadata(&config)?;
-        let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
-        let topics = metadata.topics().iter();
-        let partition_counts = topics.map(|topic| (topic.name().to_owned(), count(topic.partitions().len()))).collect();
+        let partition_counts = connection::partition_counts(&config)?;
         Ok(Self { service, group, config, partition_counts, reports_progress, terminal: None, operation: PhantomData })
     }
 
@@ -221,7 +218,7 @@ impl<O: Operation> Scan<'_, O> {
 
 /// Sends a serialised message to the CLI.
 pub(super) fn send_line(line: serde_json::Result<String>) -> Result<(), ServiceError> {
-    writeln!(io::stdout(), "{}", line.map_err(ServiceError::client)?).map_err(ServiceError::client)
+    writeln!(stdout(), "{}", line.map_err(ServiceError::client)?).map_err(ServiceError::client)
 }
 
 /// Sends a fatal error to the CLI, or prints it to stderr if stdout is closed.

@@ -8,20 +8,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use auth::kafka::ClientConfig;
-use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 use tokio::time::timeout;
 use topology_codec::flow_record::Refusal;
 
 use super::driver::error;
-use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::RawRecord;
 use crate::engine::group::checkpointer::GroupOffset;
-use crate::librdkafka::{Batch, PartitionQueue};
 use crate::service::Shutdown;
+use crate::streams::admin_io::{Batch, Consumer as _, PartitionQueue, QuietContext, StandaloneConsumer, ids};
 use crate::streams::checkpoint::LogIdentity;
-use crate::streams::state::restore::ids;
 
 const BATCH_SIZE: usize = 1000;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -239,7 +236,7 @@ impl MergingReader {
     /// The record that `next` selected.
     pub(super) fn record(&self, index: usize) -> Option<(&'static str, RawRecord<'_>)> {
         let cursor = &self.cursors[index];
-        Some((cursor.topic, RawRecord::fetched(cursor.records.get(cursor.index)?)))
+        Some((cursor.topic, RawRecord::from(cursor.records.get(cursor.index)?)))
     }
 
     /// Advances past the record that `next` selected.

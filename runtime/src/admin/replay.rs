@@ -59,7 +59,11 @@ use lookups::Lookups;
 pub(super) use losses::Consent;
 use losses::LossCheck;
 use placement::Placements;
+#[cfg(not(test))]
 pub(super) use swap::await_confirmation;
+
+#[cfg(test)]
+pub(super) use crate::streams::tests::simulation::admin::await_confirmation;
 
 /// The maximum number of comparison rounds. Running instances cause transient differences.
 const MAX_ROUNDS: usize = 10;

@@ -10,6 +10,7 @@ use crate::librdkafka::Outgoing;
 use crate::record::error::SendError;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::{Service, ServiceError};
+use crate::streams::admin_io::AdminProducer;
 use crate::streams::checkpoint::CheckpointRecord;
 
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +37,7 @@ impl StateWriter {
         topics: &[TopicSchemas],
         service: &Service,
     ) -> Result<Self, ServiceError> {
-        let producer = Producer::connect(config, topics, service)?;
+        let producer = AdminProducer::connect(config, topics, service)?;
         Ok(Self { producer, topics: topics.iter().map(|schemas| schemas.topic).collect() })
     }
 

@@ -267,6 +267,13 @@ impl<'a> RawRecord<'a> {
     }
 }
 
+impl<'a> From<Fetched<'a>> for RawRecord<'a> {
+    #[inline]
+    fn from(record: Fetched<'a>) -> Self {
+        Self::fetched(record)
+    }
+}
+
 #[cold]
 fn failure(side: Side, schemas: &Arc<SideSchemas>, cause: Undecodable) -> Failure {
     match cause {

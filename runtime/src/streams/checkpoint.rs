@@ -31,6 +31,7 @@ mod guard;
 mod loss;
 mod monitor;
 pub(crate) mod placement;
+#[cfg_attr(test, path = "tests/simulation/admin/probe.rs")]
 mod probe;
 mod recovery;
 mod recreated_sources;

@@ -4,7 +4,7 @@
 
 mod fast_clocks;
 mod rules;
-mod simulation;
+pub(crate) mod simulation;
 mod watermarks;
 
 use std::sync::Arc;

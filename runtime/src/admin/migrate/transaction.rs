@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use rdkafka::consumer::Consumer as _;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
@@ -14,12 +13,12 @@ use crate::admin::reader::{MergingReader, REQUEST_TIMEOUT};
 use crate::admin::writer::{StateRecord, StateWriter};
 use crate::client::config;
 use crate::client::producer::TransactionWriter;
-use crate::client::standalone::QuietContext;
 use crate::engine::RawRecord;
 use crate::engine::watermark::Framing;
 use crate::processor::Processor;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
+use crate::streams::admin_io::{Consumer as _, QuietContext};
 use crate::streams::checkpoint::{Layout, Recovery};
 
 /// If this process dies, a restore waits until its transaction times out, so the timeout depends on the size.

@@ -6,15 +6,13 @@ use std::thread;
 use std::time::Duration;
 
 use auth::kafka::ClientConfig;
-use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::format::{InputOffset, OffsetCheckpoint, READ_KEY, ReadPartitions, is_announcement, is_reserved};
 use super::placement::{self, Placement};
-use crate::client::standalone::QuietContext;
-use crate::librdkafka::{Fetched, PartitionQueue};
 use crate::service::Shutdown;
+use crate::streams::admin_io::{Consumer as _, Fetched, PartitionQueue, QuietContext};
 use crate::streams::state::evolution::is_schema_key;
 use crate::streams::watermark;
 

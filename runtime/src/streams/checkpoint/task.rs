@@ -63,7 +63,10 @@ impl TaskCheckpoint {
                 return Err(repair.lost_state(changelog, loss));
             }
             #[cfg(test)]
-            assert!(has_all_keys || summary.is_none(), "`{changelog}` is restored with {keys} keys: {summary:?}");
+            assert!(
+                has_all_keys || summary.is_none_or(|summary| summary.keys.is_none()),
+                "`{changelog}` is restored with {keys} keys: {summary:?}"
+            );
             guard.iter().for_each(|guard| guard.monitor.watch(changelog, partition, log.start));
             for input in checkpoint.into_iter().flat_map(|checkpoint| checkpoint.inputs) {
                 match inputs.iter_mut().find(|known| known.topic == input.topic) {

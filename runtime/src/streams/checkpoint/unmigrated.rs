@@ -59,6 +59,12 @@ impl Recovery {
         Ok(())
     }
 
+    /// The same check on the calling thread, for the simulation.
+    #[cfg(test)]
+    pub(crate) fn unmigrated(&self, stores: &[OwnIdentity]) -> KafkaResult<Option<ServiceError>> {
+        self.find_unmigrated(stores, &self.probe)
+    }
+
     /// Checks the last identities before the end offsets that `probe` reports. Blocks.
     fn find_unmigrated(&self, stores: &[OwnIdentity], probe: &Probe) -> KafkaResult<Option<ServiceError>> {
         let mut undecided = Vec::from_iter(stores);

@@ -15,7 +15,9 @@
 //! * `flows`: flows of one sub-topology that are generated from the seed too. `event`: the records between their stages.
 //! * `pipelines`: random flows with repartitions and watermarks, in one processor or two; `batch` computes their results from the complete input.
 //! * `edits`: two versions of a random flow, of which the second takes over the state of the first.
+//! * `migrations`: sequences of edits that are migrated at savepoints. `admin`: the clients of the process that migrates.
 
+pub(crate) mod admin;
 mod arrivals;
 mod batch;
 mod broker;
@@ -29,6 +31,7 @@ mod files;
 mod flows;
 mod instance;
 mod logs;
+mod migrations;
 mod packs;
 mod pipelines;
 mod sales;

@@ -11,6 +11,8 @@ pub(super) type TopicPartition = (&'static str, i32);
 pub(super) struct Broker {
     /// Changes each record before it is appended.
     pub(super) damage: Option<fn(OwnedRecord) -> OwnedRecord>,
+    /// The metadata that is stored with the next offsets of each partition.
+    pub(super) offset_metadata: BTreeMap<TopicPartition, String>,
     logs: BTreeMap<TopicPartition, Log>,
     states: Vec<TxnState>,
     /// The transactions without markers, each with the partitions that it has written.
@@ -41,10 +43,11 @@ pub(super) enum LateRequest {
 }
 
 /// A committed offset. The offset that was sent last wins, in whatever order transactions end.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Position {
     sequence: usize,
     end: i64,
+    metadata: String,
 }
 
 #[derive(Debug, Default)]
@@ -94,6 +97,14 @@ impl Entry {
 }
 
 impl Log {
+    fn compact(&mut self, states: &[TxnState]) {
+        let mut known = BTreeSet::new();
+        for entry in self.entries[..self.stable].iter_mut().rev() {
+            let is_committed = entry.state(states) == TxnState::Committed;
+            entry.record.take_if(|record| !is_committed || !known.insert(record.key.clone()));
+        }
+    }
+
     fn push(&mut self, entry: Entry, states: &[TxnState]) {
         self.entries.push(entry);
         let is_stable = |entry: &&Entry| matches!(entry.state(states), TxnState::Committed | TxnState::Aborted);
@@ -203,7 +214,10 @@ impl Broker {
         }
         self.sequence += 1;
         let sequence = self.sequence;
-        self.pending.extend(positions.iter().map(|(tp, end)| (transaction, *tp, Position { sequence, end: *end })));
+        for (tp, end) in positions {
+            let metadata = self.offset_metadata.get(tp).cloned().unwrap_or_default();
+            self.pending.push((transaction, *tp, Position { sequence, end: *end, metadata }));
+        }
         Ok(Ok(()))
     }
 
@@ -265,14 +279,37 @@ impl Broker {
         let changelogs = self.logs.keys().filter(|(topic, _)| topic.ends_with("-changelog"));
         let changelogs: Vec<TopicPartition> = changelogs.copied().collect();
         let tp = changelogs.get(chosen % changelogs.len().max(1));
-        let Some(Log { entries, stable }) = tp.and_then(|tp| self.logs.get_mut(tp)) else {
-            return;
-        };
-        let mut known = BTreeSet::new();
-        for entry in entries[..*stable].iter_mut().rev() {
-            let is_committed = entry.state(&self.states) == TxnState::Committed;
-            entry.record.take_if(|record| !is_committed || !known.insert(record.key.clone()));
+        if let Some(log) = tp.and_then(|tp| self.logs.get_mut(tp)) {
+            log.compact(&self.states);
         }
+    }
+
+    /// Compacts the chosen topics, and removes their tombstones.
+    pub(super) fn clean(&mut self, is_chosen: impl Fn(&'static str) -> bool) {
+        for (_, log) in self.logs.iter_mut().filter(|((topic, _), _)| is_chosen(topic)) {
+            log.compact(&self.states);
+            for entry in &mut log.entries[..log.stable] {
+                entry.record.take_if(|record| record.value.is_none());
+            }
+        }
+    }
+
+    /// Deletes the records before the committed offset, and returns them.
+    pub(super) fn delete_processed(&mut self, tp: TopicPartition) -> Vec<OwnedRecord> {
+        let end = self.last_commit(tp).map_or(0, |(offset, _)| offset);
+        let deleted = self.committed(tp, 0, end).cloned().collect();
+        self.logs.entry(tp).or_default().entries.iter_mut().take(end as usize).for_each(|entry| entry.record = None);
+        deleted
+    }
+
+    /// The number of committed records in all topics.
+    pub(super) fn committed_count(&self) -> usize {
+        self.logs.keys().map(|tp| self.committed(*tp, 0, i64::MAX).count()).sum()
+    }
+
+    /// The committed offset and its metadata, whether or not a transaction may still change them.
+    pub(super) fn last_commit(&self, tp: TopicPartition) -> Option<(i64, &str)> {
+        self.positions.get(&tp).map(|position| (position.end, position.metadata.as_str()))
     }
 
     /// Starts a new generation of a group with these members.

@@ -51,6 +51,21 @@ fn failure(reason: &str, is_fatal: bool, is_retryable: bool) -> TransactionError
     TransactionError { code: RDKafkaErrorCode::Fail, reason: reason.to_owned(), is_fatal, is_retryable }
 }
 
+impl Process {
+    pub(super) fn new(world: &Arc<World>, transactional_id: String, topics: Vec<&'static str>) -> Self {
+        Self {
+            world: Arc::clone(world),
+            scheduler: Scheduler::new(),
+            is_idle: AtomicBool::new(false),
+            transactional_id,
+            topics,
+            is_killed: AtomicBool::new(false),
+            lost: Mutex::default(),
+            ends: Mutex::default(),
+        }
+    }
+}
+
 impl Client {
     pub(super) fn of(process: &Arc<Process>, id: String) -> Self {
         let process = Arc::clone(process);
@@ -70,7 +85,7 @@ impl Client {
     }
 
     /// Yields to other threads before a request, which may be lost.
-    fn request(&self) -> Result<(), TransactionError> {
+    pub(super) fn request(&self) -> Result<(), TransactionError> {
         self.process.scheduler.yield_to_driver();
         if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(failure("fenced", true, false));

@@ -65,7 +65,7 @@ impl Simulation {
     pub(super) fn of(world: Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
         let runtime = runtime.expect("the test can start a Tokio runtime");
-        let (assignment, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
+        let (assignment, instances, files) = (BTreeMap::new(), Vec::new(), Files::new());
         let (input, stalled, fault_steps) = (of_sales(input()), None, FAULT_STEPS);
         let mut new = Self {
             world,
@@ -75,7 +75,7 @@ impl Simulation {
             assignment,
             instances,
             processes: 0,
-            topics,
+            topics: Vec::new(),
             input,
             arrivals: Arrivals::default(),
             stalled,
@@ -84,14 +84,20 @@ impl Simulation {
             settle_time: Duration::ZERO,
             stopped: None,
         };
-        for slot in 0..INSTANCES {
-            let instance = new.process(slot);
-            new.instances.push(instance);
-        }
-        let tasks = new.partitions().filter(|(topic, _)| new.instances[0].together(topic)[0] == *topic);
-        new.assignment = tasks.map(|tp| (tp, None)).collect();
-        new.regroup();
+        new.start(topics);
         new
+    }
+
+    /// Starts all instances, which read these topics. None may be running.
+    pub(super) fn start(&mut self, topics: &[&'static str]) {
+        self.topics = topics.to_vec();
+        for slot in 0..INSTANCES {
+            let instance = self.process(slot);
+            self.instances.push(instance);
+        }
+        let tasks = self.partitions().filter(|(topic, _)| self.instances[0].together(topic)[0] == *topic);
+        self.assignment = tasks.map(|tp| (tp, None)).collect();
+        self.regroup();
     }
 
     /// A simulation of a service with watermarks, whose input is written by [`Arrivals`] or by another service.
@@ -100,7 +106,7 @@ impl Simulation {
         Self { input, fault_steps, settle_time, ..Self::of(Arc::clone(world), service, topics) }
     }
 
-    fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
+    pub(super) fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
         self.topics.iter().flat_map(|topic| (0..self.world.partitions).map(|partition| (*topic, partition)))
     }
 
@@ -240,6 +246,13 @@ impl Simulation {
         self.step();
     }
 
+    /// Lets some time pass, and runs every task and thread once.
+    pub(super) fn advance(&mut self) {
+        self.world.advance_time(SETTLE_TICK);
+        self.arrivals.write_due(&self.world);
+        self.step_all();
+    }
+
     fn fail(&mut self, slot: usize) {
         if self.world.fails(Fault::Kill, 300) {
             self.kill(slot);
@@ -284,7 +297,7 @@ impl Simulation {
             })
     }
 
-    fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let broker = self.world.broker();
         let assignment = self.assignment.iter().map(|((topic, partition), owner)| {
             let tp = (*topic, *partition);

@@ -18,7 +18,7 @@ const BUDGET: usize = 20_000;
 
 /// A temporary directory that is deleted on drop.
 pub(super) struct Files {
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     pub(super) snapshots: Arc<Snapshots>,
     /// Earlier contents of the files.
     old: BTreeMap<PathBuf, Vec<Vec<u8>>>,

@@ -1,7 +1,7 @@
 //! One process of a service: its handlers, state and transactions are real; its group membership is simulated.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::thread::JoinHandle;
@@ -14,7 +14,6 @@ use super::broker::TopicPartition;
 use super::client::{Client, Process};
 use super::files::Files;
 use super::logs::Logs;
-use super::scheduler::Scheduler;
 use super::world::{Fault, World};
 use crate::client::producer::Producer;
 use crate::client::producer::packing::PACK_BYTES;
@@ -24,6 +23,7 @@ use crate::engine::failure_router::FailureRouter;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::OnError;
 use crate::engine::queue::{MemoryPartition, RecordQueue};
+use crate::engine::savepoint::SavepointExchange;
 use crate::engine::transactions::{GroupOffsets, ProcessedOffset, Transactions};
 use crate::engine::worker::TaskContext;
 use crate::librdkafka::GroupMetadata;
@@ -46,6 +46,7 @@ pub(super) struct Instance {
     pub(super) assignment: BTreeMap<TopicPartition, Partition>,
     pub(super) membership: Arc<Membership>,
     pub(super) is_evicted: bool,
+    pub(super) savepoint: Arc<SavepointExchange>,
     /// The end offsets that its tasks see.
     ends: (Arc<Ends>, History),
     process: Arc<Process>,
@@ -110,6 +111,7 @@ impl Instance {
         (slot, number): (usize, usize),
     ) -> Self {
         let (mut created, group) = (None, service.application.group);
+        let savepoint = SavepointExchange::new(read.clone(), service.application.own_topics.clone(), PRODUCER_DELAY);
         let logs = Box::new(Logs(Arc::clone(world)));
         let shutdown = Shutdown::new();
         let mut changelogs =
@@ -118,16 +120,8 @@ impl Instance {
         // The first instance writes snapshots regularly. Instances with standby replicas do so only at shutdown.
         changelogs.has_standby = (service.streams.has_standby && slot > 0).then(|| shutdown.clone());
         let connect = |written: &[TopicSchemas]| {
-            let process = Arc::new(Process {
-                world: Arc::clone(world),
-                scheduler: Scheduler::new(),
-                is_idle: AtomicBool::new(false),
-                transactional_id: format!("{group}-{slot}"),
-                topics: written.iter().map(|schemas| schemas.topic).chain(read).collect(),
-                is_killed: Default::default(),
-                lost: Mutex::default(),
-                ends: Mutex::default(),
-            });
+            let topics = written.iter().map(|schemas| schemas.topic).chain(read).collect();
+            let process = Arc::new(Process::new(world, format!("{group}-{slot}"), topics));
             created = Some(Arc::clone(&process));
             Producer::simulated(
                 written,
@@ -149,6 +143,7 @@ impl Instance {
             },
         );
         register(&parts.application.schemas, &BTreeMap::new());
+        parts.application.producer.format_gate().add_window_boundary(world.window_boundary.load(Ordering::Relaxed));
         for topic in &packed {
             parts.application.producer.set_partition_count(topic, world.partitions);
             parts.application.producer.pack(topic, [PACK_BYTES, 200][number % 2]);
@@ -181,6 +176,7 @@ impl Instance {
             assignment: BTreeMap::new(),
             membership,
             is_evicted: false,
+            savepoint: Arc::new(savepoint),
             ends: (Arc::clone(&parts.state.ends), History::new(&parts.state.ends)),
             process,
             on_error: parts.application.on_error,
@@ -233,6 +229,7 @@ impl Instance {
                 transactions: Some(Arc::clone(&self.transactions)),
                 shutdown: self.shutdown.clone(),
                 on_error: self.on_error,
+                savepoint: Some(Arc::clone(&self.savepoint)),
                 failure_router: self.failure_router.clone(),
                 ..TaskContext::with_defaults(context(super::INFO), Metrics::new().consumed(topic))
             };

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use rdkafka::error::KafkaError;
 use tokio::task::yield_now;
 
+use super::admin::TOPIC_ID;
 use super::broker::TopicPartition;
 use super::world::World;
 use crate::streams::state::changelog_reader::{BoxFuture, ChangelogSource, ChangelogStream, LogExtent};
@@ -18,7 +19,7 @@ impl ChangelogSource for Logs {
         let broker = self.0.broker();
         let extent = |topic: &&'static str| {
             let end = broker.end_of((*topic, partition));
-            LogExtent { topic, id: Some((1, 2)), first: 0, end }
+            LogExtent { topic, id: Some(TOPIC_ID), first: 0, end }
         };
         Box::pin(ready(Ok(topics.iter().map(extent).collect())))
     }

@@ -11,7 +11,7 @@ mod engine;
 mod graph;
 mod input;
 mod losses;
-mod partial;
+pub(super) mod partial;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

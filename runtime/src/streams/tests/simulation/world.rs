@@ -2,7 +2,7 @@
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -51,6 +51,8 @@ pub(super) struct World {
     pub(super) buffer: usize,
     /// Whether processes pack the records of repartition topics.
     pub(super) has_packs: bool,
+    /// The event time at which windows last changed, which a process reads at its start.
+    pub(super) window_boundary: AtomicI64,
     pub(super) injected: Mutex<Vec<Fault>>,
     /// The metrics of every process that has been started.
     pub(super) metrics: Mutex<Vec<Arc<Metrics>>>,
@@ -69,6 +71,7 @@ impl World {
             partitions: super::client::PARTITIONS as i32,
             buffer: usize::MAX,
             has_packs: seed % 5 < 3,
+            window_boundary: AtomicI64::new(i64::MIN),
             injected: Mutex::default(),
             metrics: Mutex::default(),
             broker: Mutex::default(),

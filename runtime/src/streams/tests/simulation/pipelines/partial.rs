@@ -5,7 +5,7 @@ use crate::streams::tests::simulation::*;
 
 /// The time and the value of each record.
 #[derive(Debug, Default)]
-pub(super) struct Listed(pub(super) Vec<(i64, i64)>);
+pub(crate) struct Listed(pub(crate) Vec<(i64, i64)>);
 
 impl Encode for Listed {
     fn encode(&self, out: &mut Vec<u8>) {
