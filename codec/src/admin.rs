@@ -15,7 +15,7 @@ use serde_json::Value;
 /// What only the runtime and the CLI use. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use super::checked_replay::{CheckedMessage, CheckedRequest};
+    pub use super::checked_replay::{BackfillRequest, CheckedMessage, CheckedRequest};
 }
 
 /// An admin operation with its arguments.

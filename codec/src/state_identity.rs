@@ -160,9 +160,13 @@ impl StateIdentity {
     #[must_use]
     pub fn resolve(mut self, functions: &FunctionIndex<'_>) -> Self {
         let settings = std::mem::take(&mut self.settings);
-        for dependency in self.dependencies.values_mut() {
+        for (name, dependency) in &mut self.dependencies {
             let Some(names) = dependency.names.take() else { continue };
             let reachable = functions.reachable(names.iter().map(String::as_str));
+            if name == crate::internal::reported::UPSTREAM_CODE {
+                dependency.steps = reachable.named_digests();
+                continue;
+            }
             let is_used = |word: &str| names.contains(word) || reachable.words.contains(word);
             if names.iter().map(String::as_str).chain(reachable.words.iter().copied()).any(is_settings) {
                 let used = settings.iter().filter(|setting| is_used(setting.name.trim_start_matches("r#")));

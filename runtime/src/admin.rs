@@ -73,9 +73,12 @@ impl AdminMode {
             Self::Replay(request) => {
                 let checked: Option<CheckedRequest> = serde_json::from_value(request.clone()).ok();
                 let skip_failed = checked.as_ref().is_some_and(|checked| checked.skip_failed);
-                let asks = checked.is_some_and(|checked| checked.confirms_losses);
+                let asks = checked.as_ref().is_some_and(|checked| checked.confirms_losses);
                 let consent = if asks { replay::Consent::Prompted } else { replay::Consent::Given };
                 driver::run(processor, request, async move |processor, request, driver| {
+                    if let Some(scope) = checked.and_then(|checked| checked.backfill) {
+                        return Box::pin(replay::backfill::run(processor, (request, scope), driver, consent)).await;
+                    }
                     replay::run(processor, request, driver, replay::ReplayOptions { consent, skip_failed }).await
                 })
             }

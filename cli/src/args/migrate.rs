@@ -17,6 +17,9 @@ pub(crate) struct MigrateArgs {
     /// Processor. Default: all that need a migration, upstream first.
     #[arg(value_name = "PROCESSOR")]
     pub(crate) processor: Option<String>,
+    /// Read this stage or field from the sources again, also without an edit. Repeatable.
+    #[arg(long, value_name = "STAGE[.FIELD]")]
+    pub(crate) backfill: Vec<String>,
     /// Do not prompt before stored values or output rows are deleted or replaced.
     #[arg(short, long)]
     pub(crate) yes: bool,

@@ -1,7 +1,10 @@
 //! `migrate`: moves processors to their edited flows at a savepoint, and keeps their state.
 
+mod backfill;
+
 use operate::internal::migrate::{self, MigrationReport, ProcessorMigration, StoreReport};
 
+use self::backfill::Backfills;
 use crate::args::MigrateArgs;
 use crate::cargo::Profile;
 use crate::command::Scope;
@@ -18,6 +21,7 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let session = Session::open(scope, &args.endpoints)?;
     let (project, topology) = session.checked(terminal)?;
     let named = args.processor.as_deref().map(|name| session::processor(topology, name)).transpose()?;
+    let backfills = Backfills::plan(&session, topology, args, terminal)?;
 
     let request = planning::request(project, topology, scope.global.environment(topology)?);
     let connection = session.context.connection.clone().skipping_connectors();
@@ -26,15 +30,22 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
     services.retain(|service| named.is_none_or(|named| named.name == service.name));
     let selected = topology.services.iter().filter(|service| named.is_none_or(|named| named.name == service.name));
     for service in selected {
-        migrate::require_no_rebuild(&plan, service)?;
+        match migrate::require_no_rebuild(&plan, service) {
+            // The backfill takes the place of the migration, and checks that it covers the whole edit.
+            Err(_) if backfills.includes(service) => services.retain(|other| other.name != service.name),
+            checked => checked?,
+        }
     }
-    if services.is_empty() {
-        return execute(&[], &session, args, scope);
+    let mut built = backfills.services();
+    built.extend(services.iter().filter(|service| !backfills.includes(service)));
+    if built.is_empty() {
+        print(&MigrationReport::new(&[], options(args.change, &terminal)), text, args.change.format, terminal);
+        return Ok(ExitStatus::Clean);
     }
     if !args.change.dry_run {
-        services.iter().try_for_each(|service| migrate::require_applied(&plan, topology, service))?;
+        built.iter().try_for_each(|service| migrate::require_applied(&plan, topology, service))?;
     }
-    let executables = Executables::build_with(Profile::from_release(args.release), project, &services, scope)?;
+    let executables = Executables::build_with(Profile::from_release(args.release), project, &built, scope)?;
     let mut migrations = Vec::new();
     for service in services {
         terminal.step("Checking", &format!("the state of {}", service.name));
@@ -45,21 +56,23 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
             &terminal,
         )?);
     }
-    execute(&migrations, &session, args, scope)
+    execute((&migrations, &backfills, &executables), &session, args, scope)
 }
 
 fn execute(
-    migrations: &[ProcessorMigration<'_>],
+    (migrations, backfills, executables): (&[ProcessorMigration<'_>], &Backfills<'_>, &Executables<'_>),
     session: &Session,
     args: &MigrateArgs,
     scope: &Scope,
 ) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
     let options = options(args.change, &terminal);
-    let report = MigrationReport::new(migrations, options);
-    if !options.dry_run && !migrations.is_empty() {
+    let mut report = MigrationReport::new(migrations, options);
+    backfills.describe(&mut report);
+    if !options.dry_run && !report.stores.is_empty() {
         session.permit_deletion(terminal)?;
         migrations.iter().try_for_each(|migration| migration.check(options))?;
+        backfills.check(executables)?;
         terminal.report(&verbs(&report));
         let question = "Delete the stored values of the fields that are dropped or start empty?";
         if report.stores.iter().any(|store| store.loses_values)
@@ -80,6 +93,10 @@ fn execute(
             migration.run(&terminal)?;
             terminal.step("Migrated", migration.processor());
         }
+    }
+    // A dry run has not migrated the state, and so cannot count the rows that differ from it.
+    if !options.dry_run || migrations.is_empty() {
+        backfills.run(executables, &mut report)?;
     }
     print(&report, text, args.change.format, terminal);
     Ok(ExitStatus::Clean)

@@ -1,6 +1,6 @@
 //! `replay`: reprocesses records from a point, or without one rebuilds the state of a processor.
 
-mod prompt;
+pub(super) mod prompt;
 
 use operate::internal::remedy::require_confirmation;
 use operate::offsets::Selection;

@@ -11,6 +11,7 @@ mod detach;
 mod startup;
 mod worker;
 mod migrate;
+mod backfill;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -64,6 +65,8 @@ struct Job<'a> {
     console_writes: bool,
     /// The connectors that may lose their offsets.
     may_reread: &'a [String],
+    /// Whether a migration may delete stored values without a prompt.
+    yes: bool,
     ready_timeout: Duration,
     /// Whether this is the background process of `--detach`.
     is_detached: bool,
@@ -98,6 +101,7 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
         has_console: !args.no_console && instances.iter().all(|instance| instance.name != console::PROCESS),
         console_writes: args.allow_writes,
         may_reread: &args.accept_reread,
+        yes: args.yes,
         ready_timeout: wait.or(args.supervise).unwrap_or(READY_TIMEOUT),
         is_detached: args.supervise.is_some(),
         terminal: scope.terminal,

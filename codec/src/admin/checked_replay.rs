@@ -1,5 +1,7 @@
 //! The fields by which a replay reports its losses. Earlier releases ignore them.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 
 use super::{Operation, ReplayMessage, ReplayOutput, ReplayRequest};
@@ -16,6 +18,18 @@ pub struct CheckedRequest {
     /// Whether records that fail are skipped, regardless of `on_error`.
     #[serde(default)]
     pub skip_failed: bool,
+    /// Limits the replay to some stores.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backfill: Option<BackfillRequest>,
+}
+
+/// The stores that a backfill rewrites.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct BackfillRequest {
+    /// Their changelogs, each with the fields to rewrite. No fields means the whole store.
+    pub changelogs: BTreeMap<String, BTreeSet<String>>,
+    /// The sources whose records also reach a store or a topic that is not rewritten.
+    pub shared_sources: BTreeSet<String>,
 }
 
 impl Operation for CheckedRequest {
@@ -35,4 +49,7 @@ pub struct CheckedMessage {
     /// The effects of the replaced rows on other processors.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub downstream: Vec<String>,
+    /// Whether the stores of a backfill already have the definitions of this build. `None` if this is a full replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_deployed: Option<bool>,
 }

@@ -7,6 +7,9 @@ use crate::state_identity::{Dependency, DependencyKind, Properties, StateIdentit
 /// The stages that compute the records of a store, each with a digest of its expressions.
 pub const UPSTREAM: &str = "upstream stages";
 
+/// The items of the `functions` file that those stages use, each with a digest. Resolving the identity adds them.
+pub const UPSTREAM_CODE: &str = "upstream code";
+
 /// What the partial aggregates of an aggregation depend on, beyond its state. Absent if it cannot get any.
 pub const PARTIALS: &str = "partial aggregates";
 
@@ -39,5 +42,5 @@ pub fn steps<'i>(identity: &'i StateIdentity, part: &str) -> Option<&'i [(String
 
 /// Whether the name of a dependency is that of one of these parts.
 pub fn is_part(name: &str) -> bool {
-    [UPSTREAM, PARTIALS, DERIVED_FROM, DERIVABLE].contains(&name)
+    [UPSTREAM, UPSTREAM_CODE, PARTIALS, DERIVED_FROM, DERIVABLE].contains(&name)
 }

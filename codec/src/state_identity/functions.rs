@@ -171,10 +171,14 @@ impl<'s> Reachable<'s> {
 
     /// One digest for each name, and a digest of all items, which also changes when an item is added or removed.
     pub(super) fn properties(&self) -> Properties {
-        let named = self.items.iter().filter(|(name, _)| !name.is_empty());
-        let named = named.map(|(name, digests)| (format!("`{name}` in `functions`"), digest(digests)));
+        let named = self.named_digests().into_iter().map(|(name, digest)| (format!("`{name}` in `functions`"), digest));
         let all = ("the code in `functions`".to_owned(), digest(self.items.values().flatten()));
         named.chain((!self.is_empty()).then_some(all)).collect()
+    }
+
+    pub(super) fn named_digests(&self) -> Vec<(String, String)> {
+        let named = self.items.iter().filter(|(name, _)| !name.is_empty());
+        named.map(|(name, digests)| ((*name).to_owned(), digest(digests))).collect()
     }
 
     fn add(&mut self, item: &Item<'s>, references: &[&'s str]) {

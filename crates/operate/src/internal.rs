@@ -10,6 +10,7 @@
 //! * [`offsets`]: skipping one record of a pack.
 //! * [`savepoint`]: draining processors before they stop.
 //! * [`adoption`]: `topology processors adopt`.
+//! * [`backfill`]: reading some stages from their sources again.
 //! * [`remedy`]: the checks before a replay or a reset.
 //! * [`migrate`]: the steps of `topology migrate`.
 //! * [`registry_export`]: the files of `topology registry export`.
@@ -29,6 +30,10 @@ pub mod import;
 pub mod throughput;
 
 pub use monitoring::content;
+
+pub mod backfill {
+    pub use crate::rebuild::backfill::{Backfill, missing_history, stages_from_now};
+}
 
 pub mod remedy {
     pub use crate::processor::reset::reset_effects;

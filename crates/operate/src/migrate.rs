@@ -145,16 +145,24 @@ impl<'a> ProcessorMigration<'a> {
     /// Fails if `topology up` runs instances that `options` does not allow to stop, or that would restart with the old
     /// flow.
     pub fn check(&self, options: ChangeOptions<'_>) -> Result<(), Failure> {
-        let name = self.processor();
-        let group = self.context.group(name)?;
-        let instances = pause::supervised(self.context, &group)?;
+        Self::check_instances(self.context, &self.program, options)
+    }
+
+    pub(crate) fn check_instances(
+        context: &ClusterContext,
+        program: &ServiceProgram<'_>,
+        options: ChangeOptions<'_>,
+    ) -> Result<(), Failure> {
+        let name = program.service.name.as_str();
+        let group = context.group(name)?;
+        let instances = pause::supervised(context, &group)?;
         if !options.restart && !instances.is_empty() {
             return Err(Failure::environment(format!("cannot migrate `{name}` while `topology up` runs it"))
                 .help("pass `--restart` to stop the service and start it again afterwards; nothing was changed"));
         }
         let running = instances.iter().filter_map(|process| process.identity).filter(|identity| identity.is_alive());
         let mut programs = running.filter_map(|identity| host::current().command_line(identity.pid));
-        let built = self.program.executable.to_string_lossy();
+        let built = program.executable.to_string_lossy();
         let Some(other) = programs.find(|program| program.trim() != built) else { return Ok(()) };
         Err(Failure::usage(format!("`{name}` would restart with its old flow in `{other}`, not with `{built}`"))
             .help("use the same `--release` and CARGO_TARGET_DIR as for `topology up`; nothing was changed"))

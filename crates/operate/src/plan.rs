@@ -20,6 +20,7 @@
 //! * `state`: state stores that must be converted or rebuilt.
 //! * `truncated_sources`: the records that such a rebuild would lack.
 //! * `derived_stores`: the new stores that a migration fills.
+//! * `source_reach`: how far back a backfill would reach.
 //! * `partitioning`: join inputs that are not co-partitioned.
 //! * `abandoned`: unread records in internal topics that a flow no longer uses.
 //! * `growth`, `history`: partitions that are added under state, or were added before it.
@@ -37,6 +38,7 @@ pub(crate) mod state;
 mod truncated_sources;
 mod partitioning;
 mod derived_stores;
+pub(crate) mod source_reach;
 pub(crate) mod abandoned;
 mod growth;
 mod history;

@@ -3,6 +3,7 @@
 //! A separate process reprocesses every record and compares the result with the current state. Once it has caught up,
 //! the instances are stopped briefly, and the process replaces the rows that differ.
 
+pub(crate) mod backfill;
 pub(crate) mod confirmation;
 mod handshake;
 mod recreated_sources;
@@ -18,6 +19,7 @@ use launch::folder::Project as StateFolder;
 use serde::Serialize;
 use tokio::sync::mpsc::unbounded_channel;
 use topology::Topology;
+use topology::compatibility::internal::BackfillScope;
 use topology::ir::{Service, Stage};
 
 use self::confirmation::Confirmation;
@@ -35,6 +37,8 @@ pub struct Rebuild<'a> {
     context: &'a ClusterContext,
     group: Group,
     confirmation: Option<&'a dyn Confirmation>,
+    /// Set for a backfill.
+    scope: Option<&'a BackfillScope<'a>>,
     /// The processor.
     pub service: &'a Service,
     /// The reasons why the rebuilt state may differ from the current one.
@@ -69,6 +73,9 @@ pub struct RebuildReport {
     /// The effects of the replaced rows on other processors.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub downstream: Vec<String>,
+    /// See [`CheckedMessage::is_deployed`].
+    #[serde(skip)]
+    is_deployed: Option<bool>,
 }
 
 /// How the rebuilt rows of a topic differ from the current ones.
@@ -90,7 +97,7 @@ impl<'a> Rebuild<'a> {
         let mut warnings = warnings(topology, service, &truncated(&group));
         let recreated = recreated_sources::find(context, topology, service)?;
         warnings.extend(recreated.iter().map(|topic| codec::source_ids::replay_warning(topic)));
-        Ok(Self { context, group, confirmation: None, service, warnings, skip_failed: false })
+        Ok(Self { context, group, confirmation: None, scope: None, service, warnings, skip_failed: false })
     }
 
     /// Fails if the final swap would have to stop instances of `topology up`, and `options` does not allow that.
@@ -106,11 +113,17 @@ impl<'a> Rebuild<'a> {
         mut progress: impl FnMut(Option<Progress>) + Send,
     ) -> Result<RebuildReport, Failure> {
         let (context, topology, name) = (self.context, program.topology, self.service.name.as_str());
-        let tables = topology.rebuilt_tables(self.service).into_iter().map(str::to_owned).collect();
+        let scope = self.scope;
+        let tables = scope.map_or_else(|| topology.rebuilt_tables(self.service), BackfillScope::tables);
+        let tables = tables.into_iter().map(str::to_owned).collect();
         let confirmation = self.confirmation;
         let request = ReplayRequest { tables, swap: !options.dry_run };
-        let request =
-            CheckedRequest { request, confirms_losses: confirmation.is_some(), skip_failed: self.skip_failed };
+        let request = CheckedRequest {
+            request,
+            confirms_losses: confirmation.is_some(),
+            skip_failed: self.skip_failed,
+            backfill: scope.map(BackfillScope::request),
+        };
         let process = program.admin_process(&context.connection, request);
         // The process needs a state directory to spill to, because the rebuilt state may not fit in memory.
         let state = StateFolder::new(program.root).environment(program.environment.name.as_str()).state();
@@ -141,12 +154,25 @@ impl<'a> Rebuild<'a> {
                     }
                 });
                 progress(None);
-                (is_ready && report.is_accepted(confirmation, &is_cancelled), report.replaced.is_some())
+                (
+                    is_ready && report.is_accepted(confirmation, &is_cancelled),
+                    report.replaced.is_some(),
+                    report.is_deployed,
+                )
             };
             let mut swap = || {
-                let (is_ready, _) = receive();
+                let (is_ready, _, is_deployed) = receive();
                 if !is_ready {
                     return Ok(());
+                }
+                if scope.is_some() {
+                    // An earlier runtime ignores the scope, and would replace all state.
+                    let is_deployed = is_deployed.ok_or_else(|| {
+                        Failure::usage(format!("the runtime of `{name}` cannot backfill"))
+                            .help("upgrade it to this release")
+                    })?;
+                    let replace = || (handshake.confirm() && receive().1).then_some(is_deployed);
+                    return backfill::swap((context, name), options, || handshake.is_closed(), replace);
                 }
                 let savepoint = if needs_savepoint(topology, program.service) {
                     savepoint::pause(context, name, options.observer)?
@@ -160,7 +186,7 @@ impl<'a> Rebuild<'a> {
                     if !handshake.confirm() {
                         return Ok(false);
                     }
-                    let (_, is_replaced) = receive();
+                    let (_, is_replaced, _) = receive();
                     Ok(is_replaced)
                 })
             };
@@ -175,7 +201,7 @@ impl<'a> Rebuild<'a> {
 impl RebuildReport {
     /// Adds a message to the report. Returns true if the process is now waiting for the instances to stop.
     fn update(&mut self, message: CheckedMessage, program: &ServiceProgram<'_>) -> bool {
-        let CheckedMessage { message: ReplayMessage { output, refusals }, losses, downstream } = message;
+        let CheckedMessage { message: ReplayMessage { output, refusals }, losses, downstream, is_deployed } = message;
         match output {
             ReplayOutput::Ready { ready } => return ready,
             ReplayOutput::Replaced { replaced } => self.replaced = Some(replaced),
@@ -183,6 +209,7 @@ impl RebuildReport {
                 self.refusals = refusals;
                 self.losses = losses;
                 self.downstream = downstream;
+                self.is_deployed = is_deployed;
                 let describe = |diff: TopicDiff| {
                     let (stage, role) = writer(program.topology, program.service, &diff.topic).unwrap_or(("", "table"));
                     TopicReport { diff, stage: stage.to_owned(), role }

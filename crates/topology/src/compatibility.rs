@@ -7,6 +7,7 @@
 mod abandoned;
 mod against;
 mod audience;
+mod backfill;
 mod conflicts;
 mod declared;
 mod derivable;
@@ -56,6 +57,7 @@ pub use upgrade::edits_with_upgrade;
 /// What only the other crates of this workspace use. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::compatibility::backfill::BackfillScope;
     pub use crate::compatibility::derivable::{DerivableBranch, derivable_branches};
     pub use crate::compatibility::package::{PackageChanges, version_findings};
     pub use crate::compatibility::reprocessing::{TableLookup, sinks_from, stores_downstream, table_lookups};

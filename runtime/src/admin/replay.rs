@@ -11,6 +11,7 @@
 //! * [`placement`]: rejects records that were written before partitions were added to their topic.
 //! * [`identities`]: records that the current flow built the state.
 //! * [`losses`]: what a swap would lose or repeat, through [`lookups`] and [`final_windows`].
+//! * [`backfill`]: limits a replay to some stores, or to some of their [`fields`].
 
 mod flow;
 mod complete_state;
@@ -26,6 +27,8 @@ mod identities;
 mod losses;
 mod lookups;
 mod final_windows;
+pub(super) mod backfill;
+mod fields;
 
 use std::env::temp_dir;
 use std::io;
@@ -89,13 +92,9 @@ pub(super) async fn run(
 ) -> Result<(), ServiceError> {
     // Progress is always reported, because every CLI release understands the progress messages of a replay.
     driver.reports_progress = true;
-    let event_time = &processor.streams.event_time;
-    let declared = Duration::from_millis(event_time.limits.producer_delay.unsigned_abs());
-    let delay = driver.service.settings().max_producer_delay().unwrap_or(declared);
-    let delay = (request.swap && !event_time.shuffles.is_empty()).then_some(delay);
-    let mut replay = Replay::open(processor, &request.tables, &driver, consent).await?;
+    let mut replay = Replay::open(processor, &request, &driver, consent).await?;
     replay.flow.skip_failed = skip_failed;
-    let difference = replay.compare(delay).await?;
+    let difference = replay.compare().await?;
     let is_outdated = difference.differing_rows() > 0
         || replay.schemas.has_obsolete()
         || replay.placements.are_outdated()
@@ -130,12 +129,15 @@ struct Replay<'d> {
     /// Why the service would refuse to resume at the `recovered` offsets, if it would.
     stranded: Option<String>,
     recreated: Vec<RecreatedSource>,
+    /// How long a swap waits for slow source partitions, if the flow merges them by event time.
+    producer_delay: Option<Duration>,
+    backfill: Option<backfill::Backfill>,
 }
 
 impl<'d> Replay<'d> {
     async fn open(
         processor: Processor,
-        tables: &[String],
+        request: &ReplayRequest,
         driver: &'d Driver<ReplayRequest>,
         consent: Consent,
     ) -> Result<Self, ServiceError> {
@@ -143,6 +145,10 @@ impl<'d> Replay<'d> {
         let layout = processor.layout().ok_or_else(|| {
             error("the processor has no state to rebuild", "use `topology replay --from` to reprocess records")
         })?;
+        let event_time = &processor.streams.event_time;
+        let declared = Duration::from_millis(event_time.limits.producer_delay.unsigned_abs());
+        let delay = driver.service.settings().max_producer_delay().unwrap_or(declared);
+        let producer_delay = (request.swap && !event_time.shuffles.is_empty()).then_some(delay);
         let pending = layout.pending.clone();
         let loss_check = LossCheck::new(&layout, consent);
         let table_lookups = processor.streams.table_lookups;
@@ -157,7 +163,8 @@ impl<'d> Replay<'d> {
         service.look_up_optional(&application.schemas).await?;
         offline.state.globals.follow(config, service).await;
         let outputs = application.written.iter().map(|schemas| schemas.topic);
-        let tables: Vec<&'static str> = outputs.filter(|topic| tables.iter().any(|table| table == topic)).collect();
+        let tables: Vec<&'static str> =
+            outputs.filter(|topic| request.tables.iter().any(|table| table == topic)).collect();
         let directory = service.settings().state_dir().map_or_else(temp_dir, Path::to_owned);
         let rows = StateDiff::of(&offline.state, &tables, directory.join(format!("{group}-replay")));
         let inputs = application.routes.iter().map(|route| route.schemas().topic);
@@ -197,6 +204,8 @@ impl<'d> Replay<'d> {
             recovered,
             stranded,
             recreated,
+            producer_delay,
+            backfill: None,
         })
     }
 
@@ -206,31 +215,36 @@ impl<'d> Replay<'d> {
     }
 
     /// Sends the differences between the stored and the rebuilt state, and returns their total over all topics.
-    async fn compare(&mut self, producer_delay: Option<Duration>) -> Result<Difference, ServiceError> {
+    async fn compare(&mut self) -> Result<Difference, ServiceError> {
         let (mut round, mut started) = (0, None);
         loop {
             round += 1;
-            let has_waited = self.extend_sources(producer_delay).await?;
+            let has_waited = self.extend_sources().await?;
             self.catch_up().await?;
             let is_last = round == MAX_ROUNDS || started.get_or_insert_with(Instant::now).elapsed() > COMPARE_TIMEOUT;
             let differences = block_in_place(|| self.rows.differences()).map_err(|cause| spill_error(&cause))?;
             let total: Difference = differences.iter().map(|(_, difference)| *difference).sum();
             // Rows never stop moving under traffic, and two rounds show which differences remain.
             if total.moving == 0 || is_last || (has_waited && round > 1) {
-                let topics = differences.iter().map(|(topic, difference)| difference.to_message(topic)).collect();
-                let refusals = self.identities.refusals().into_iter().chain(self.stranded.clone()).collect();
-                let output = ReplayOutput::Compared { topics, skipped: self.flow.skipped };
-                let message = CheckedMessage {
-                    message: ReplayMessage { output, refusals },
-                    losses: self.losses(&differences)?,
-                    downstream: self.loss_check.downstream(&differences),
-                };
-                self.driver.send_serialised(&message, serde_json::to_string(&message))?;
+                self.report(&differences)?;
                 return Ok(total);
             }
             self.rows.next_round();
             self.driver.service.pause(ROUND_INTERVAL).await;
         }
+    }
+
+    fn report(&mut self, differences: &[(&'static str, Difference)]) -> Result<(), ServiceError> {
+        let topics = differences.iter().map(|(topic, difference)| difference.to_message(topic)).collect();
+        let refusals = self.identities.refusals(|_| true).into_iter().chain(self.stranded.clone()).collect();
+        let output = ReplayOutput::Compared { topics, skipped: self.flow.skipped };
+        let message = CheckedMessage {
+            message: ReplayMessage { output, refusals },
+            losses: self.losses(differences)?,
+            downstream: self.loss_check.downstream(differences),
+            is_deployed: self.backfill.as_ref().map(|_| self.identities.are_deployed(|topic| self.rows.has(topic))),
+        };
+        self.driver.send_serialised(&message, serde_json::to_string(&message))
     }
 
     /// Processes the sources as far as their read is extended, then reads the stored state.

@@ -44,6 +44,10 @@ impl RecordedSchemas {
         }
     }
 
+    pub(super) fn catalog(&mut self, partition: (&'static str, i32)) -> Option<&mut SchemaCatalog> {
+        self.0.get_mut(&partition).map(|(_, catalog)| catalog)
+    }
+
     /// Whether a rewrite would remove a recorded schema, even if it changes no value.
     pub(super) fn has_obsolete(&self) -> bool {
         self.0.values().any(|(_, catalog)| catalog.siblings().next().is_some())

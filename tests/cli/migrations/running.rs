@@ -2,6 +2,8 @@
 
 mod windows;
 
+mod backfill;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::thread;
@@ -94,6 +96,8 @@ fn edits_and_rollbacks_under_traffic_keep_the_totals() {
     declare(&folder, MANIFEST);
     let mut stall = Stall::start(folder, 0);
     stall.row_with_exact("cents");
+    // With a complete source, `up` would backfill.
+    stall.expire_sales();
 
     let output = stall.edit("Adding a field");
     assert_contains(&stall.run(&["up"]).expect_code(0).stderr, &[&output, "paused at a savepoint", "Migrated summary"]);

@@ -17,19 +17,19 @@ use crate::terminal::Terminal;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
-pub(super) struct RebuildPrompt {
+pub(crate) struct RebuildPrompt {
     terminal: Terminal,
     /// `None` unless the user was asked.
     answer: Mutex<Option<Result<bool, Failure>>>,
 }
 
 impl RebuildPrompt {
-    pub(super) fn new(terminal: Terminal) -> Self {
+    pub(crate) fn new(terminal: Terminal) -> Self {
         Self { terminal, answer: Mutex::new(None) }
     }
 
     /// Fails if there is no terminal, so that a script does not wait for a build and a replay that it cannot confirm.
-    pub(super) fn require_terminal() -> Result<(), Failure> {
+    pub(crate) fn require_terminal() -> Result<(), Failure> {
         if io::stdin().is_terminal() {
             return Ok(());
         }
@@ -38,7 +38,7 @@ impl RebuildPrompt {
     }
 
     /// Whether the user was asked and has declined. Fails if the prompt has failed.
-    pub(super) fn was_declined(&self) -> Result<bool, Failure> {
+    pub(crate) fn was_declined(&self) -> Result<bool, Failure> {
         let answer = self.answer.lock().unwrap_or_else(PoisonError::into_inner).take();
         Ok(answer.transpose()? == Some(false))
     }

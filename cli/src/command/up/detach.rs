@@ -139,6 +139,7 @@ fn arguments(job: Job<'_>) -> Vec<String> {
         ("--any-port", matches!(job.mode, Mode::Any)),
         ("--no-console", !job.has_console),
         ("--allow-writes", job.console_writes),
+        ("--yes", job.yes),
         ("--quiet", job.terminal.verbosity == Verbosity::Quiet),
     ];
     arguments.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));

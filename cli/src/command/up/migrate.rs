@@ -37,7 +37,9 @@ impl Job<'_> {
                 migrate::require_no_rebuild(plan, service)?;
                 let executable = executable(topology, &built.rust, service)?;
                 let program = ServiceProgram { executable, root: &project.root, topology, service, environment, run };
-                migrations.extend(ProcessorMigration::prepare(&context, program, plan, &terminal)?);
+                let migration = ProcessorMigration::prepare(&context, program, plan, &terminal)?;
+                migration.iter().try_for_each(|migration| self.confirm_losses(&context, (migration, &program)))?;
+                migrations.extend(migration);
             }
             for (position, migration) in migrations.iter().enumerate() {
                 migration.stop_and_convert(&terminal).inspect_err(|_| {

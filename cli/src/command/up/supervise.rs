@@ -112,6 +112,9 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     let services_began = Instant::now();
     let mut specs = job.services(&built, &infrastructure, &ports)?;
     let is_migrated = job.migrate_or_omit(&planned, (&built, supervisor.run_id()), &mut specs)?;
+    if is_migrated {
+        job.backfill(&planned, &built, supervisor.run_id())?;
+    }
     let changes = supervisor.reconcile(specs.clone(), Others::Keep).await.map_err(cannot)?;
     let mut readiness = if job.is_detached {
         supervisor.wait_stable(&changes.started, &changes, job.ready_timeout).await

@@ -80,6 +80,7 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     specs.extend(console);
 
     job.migrate(&planned, &built, &run)?;
+    job.backfill(&planned, &built, &run)?;
     let unready = |error: launch::Error| failed("not all processes are ready", &error);
     let changes = client
         .reconcile(specs, Others::Stop, job.ready_timeout, supervision::notices(terminal))

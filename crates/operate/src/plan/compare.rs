@@ -74,6 +74,7 @@ pub(super) async fn observe_and_plan(
         truncated_sources::check(topology, &observed, connection, &mut plan);
         plan.problems.extend(mismatches);
         derived_stores::remove_risks(topology, &mut plan);
+        Box::pin(super::source_reach::check(topology, &observed, connection, &mut plan)).await;
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;

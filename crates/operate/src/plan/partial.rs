@@ -79,6 +79,7 @@ pub(super) fn restrict(request: &PlanRequest<'_>, selection: &Selection, plan: &
     let registers = plan.steps.iter().any(|step| matches!(step.change, Change::RegisterSchema(_)));
     plan.notices.retain(|notice| match notice {
         Notice::ResultsStranded { processor, .. }
+        | Notice::BackfillAvailable { processor, .. }
         | Notice::SourceTruncated { processor, .. }
         | Notice::RecordsRepeated { processor, .. }
         | Notice::PathNotRecorded { processor, .. }

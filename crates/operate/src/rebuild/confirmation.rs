@@ -31,7 +31,9 @@ pub(super) fn announce(message: &CheckedMessage, observer: &dyn Observer) {
 
 impl RebuildReport {
     pub(super) fn is_accepted(&self, confirmation: Option<&dyn Confirmation>, is_cancelled: &dyn Fn() -> bool) -> bool {
-        let is_safe = self.cautions.is_empty() && self.losses.is_empty();
+        // A full replay only notes the effects on other processors, as it always has.
+        let repeats = self.is_deployed.is_some() && !self.downstream.is_empty();
+        let is_safe = !repeats && self.cautions.is_empty() && self.losses.is_empty();
         is_safe || confirmation.is_none_or(|confirmation| confirmation.confirm(self, is_cancelled))
     }
 }

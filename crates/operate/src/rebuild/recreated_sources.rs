@@ -13,8 +13,19 @@ use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
 
-/// The sources whose earlier topic has contributed to the state. Reads all of partition 0 of each changelog.
+/// The sources whose earlier topic has contributed to the state.
 pub(super) fn find(
+    context: &ClusterContext,
+    topology: &Topology,
+    service: &Service,
+) -> Result<BTreeSet<String>, Failure> {
+    let mut topics = earlier(context, topology, service)?;
+    topics.retain(|name| service.reads_as_group().any(|topic| topology[topic.value].name.as_str() == name));
+    Ok(topics)
+}
+
+/// Those sources, and the topics that are no longer sources. Reads all of partition 0 of each changelog.
+pub(super) fn earlier(
     context: &ClusterContext,
     topology: &Topology,
     service: &Service,
@@ -37,7 +48,7 @@ pub(super) fn find(
         let (mut reader, mut recreated) = (Reader::open(&context.cluster, ranges)?, BTreeSet::new());
         while let Some(Record { key, value, place, .. }) = reader.next().await? {
             let Some((topic, id)) = key.as_deref().and_then(source_ids::parse_key) else { continue };
-            if sources.contains(topic) && current(topic).is_some_and(|current| current != id) {
+            if !sources.contains(topic) || current(topic).is_some_and(|current| current != id) {
                 let entry = (topic.to_owned(), id, place.topic);
                 _ = if value.is_some() { recreated.insert(entry) } else { recreated.remove(&entry) };
             }

@@ -495,6 +495,14 @@ pub enum Notice {
         /// The subject that gets a new version.
         subject: Subject,
     },
+    /// An edit applies to a state store only from now on, unless that store is backfilled.
+    #[non_exhaustive]
+    BackfillAvailable {
+        /// The processor.
+        processor: String,
+        /// How far back each of the store's sources reaches.
+        reach: Vec<String>,
+    },
     /// An edit of a flow affects a state store, and needs no rebuild.
     #[non_exhaustive]
     StoreChanged {

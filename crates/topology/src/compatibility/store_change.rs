@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use codec::internal::migration::{FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
-use codec::internal::reported::{PARTIALS, UPSTREAM, steps};
+use codec::internal::reported::{PARTIALS, UPSTREAM, UPSTREAM_CODE, steps};
 use codec::state_identity::{DependencyKind, StateIdentity};
 
 use super::STATE_LEFT_BEHIND;
@@ -110,8 +110,10 @@ impl StoreChange {
                  cluster, `topology up` does both"
             ))
         } else {
-            Diagnostic::advice(STATE_CHANGED, format!("{subject} continues with its existing state"))
-                .help(format!("to apply the edit to earlier records too, run `topology replay {service}`"))
+            Diagnostic::advice(STATE_CHANGED, format!("{subject} continues with its existing state")).help(format!(
+                "to apply the edit to earlier records too, run `topology migrate {service} --backfill {}`",
+                stage.name
+            ))
         };
         finding.label(stage.declared, "this stage is stateful").note(self.note())
     }
@@ -125,7 +127,7 @@ pub(super) fn new_store(service: &Service, stage: &Stage) -> Diagnostic {
         .help("if the stage was renamed, write `was: OLD-NAME` to keep its state")
 }
 
-/// The upstream stages that were added, edited or removed. A renamed stage has the same digest.
+/// The upstream stages that were added, edited or removed, and their edited functions. A renamed stage has the same digest.
 fn edited_stages<'i>(own: &'i StateIdentity, recorded: &'i StateIdentity) -> Vec<&'i str> {
     let Some((now, before)) = steps(own, UPSTREAM).zip(steps(recorded, UPSTREAM)) else { return Vec::new() };
     let count = |steps: &[(String, String)], digest: &str| steps.iter().filter(|(_, other)| other == digest).count();
@@ -133,7 +135,9 @@ fn edited_stages<'i>(own: &'i StateIdentity, recorded: &'i StateIdentity) -> Vec
         .iter()
         .chain(before)
         .filter(|step| count(now, &step.1) != count(before, &step.1) && !(now.contains(step) && before.contains(step)));
-    let mut names: Vec<&str> = edited.map(|(name, _)| name.as_str()).collect();
+    let [code, old_code] = [own, recorded].map(|identity| steps(identity, UPSTREAM_CODE).unwrap_or_default());
+    let functions = code.iter().filter(|new| old_code.iter().any(|old| old.0 == new.0 && old.1 != new.1));
+    let mut names: Vec<&str> = edited.chain(functions).map(|(name, _)| name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
     names

@@ -63,9 +63,7 @@ pub(super) async fn restore(
             stores = stores.restarted(branch.base);
             description.apply(&mut stores, branch.base);
         }
-        stores.spill(directory, partition).map_err(ServiceError::Disk)?;
-        let keys = ScratchStore::open(directory, &format!("{}-{partition}.keys", branch.base));
-        all.insert(partition, BaseRows { changelog: branch.base, stores, keys: keys.map_err(ServiceError::Disk)? });
+        all.insert(partition, BaseRows::new(stores, (branch.base, partition), directory)?);
     }
     let observe = |raw: &RawRecord<'_>| {
         if let Some(rows) = all.get_mut(&raw.partition) {
@@ -126,7 +124,17 @@ impl Description {
 }
 
 impl BaseRows {
-    fn observe(&mut self, key: &[u8], value: Option<&[u8]>, time: Option<i64>) {
+    pub(super) fn new(
+        mut stores: Checkpointed,
+        (changelog, partition): (&'static str, i32),
+        directory: &StateDirectory,
+    ) -> Result<Self, ServiceError> {
+        stores.spill(directory, partition).map_err(ServiceError::Disk)?;
+        let keys = ScratchStore::open(directory, &format!("{changelog}-{partition}.keys"));
+        Ok(Self { changelog, stores, keys: keys.map_err(ServiceError::Disk)? })
+    }
+
+    pub(super) fn observe(&mut self, key: &[u8], value: Option<&[u8]>, time: Option<i64>) {
         let time = time.unwrap_or_default();
         let is_readable = of_store(&mut self.stores, self.changelog, |store| store.restore(key, value, time)).is_ok();
         self.keys.put(key, value.and(Some(&[u8::from(is_readable)][..])));

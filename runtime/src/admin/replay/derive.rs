@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
+use topology_codec::admin::Operation;
 use topology_codec::internal::migration::{MigrateRequest, SinkChanges};
 
 use super::base_rows::{self, BaseRows};
@@ -54,12 +55,12 @@ pub(in crate::admin) struct DerivedRows {
 }
 
 /// Passes stored rows through a flow in this process.
-struct Recomputation<'d> {
-    driver: &'d Driver<MigrateRequest>,
-    flow: Flow,
-    rows: StateDiff,
-    output: Output,
-    settings: FlowSettings,
+pub(super) struct Recomputation<'d, O> {
+    pub(super) driver: &'d Driver<O>,
+    pub(super) flow: Flow,
+    pub(super) rows: StateDiff,
+    pub(super) output: Output,
+    pub(super) settings: FlowSettings,
 }
 
 impl DerivedRows {
@@ -145,7 +146,7 @@ impl DerivedRows {
     }
 }
 
-impl<'d> Recomputation<'d> {
+impl<'d> Recomputation<'d, MigrateRequest> {
     /// The rows that the branches write to their changelogs and sinks.
     async fn run(
         processor: Processor,
@@ -183,9 +184,11 @@ impl<'d> Recomputation<'d> {
         }
         Ok(this.rows)
     }
+}
 
+impl<O: Operation> Recomputation<'_, O> {
     /// Passes the rows of one partition through a branch. Blocks.
-    fn forward(&mut self, branch: &DerivableBranch, base: BaseRows) -> Result<(), ServiceError> {
+    pub(super) fn forward(&mut self, branch: &DerivableBranch, base: BaseRows) -> Result<(), ServiceError> {
         let runtime = Handle::current();
         let mut acks = AckTracker::new(&Arc::default());
         let mut count = 0_usize;
@@ -214,7 +217,7 @@ impl<'d> Recomputation<'d> {
         self.driver.check_interrupt()
     }
 
-    async fn flush(&mut self, branch: &DerivableBranch) -> Result<(), ServiceError> {
+    pub(super) async fn flush(&mut self, branch: &DerivableBranch) -> Result<(), ServiceError> {
         loop {
             self.process_queued(branch).await?;
             if !self.flow.flush(&mut self.rows).await? {

@@ -3,6 +3,8 @@
 //! A running service keeps writing while the two sides are read, so the comparison runs in rounds. A row that changed
 //! on either side in the last round may differ only transiently, and is counted separately.
 
+mod partial;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::iter::Sum;
@@ -20,6 +22,7 @@ use crate::streams::checkpoint::is_reserved;
 use crate::streams::state::store::RESERVED_PREFIX;
 use crate::streams::state::time_indexed::undated;
 use crate::streams::watermark::checkpoint::{self, Checkpoint};
+pub(super) use partial::ComparedRow;
 
 /// The number of bytes of rows held in memory before they spill to disk.
 const MAX_BUFFER_BYTES: usize = 48 << 20;
@@ -27,6 +30,8 @@ const MAX_BUFFER_BYTES: usize = 48 << 20;
 /// The rebuilt and stored rows of some topics, and the current round.
 pub(super) struct StateDiff {
     topics: Vec<Topic>,
+    /// The changelogs whose rows are not compared.
+    kept: Vec<&'static str>,
     /// Keyed by topic index, partition and record key.
     rows: SpillMap<Row>,
     /// Keyed by changelog and partition. Checkpoints always differ, so they are not compared as rows.
@@ -49,7 +54,7 @@ struct Topic {
 }
 
 /// The event-time progress of a store, in the replay and on the cluster.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Checkpoints {
     rebuilt: Option<Checkpoint>,
     stored: Option<Checkpoint>,
@@ -65,7 +70,7 @@ struct Row {
 }
 
 /// The latest record for a key on one side.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct RowVersion {
     /// `None` for a tombstone.
     value: Option<Vec<u8>>,
@@ -108,6 +113,7 @@ impl StateDiff {
         topics.sort_unstable_by_key(|topic| topic.name);
         Self {
             topics,
+            kept: Vec::new(),
             rows: SpillMap::new(path, MAX_BUFFER_BYTES),
             checkpoints: BTreeMap::new(),
             discarded: BTreeMap::new(),
@@ -126,7 +132,7 @@ impl StateDiff {
     }
 
     pub(super) fn is_changelog(&self, topic: &str) -> bool {
-        self.topics.iter().any(|other| other.is_changelog && other.name == topic)
+        self.topics.iter().any(|other| other.is_changelog && other.name == topic) || self.kept.contains(&topic)
     }
 
     /// Adds a record that the flow produced. Stream output is ignored, because the service has already emitted it.

@@ -33,6 +33,11 @@ pub(super) struct OpenWindows {
 }
 
 impl ChangedWindow {
+    /// An unchanged definition, whose state can still have closed other windows than a replay.
+    pub(super) fn of(own: &StateIdentity) -> Option<Self> {
+        Some(Self { stage: own.stage.clone(), is_regular: final_window(own)?.contains(" every ") })
+    }
+
     pub(super) fn between(recorded: &StateIdentity, own: &StateIdentity) -> Option<Self> {
         let old = final_window(recorded)?;
         let new = final_window(own)?;
@@ -58,6 +63,11 @@ impl ChangedWindow {
 }
 
 impl OpenWindows {
+    /// Whether the stored state has no open window.
+    pub(super) fn is_store_empty(&self) -> bool {
+        self.stored.is_empty()
+    }
+
     /// The number of open results of the old flow that can have records of a window that the replay has closed.
     /// `latest_discarded` is the time of the latest record in such a window.
     pub(super) fn lost(&self, latest_discarded: i64) -> u64 {

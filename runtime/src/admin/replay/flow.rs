@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::diff::StateDiff;
 use crate::client::producer::{AckTracker, Producer};
 use crate::engine::offline::{OfflineTask, SpillConfig};
+use crate::engine::output::Output;
 use crate::engine::policy::Then;
 use crate::engine::queue::{MemoryPartition, RecordQueue, Records};
 use crate::engine::{Failure, Route};
@@ -46,6 +47,7 @@ pub(super) struct Flow {
     pub(super) skipped: u64,
 }
 
+#[derive(Clone)]
 struct Input {
     route: Arc<dyn Route>,
     /// The co-partitioned topics, and the index of this topic among them.
@@ -111,6 +113,30 @@ impl Flow {
             skip_failed: false,
             skipped: 0,
         }
+    }
+
+    /// The same flow with empty state, which skips no record, and an output that writes to its internal topics.
+    pub(super) fn for_derivation(&self) -> (Self, Output) {
+        let flow = Self {
+            inputs: self.inputs.clone(),
+            tasks: BTreeMap::new(),
+            runnable: BTreeSet::new(),
+            spill: SpillConfig {
+                directory: self.spill.directory.clone(),
+                shared: self.spill.shared.clone(),
+                ..self.spill
+            },
+            spill_error: None,
+            partitions: self.partitions.clone(),
+            ends: Arc::clone(&self.ends),
+            producer: self.producer.clone(),
+            acks: AckTracker::new(&Arc::default()),
+            context: self.context.clone(),
+            then: Then::Stop,
+            skip_failed: false,
+            ..*self
+        };
+        (flow, Output::new(Some(self.producer.clone())))
     }
 
     /// Sets the end offsets of the source partitions. A partition processed to its end does not hold back the

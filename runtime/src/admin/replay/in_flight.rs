@@ -1,6 +1,6 @@
 //! Handles the records that the service has read from its sources, but that are still in its repartition topics.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::{ROUND_INTERVAL, Replay};
 use crate::admin::driver::{Phase, blocking};
@@ -12,10 +12,14 @@ use crate::service::ServiceError;
 impl Replay<'_> {
     /// Whether a repartition topic has a record or a new watermark after the group's offset.
     pub(super) async fn has_records_in_flight(&self) -> Result<bool, ServiceError> {
-        let mut reader = blocking(|| MergingReader::open(&self.driver.config, &self.repartitions))?;
-        blocking(|| reader.extend_to_committed(&self.recovered))?;
-        self.driver.read(&mut reader, Phase::Comparing, |_, _| Ok(())).await?;
-        blocking(|| reader.extend_to_ends())?;
+        let offsets = blocking(|| self.recovery.offsets())?;
+        let mut partitions = self.repartitions.clone();
+        // A topic without offsets is new to the flow.
+        partitions.retain(|(topic, _)| offsets.iter().any(|own| own.topic == *topic && own.offset.is_some()));
+        if partitions.is_empty() {
+            return Ok(false);
+        }
+        let mut reader = blocking(|| MergingReader::open_unread(&self.driver.config, &partitions, &offsets))?;
         let mut scan = self.driver.scan(Phase::Comparing);
         let mut is_found = false;
         loop {
@@ -33,11 +37,11 @@ impl Replay<'_> {
     ///
     /// The flow treats a partition without unread records as idle. If the service still holds records back, that is only
     /// true after `producer_delay`. Without the wait, a later round would process an earlier record out of order.
-    pub(super) async fn extend_sources(&mut self, producer_delay: Option<Duration>) -> Result<bool, ServiceError> {
+    pub(super) async fn extend_sources(&mut self) -> Result<bool, ServiceError> {
         let before: Vec<_> = self.sources.ends().collect();
         blocking(|| self.sources.extend_to_committed(&self.recovered))?;
         let start = Instant::now();
-        let Some(delay) = producer_delay.filter(|_| self.sources.ends().ne(before)) else { return Ok(false) };
+        let Some(delay) = self.producer_delay.filter(|_| self.sources.ends().ne(before)) else { return Ok(false) };
         if !self.has_records_in_flight().await? {
             return Ok(false);
         }

@@ -98,20 +98,28 @@ impl Replay<'_> {
 
     fn window_losses(&mut self) -> Result<Vec<String>, ServiceError> {
         let mut losses = Vec::new();
-        for (changelog, window) in self.identities.changed_windows() {
+        let changed = self.identities.changed_windows();
+        let mut unchanged = self.identities.final_windows();
+        unchanged.retain(|changelog, _| self.backfill.is_some() && !changed.contains_key(changelog));
+        for (&changelog, window) in changed.iter().chain(&unchanged) {
             let open = block_in_place(|| window.open_windows(changelog, &mut self.rows));
             let open = open.map_err(|cause| spill_error(&cause))?;
-            let cause = format!("the window of stage `{}` has changed", window.stage);
+            let is_changed = changed.contains_key(changelog);
+            // The edit of a backfill can also move the watermark, or concern a store that is new or was emptied.
+            let may_lose = is_changed || self.rows.advanced_checkpoints().iter().any(|(topic, ..)| *topic == changelog);
+            let may_repeat = is_changed || open.is_store_empty();
+            let what = if is_changed { "has changed" } else { "would close at other times" };
+            let cause = format!("the window of stage `{}` {what}", window.stage);
             for (sink, holder) in &self.loss_check.pending.holders {
                 if self.rows.has(sink) || !is_window_of(holder, changelog) {
                     continue;
                 }
                 let lost = self.rows.latest_discarded(sink).map_or(0, |time| open.lost(time));
-                if lost > 0 {
+                if may_lose && lost > 0 {
                     let results = counted(lost, "pending result");
                     losses.push(format!("{cause}: records of up to {results} would never reach `{sink}`"));
                 }
-                if open.repeated() > 0 && self.was_written(sink)? {
+                if may_repeat && open.repeated() > 0 && self.was_written(sink)? {
                     let results = counted(open.repeated(), "new result");
                     losses
                         .push(format!("{cause}: up to {results} would repeat records that `{sink}` already includes"));

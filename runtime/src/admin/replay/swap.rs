@@ -57,12 +57,17 @@ impl Replay<'_> {
         topics.sort_unstable();
         topics.dedup();
         let lock = block_in_place(|| GroupLock::join(&driver.config, &topics, partitions, driver.service.shutdown()))?;
-        self.extend_sources(None).await?;
+        self.extend_sources().await?;
         self.catch_up().await?;
         self.check_due_results()?;
-        self.check_in_flight().await?;
+        if self.backfill.is_none() {
+            self.check_in_flight().await?;
+        }
         self.process_last_records().await?;
         self.check_new_losses()?;
+        if self.backfill.is_some() {
+            self.finish_backfill().await?;
+        }
         let replaced = block_in_place(|| self.commit(&writer, &transaction, &lock))?;
         driver.send(&ReplayOutput::Replaced { replaced })
     }
@@ -132,7 +137,14 @@ impl Replay<'_> {
         lock: &GroupLock,
     ) -> Result<u64, ServiceError> {
         let mut offsets: Vec<(&str, i32, i64)> = self.sources.ends().collect();
+        // The checkpoints that a backfill keeps refer to the committed offsets.
+        let kept = if self.backfill.is_some() { blocking(|| self.recovery.offsets())? } else { Vec::new() };
         for &(topic, partition) in &self.repartitions {
+            let own = kept.iter().find(|own| own.topic == topic && own.partition == partition);
+            if let Some(offset) = own.and_then(|own| own.offset) {
+                offsets.push((topic, partition, offset));
+                continue;
+            }
             // Skip to the end of this topic: the rebuilt rows already reflect its remaining records.
             offsets.push((topic, partition, blocking(|| self.sources.end_of(topic, partition))?));
         }
@@ -169,7 +181,9 @@ impl Replay<'_> {
             count += 1;
             writer.write(record).map_err(io::Error::other)
         })?;
-        for (topic, partition, value) in self.rows.checkpoints() {
+        let progress =
+            if self.backfill.is_some() { self.rows.advanced_checkpoints() } else { self.rows.checkpoints().collect() };
+        for (topic, partition, value) in progress {
             let (partition, key, value) = (Some(partition), checkpoint::KEY, value.as_deref());
             writer.write(StateRecord { topic, partition, key, value, timestamp: None }).map_err(io::Error::other)?;
         }

@@ -14,7 +14,7 @@ use crate::librdkafka::{NO_TOPIC_ID, TopicId};
 #[derive(Debug)]
 pub(crate) struct RecreatedSource {
     pub(crate) topic: &'static str,
-    pub(super) changelog: &'static str,
+    pub(crate) changelog: &'static str,
     pub(super) key: Vec<u8>,
 }
 

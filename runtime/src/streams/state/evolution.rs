@@ -13,6 +13,7 @@
 //! * [`conversion`]: rewrites the rows inside one value.
 //! * [`order`]: reorders the functions of an accumulator between manifest order and changelog order.
 //! * [`migration`]: adds and drops the functions of an accumulator. [`shape`] finds their boundaries.
+//! * [`splice`]: combines the functions of two accumulators.
 
 mod conversion;
 mod declaration;
@@ -20,6 +21,7 @@ mod function;
 mod migration;
 mod order;
 mod shape;
+mod splice;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -37,6 +39,7 @@ pub use function::StoredFunction;
 use function::measure;
 pub(crate) use migration::FieldMigration;
 use order::FunctionOrder;
+pub(crate) use splice::FieldSplice;
 
 /// The schemas that a store declares, and the schemas that one partition of its changelog has recorded.
 #[derive(Debug)]

@@ -5,6 +5,11 @@ use topology::compatibility::internal::StoreChange;
 use super::Notice;
 use crate::resource::acl::model::NO_AUTHORIZER;
 
+/// Creates a [`Notice::BackfillAvailable`].
+pub fn backfill_available(processor: &str, reach: Vec<String>) -> Notice {
+    Notice::BackfillAvailable { processor: processor.to_owned(), reach }
+}
+
 /// Creates a [`Notice::StoreChanged`].
 pub fn store_changed(processor: &str, stage: &str, change: StoreChange) -> Notice {
     Notice::StoreChanged {

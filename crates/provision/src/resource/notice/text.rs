@@ -182,6 +182,10 @@ impl Display for Notice {
              includes every intermediate value. Stop all instances before the first new one starts, and run `topology replay {processor}` \
              to correct the state (add `--restart` under `topology up`). To keep counting each update, put a `to_stream` upstream of the stage"
         ),
+        Notice::BackfillAvailable { processor, reach } => format!(
+            "`topology migrate {processor} --backfill STAGE[.FIELD]` also applies the edit to earlier records: {}",
+            reach.join(", and ")
+        ),
         Notice::SourceTruncated { processor, topic, offsets } => format!(
             "Topic {topic} has lost its earliest records ({offsets} of its offsets), so a replay or reset of {processor} would rebuild \
              all its state without them. `topology replay {processor} --dry-run` counts the rows that would change"

@@ -85,12 +85,16 @@ fn empty_state_risk(changelog: &TopicName, desired: &Desired, observed: &Observe
         ""
     };
     let is_aggregate = desired.aggregates.values().any(|aggregate| aggregate == service);
-    let command = if is_aggregate { "aggregates rebuild" } else { "processors reset" };
+    let command = if is_aggregate {
+        format!("aggregates rebuild {service}")
+    } else {
+        format!("migrate {service} --backfill STAGE")
+    };
     let renamed = removed_stage(reader, desired, observed)
         .map(|stage| format!(" If the stage was renamed from `{stage}`, add `was: {stage}`."));
     Some(format!(
         "New store: from now (starts empty). The stage starts with empty state, without the records that processor `{service}` has already consumed. \
-         `topology {command} {service}` reprocesses them.{until_then}{}",
+         `topology {command}` reprocesses them.{until_then}{}",
         renamed.unwrap_or_default()
     ))
 }

@@ -1,15 +1,15 @@
 //! Derives the [parts of an identity](codec::internal::reported) whose edits are reported, but never refused.
 //!
-//! Changelogs record them, so the hashed strings must never change. They omit functions and settings, because generated
-//! code must not change with those.
+//! Changelogs record them, so the hashed strings must never change. They omit the bodies of functions and the values of
+//! settings, because generated code must not change with those.
 
 use std::collections::BTreeSet;
 
-use codec::internal::reported::{PARTIALS, UPSTREAM, record};
-use codec::state_identity::{digest, tokens};
+use codec::internal::reported::{PARTIALS, UPSTREAM, UPSTREAM_CODE, record};
+use codec::state_identity::{DependencyKind, digest, tokens};
 use schema::avro::{NamedKind, Type};
 
-use super::{Analysis, StateIdentities};
+use super::{Analysis, StateIdentities, properties};
 use crate::ir::{Aggregate, ExpressionRole, FlowRole, Input, Lateness, Operation, Payload, Stage, StageId};
 
 impl Analysis<'_> {
@@ -19,6 +19,10 @@ impl Analysis<'_> {
             let stage = self.processor.stage(*id);
             if !stage.inputs.is_empty() {
                 record(identity, UPSTREAM, self.upstream_digests(*id));
+            }
+            if let Some(names) = self.upstream_functions(*id) {
+                record(identity, UPSTREAM_CODE, Vec::new());
+                identity.dependencies.entry(UPSTREAM_CODE.to_owned()).and_modify(|part| part.names = Some(names));
             }
             let is_repartitioned = |input: &Input| matches!(input, Input::Own(FlowRole::Repartition(from)) if stage.inputs.iter().any(|own| own.value == *from));
             if let Operation::Aggregate(aggregate) = &stage.operation
@@ -39,10 +43,24 @@ impl Analysis<'_> {
     }
 
     /// The stages between a store and the sources or the previous stores, which report their own inputs.
-    fn upstream_digests(&self, id: StageId) -> Vec<(String, String)> {
+    fn upstream(&self, id: StageId) -> BTreeSet<StageId> {
         let own = self.processor.stage(id);
-        let path = self.processor.walk_back(id, |stage| stage.name == own.name || !stage.operation.has_state());
-        let stages = path.into_iter().map(|id| self.processor.stage(id));
+        self.processor.walk_back(id, |stage| stage.name == own.name || !stage.operation.has_state())
+    }
+
+    /// The items of `functions` that the expressions of those stages name.
+    fn upstream_functions(&self, id: StageId) -> Option<BTreeSet<String>> {
+        self.processor.functions.as_ref()?;
+        let expressions = self.upstream(id).into_iter().flat_map(|id| {
+            let own = self.processor.stage(id).expressions().into_iter();
+            own.filter(|(_, role)| !matches!(role, ExpressionRole::Peek)).map(move |(expression, _)| (id, expression))
+        });
+        let (names, _) = properties::of_expressions(self, &expressions.collect::<Vec<_>>(), DependencyKind::Topic);
+        names.filter(|names| !names.is_empty())
+    }
+
+    fn upstream_digests(&self, id: StageId) -> Vec<(String, String)> {
+        let stages = self.upstream(id).into_iter().map(|id| self.processor.stage(id));
         stages.filter_map(|stage| Some((stage.name.to_string(), definition(stage)?))).collect()
     }
 

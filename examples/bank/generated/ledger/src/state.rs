@@ -48,9 +48,10 @@ impl stream::State for BalancesState {
     fn identities() -> Vec<stream::StoreIdentity> {
         Vec::from([
             stream::StoreIdentity::new(
-                "bank-ledger-balances-changelog",
-                r#"{"stage":"balances","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"1b10ddf0142df455"}],"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["sink balances",""]]},"sink balances":{"kind":"deletions","stage":"out","digests":["40f19f715410c58d"],"steps":[["balances","40f19f715410c58d"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""]}}}"#,
-            ),
+                    "bank-ledger-balances-changelog",
+                    r#"{"stage":"balances","properties":{"its key type":"String","its operation":"aggregate","its window":"","whether its groups can become empty":"false"},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"1b10ddf0142df455"}],"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["sink balances",""]]},"sink balances":{"kind":"deletions","stage":"out","digests":["40f19f715410c58d"],"steps":[["balances","40f19f715410c58d"]]},"upstream code":{"kind":"topic","stage":"","digests":[""],"names":["change"]},"upstream stages":{"kind":"topic","stage":"","digests":[""]}}}"#,
+                )
+                .with_file("ledger.rs", include_str!("../../../ledger.rs")),
         ])
     }
 

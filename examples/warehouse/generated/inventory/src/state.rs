@@ -155,9 +155,10 @@ impl stream::State for StockState {
                 r#"{"stage":"settled","properties":{"its key type":"String","its operation":"suppress long","the value type in the repartition topic of `by-article`":"schema"},"dependencies":{"sink orders":{"kind":"deletions","stage":"orders","digests":["8a9d186ea77bb39a"],"steps":[["stock","8a9d186ea77bb39a"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["missing","db37f63225ad0632"]]}}}"#,
             ),
             stream::StoreIdentity::new(
-                "warehouse-inventory-overdue-changelog",
-                r#"{"stage":"overdue","properties":{"its key type":"String","its operation":"process long","the value type in the repartition topic of `by-article`":"schema"},"dependencies":{"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["missing","db37f63225ad0632"],["overdue","3b91ab0d21cbd51d"]]}}}"#,
-            ),
+                    "warehouse-inventory-overdue-changelog",
+                    r#"{"stage":"overdue","properties":{"its key type":"String","its operation":"process long","the value type in the repartition topic of `by-article`":"schema"},"dependencies":{"upstream code":{"kind":"topic","stage":"","digests":[""],"names":["overdue"]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["missing","db37f63225ad0632"],["overdue","3b91ab0d21cbd51d"]]}}}"#,
+                )
+                .with_file("overdue.rs", include_str!("../../../overdue.rs")),
         ])
     }
 

@@ -97,9 +97,10 @@ impl stream::State for UsualState {
                 r#"{"stage":"prices","properties":{"its key type":"String","its operation":"versioned table long"},"dependencies":{"topic":{"kind":"topic","stage":"prices","digests":["prices"]}}}"#,
             ),
             stream::StoreIdentity::new(
-                "warehouse-till-rush-changelog",
-                r#"{"stage":"rush","properties":{"its `emit`":"false","its key type":"String","its operation":"aggregate","its window":"session 300000 + 0 ","whether its groups can become empty":"false"},"grace":300000,"fields":[{"name":"","format":"f7a970893226f941","arguments":"dc3a8d5d4a4ef0f2"}],"dependencies":{"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["bulk","8ed7d5f1a97e7ab9"]]}}}"#,
-            ),
+                    "warehouse-till-rush-changelog",
+                    r#"{"stage":"rush","properties":{"its `emit`":"false","its key type":"String","its operation":"aggregate","its window":"session 300000 + 0 ","whether its groups can become empty":"false"},"grace":300000,"fields":[{"name":"","format":"f7a970893226f941","arguments":"dc3a8d5d4a4ef0f2"}],"dependencies":{"upstream code":{"kind":"topic","stage":"","digests":[""],"names":["list"]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["bulk","8ed7d5f1a97e7ab9"]]}}}"#,
+                )
+                .with_file("pricing.rs", include_str!("../../../pricing.rs")),
         ])
     }
 

@@ -1,0 +1,168 @@
+//! Reads some stages or fields of a processor from its sources, for `migrate --backfill` and `up`.
+//!
+//! A backfill is a rebuild that writes only the topics of its scope. It follows the migration of an edit, so a failure
+//! leaves a state with which the new flow can run.
+
+use std::collections::BTreeSet;
+
+use codec::internal::migration::Verb;
+use launch::supervisor::Action;
+use provision::Plan;
+use provision::plan::{Change, Notice};
+use topology::Topology;
+use topology::compatibility::internal::BackfillScope;
+use topology::ir::Service;
+
+use super::confirmation::Confirmation;
+use super::{Rebuild, recreated_sources};
+use crate::context::ClusterContext;
+use crate::event::Event;
+use crate::failure::Failure;
+use crate::migrate::{ProcessorMigration, StoreReport};
+use crate::pause::{self, ChangeOptions};
+use crate::plan::source_reach;
+use crate::program::ServiceProgram;
+use crate::{interrupt, local, savepoint};
+
+/// A backfill that has not started yet.
+#[derive(Debug)]
+pub struct Backfill<'a> {
+    context: &'a ClusterContext,
+    scope: BackfillScope<'a>,
+    /// The processor.
+    pub service: &'a Service,
+    /// How far back each source reaches.
+    pub reach: Vec<String>,
+    /// Why the result may lack records that the state includes, or may be wrong in another way.
+    pub warnings: Vec<String>,
+}
+
+impl<'a> Backfill<'a> {
+    /// Finds out whether the sources of a scope are complete.
+    pub fn plan(
+        context: &'a ClusterContext,
+        (topology, service): (&Topology, &'a Service),
+        scope: BackfillScope<'a>,
+    ) -> Result<Self, Failure> {
+        let sources = scope.sources();
+        let mut partitions = Vec::new();
+        for topic in &sources {
+            partitions.extend(context.client.of(topic)?.into_iter().flatten().map(|it| ((*topic).to_owned(), it)));
+        }
+        let reach = interrupt::block_on(async { Ok(source_reach::read(&partitions, &context.connection).await?) })?;
+        let truncated = reach.iter().filter(|source| source.is_truncated);
+        let mut warnings = scope.warnings();
+        warnings.extend(truncated.map(|source| format!("the earliest records of `{}` were deleted", source.topic)));
+        for topic in recreated_sources::earlier(context, topology, service)? {
+            if sources.contains(topic.as_str()) {
+                warnings.insert(codec::source_ids::replay_warning(&topic));
+            } else if service.reads().all(|source| topology[source.value].name.as_str() != topic) {
+                warnings.insert(format!("the state may include records of `{topic}`, which is no longer a source"));
+            }
+        }
+        let reach = reach.iter().map(ToString::to_string).collect();
+        Ok(Self { context, scope, service, reach, warnings: warnings.into_iter().collect() })
+    }
+
+    /// Adds its verbs to those of a migration, in place of the ones that it overrides.
+    pub fn describe(&self, stores: &mut Vec<StoreReport>) {
+        for (stage, fields) in self.scope.stores() {
+            let processor = self.service.name.to_string();
+            let migrated = stores.extract_if(.., |store| store.processor == processor && store.stage == stage).next();
+            let mut store =
+                migrated.unwrap_or(StoreReport { processor, stage, verbs: Vec::new(), loses_values: false });
+            store.verbs.retain(|line| {
+                let is_named = line.split([':', ' ']).next().is_some_and(|field| fields.contains(field));
+                line.ends_with(&Verb::Drop.to_string()) || !(fields.is_empty() || is_named)
+            });
+            let fields = if fields.is_empty() { ["all values".to_owned()].into() } else { fields };
+            store.verbs.extend(fields.iter().map(|field| format!("{field}: backfill")));
+            stores.push(store);
+        }
+    }
+
+    /// Fails if `topology up` runs instances that may not be stopped, or that would restart with the old flow.
+    pub fn check(&self, program: &ServiceProgram<'_>, options: ChangeOptions<'_>) -> Result<(), Failure> {
+        ProcessorMigration::check_instances(self.context, program, options)
+    }
+
+    /// The rebuild that carries it out. `confirmation` decides on warnings, losses and effects on other processors.
+    pub fn rebuild<'r>(&'r self, confirmation: Option<&'r dyn Confirmation>) -> Result<Rebuild<'r>, Failure> {
+        let Self { context, service, .. } = *self;
+        let group = context.group(service.name.as_str())?;
+        let warnings = self.warnings.clone();
+        Ok(Rebuild { context, group, confirmation, scope: Some(&self.scope), service, warnings, skip_failed: false })
+    }
+}
+
+/// Why the sources of a processor cannot restore the values of a stage that it no longer has.
+pub fn missing_history(
+    context: &ClusterContext,
+    topology: &Topology,
+    service: &Service,
+) -> Result<Vec<String>, Failure> {
+    let group = context.group(service.name.as_str())?;
+    Ok(super::warnings(topology, service, &super::truncated(&group)))
+}
+
+/// The stages of a processor whose values include an edit only from now on.
+pub fn stages_from_now(plan: &Plan, topology: &Topology, service: &Service) -> BTreeSet<String> {
+    let Some(own) = service.processor().filter(|_| !service.is_aggregate()) else { return BTreeSet::new() };
+    let is_from_now = |line: &String| [Verb::Add, Verb::Continue].iter().any(|verb| line.contains(&verb.to_string()));
+    let edited = plan.notices.iter().filter_map(|notice| {
+        let Notice::StoreChanged { processor, stage, verbs, .. } = notice else { return None };
+        (processor == service.name.as_str() && verbs.iter().any(is_from_now)).then(|| stage.clone())
+    });
+    let added = plan.steps.iter().filter(|step| step.risks.iter().any(is_from_now)).filter_map(|step| {
+        let Change::CreateTopic(new) = &step.change else { return None };
+        let topics = topology.flow_topics(service);
+        let changelog = topics.iter().find(|topic| topic.name.as_str() == new.topic.as_str())?;
+        Some(own.stage(changelog.role.stage()).name.to_string())
+    });
+    edited.chain(added).collect()
+}
+
+/// Runs `replace` at a savepoint. If it has replaced the rows, it returns whether the instances already had this flow.
+/// Without `restart`, the instances of `topology up` stay stopped afterwards.
+pub(super) fn swap(
+    (context, program): (&ClusterContext, &ServiceProgram<'_>),
+    ChangeOptions { restart, observer, .. }: ChangeOptions<'_>,
+    is_cancelled: impl Fn() -> bool,
+    replace: impl FnOnce() -> Option<bool>,
+) -> Result<(), Failure> {
+    let name = program.service.name.as_str();
+    let group = context.group(name)?;
+    let instances: Vec<String> = pause::supervised(context, &group)?.into_iter().map(|it| it.name).collect();
+    let control = |action| match context.folder.as_ref().filter(|_| !instances.is_empty()) {
+        Some(folder) => local::control(folder, action, &instances, observer).map(drop),
+        None => Ok(()),
+    };
+    let savepoint = savepoint::reach(context, name, observer)?;
+    let has_left = savepoint.is_group_empty();
+    if !has_left {
+        let Some(group) = pause::wait_for_external_members(context, name, observer, is_cancelled)? else {
+            return Ok(());
+        };
+        control(Action::Stop)?;
+        pause::wait_until_empty(context, &group)?;
+    }
+    let Some(is_deployed) = replace() else {
+        if !has_left {
+            observer.notify(Event::Warning(&format!("`{name}` stays stopped until you start it")));
+        }
+        return Ok(());
+    };
+    let stopped = control(Action::Stop);
+    if is_deployed {
+        drop(savepoint);
+    } else {
+        savepoint.retire_other_flows(program);
+        if group.status.consumers.len() > instances.len() {
+            observer.notify(Event::Notice(&format!(
+                "start the new version of `{name}` unless it runs; any other has stopped"
+            )));
+        }
+    }
+    stopped?;
+    if restart { control(Action::Start) } else { Ok(()) }
+}
