@@ -118,7 +118,7 @@ fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
     let added = MANIFEST.replace(&edits[0].before, &edits[0].after);
     declare(project.path(), &added);
     assert_contains(&run(&["migrate", "sumary"]).expect_code(2).stderr, &["did you mean `summary`?"]);
-    assert_contains(&run(&["migrate"]).expect_code(1).stderr, &["run `topology apply` first"]);
+    assert_contains(&run(&["migrate"]).expect_code(2).stderr, &["totals-value", "review the plan above"]);
     assert_contains(&run(&["apply", "--yes"]).expect_code(0).stdout, &[&edits[0].output]);
     declare(project.path(), &added.replace("tumbling: 1h", "tumbling: 2h"));
     assert_contains(&run(&["migrate"]).expect_code(1).stderr, &["no migration covers", "its window has changed"]);

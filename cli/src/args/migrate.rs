@@ -10,8 +10,8 @@ use super::{Endpoints, OffsetChangeArgs};
                   drop. The running instances then drain their internal topics and stop at a savepoint, while \
                   producers keep writing. The state is converted in one transaction, and the new version continues \
                   from the same offsets.\n\n\
-                  Run `topology apply` first. The command tells you when to stop the instances that `topology up` does \
-                  not run. On a local cluster, `topology up` migrates by itself."
+                  The command also applies the topics, schemas and ACLs of the edit, and deletes none. A new path of \
+                  processors starts where the old one has stopped. `topology up` migrates by itself."
 )]
 pub(crate) struct MigrateArgs {
     /// Processor. Default: all that need a migration, upstream first.
@@ -20,7 +20,7 @@ pub(crate) struct MigrateArgs {
     /// Read this stage or field from the sources again, also without an edit. Repeatable.
     #[arg(long, value_name = "STAGE[.FIELD]")]
     pub(crate) backfill: Vec<String>,
-    /// Do not prompt before stored values or output rows are deleted or replaced.
+    /// Do not prompt before the plan is applied, or before stored values or output rows are deleted or replaced.
     #[arg(short, long)]
     pub(crate) yes: bool,
     /// Build with optimizations. Use this under `topology up --release`.

@@ -90,6 +90,7 @@ fn plan_and_apply(inputs: &ApplyInputs<'_>, terminal: Terminal) -> Result<Option
     let marks = RefusalMarks::of(&report);
     let PlanReport { plan, desired, observed, .. } = report;
     plan::refuse_conflicts(request.topology, &plan)?;
+    plan::refuse_new_paths(request.topology, &plan)?;
     // This needs the current record counts, which `remaining_steps` replaces with the saved ones.
     let strict = if args.strict && !plan.is_blocked() { plan::require_strict(&plan, saved.as_ref()) } else { Ok(()) };
     let plan = if let Some(saved) = saved {

@@ -1,10 +1,18 @@
 //! `migrate`: moves processors to their edited flows at a savepoint, and keeps their state.
 
+mod resources;
 mod backfill;
 
-use operate::internal::migrate::{self, MigrationReport, ProcessorMigration, StoreReport};
+use operate::internal::migrate::{self, MigrationReport, PathMigration, ProcessorMigration, StoreReport};
+use operate::internal::{passwords, plan};
+use operate::plan::{PlanReport, PlanRequest};
+use provision::Plan;
+use provision::plan::Change;
+use topology::Topology;
+use topology::ir::{Cluster, Service};
 
 use self::backfill::Backfills;
+pub(crate) use self::resources::MigrationResources;
 use crate::args::MigrateArgs;
 use crate::cargo::Profile;
 use crate::command::Scope;
@@ -16,97 +24,209 @@ use crate::reports::{options, print};
 use crate::session::{self, Session};
 use crate::{planning, unresponsive};
 
+pub(crate) const PATH_QUESTION: &str = "Start the new path without this state and these results?";
+
+/// One run of the command.
+struct MigrateCommand<'a> {
+    args: &'a MigrateArgs,
+    scope: &'a Scope,
+    session: &'a Session,
+    backfills: &'a Backfills<'a>,
+}
+
 pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
-    let session = Session::open(scope, &args.endpoints)?;
+    let mut session = Session::open(scope, &args.endpoints)?;
+    if let Some(project) = &session.project {
+        session.target = session.target.with_revision(project);
+    }
     let (project, topology) = session.checked(terminal)?;
     let named = args.processor.as_deref().map(|name| session::processor(topology, name)).transpose()?;
     let backfills = Backfills::plan(&session, topology, args, terminal)?;
+    let command = MigrateCommand { args, scope, session: &session, backfills: &backfills };
 
-    let request = planning::request(project, topology, scope.global.environment(topology)?);
+    let mut request = plan::for_migration(planning::request(project, topology, scope.global.environment(topology)?));
+    plan::track_revision(&mut request, session.target.recorded().revision, None);
     let connection = session.context.connection.clone().skipping_connectors();
-    let plan = unresponsive::block_on(&connection, terminal, request.plan(&connection))?.plan;
+    let PlanReport { plan, desired, observed, .. } =
+        unresponsive::block_on(&connection, terminal, request.plan(&connection))?;
+    let plan = session.target.label(plan);
+    let selected = selected(topology, &plan, named)?;
     let mut services = migrate::candidates(topology, &plan);
-    services.retain(|service| named.is_none_or(|named| named.name == service.name));
-    let selected = topology.services.iter().filter(|service| named.is_none_or(|named| named.name == service.name));
-    for service in selected {
+    services.retain(|service| selected.iter().any(|own| own.name == service.name));
+    for service in &selected {
         match migrate::require_no_rebuild(&plan, service) {
             // The backfill takes the place of the migration, and checks that it covers the whole edit.
             Err(_) if backfills.includes(service) => services.retain(|other| other.name != service.name),
             checked => checked?,
         }
     }
-    let mut built = backfills.services();
-    built.extend(services.iter().filter(|service| !backfills.includes(service)));
-    if built.is_empty() {
-        print(&MigrationReport::new(&[], options(args.change, &terminal)), text, args.change.format, terminal);
+    let paths = command.paths(&request, &plan, &selected)?;
+    planning::show_schema_findings(&request, &desired, &observed, terminal);
+    if !command.confirm_plan(&plan, &selected)? {
         return Ok(ExitStatus::Clean);
     }
+
+    services.retain(|service| paths.is_empty() || migrate::needs_savepoint(&plan, service));
+    if args.change.dry_run && plan.steps.iter().any(|step| matches!(step.change, Change::CreateTopic(_))) {
+        // The new build cannot check the state without its topics.
+        let mut report = MigrationReport::planned(&plan, &services, &paths);
+        backfills.describe(&mut report);
+        print(&report, text, args.change.format, terminal);
+        return Ok(ExitStatus::Clean);
+    }
+    let mut needed = backfills.services();
+    needed.extend(services.iter().filter(|service| !backfills.includes(service)));
+    // The build comes first, because a registered schema constrains all later versions.
+    let build = || Executables::build_with(Profile::from_release(args.release), project, &needed, scope);
+    let executables = (!needed.is_empty()).then(build).transpose()?;
+    let connection =
+        if args.change.dry_run { connection } else { connection.with_passwords(passwords::read(project, &plan)?) };
+    let resources =
+        MigrationResources { request: &request, plan: &plan, desired: &desired, connection: &connection, terminal };
     if !args.change.dry_run {
-        built.iter().try_for_each(|service| migrate::require_applied(&plan, topology, service))?;
+        resources.apply_before_handover()?;
     }
-    let executables = Executables::build_with(Profile::from_release(args.release), project, &built, scope)?;
     let mut migrations = Vec::new();
-    for service in services {
+    for (service, executables) in services.iter().zip(executables.iter().cycle()) {
         terminal.step("Checking", &format!("the state of {}", service.name));
-        migrations.extend(ProcessorMigration::prepare(
-            &session.context,
-            executables.program(service)?,
-            &plan,
-            &terminal,
-        )?);
+        let program = executables.program(service)?;
+        migrations.extend(ProcessorMigration::prepare(&session.context, program, &plan, &terminal)?);
     }
-    execute((&migrations, &backfills, &executables), &session, args, scope)
+    command.execute((&paths, &migrations), executables.as_ref(), &resources)
 }
 
-fn execute(
-    (migrations, backfills, executables): (&[ProcessorMigration<'_>], &Backfills<'_>, &Executables<'_>),
-    session: &Session,
-    args: &MigrateArgs,
-    scope: &Scope,
-) -> Result<ExitStatus, Failure> {
-    let terminal = scope.terminal;
-    let options = options(args.change, &terminal);
-    let mut report = MigrationReport::new(migrations, options);
-    backfills.describe(&mut report);
-    if !options.dry_run && !report.stores.is_empty() {
-        session.permit_deletion(terminal)?;
-        migrations.iter().try_for_each(|migration| migration.check(options))?;
-        backfills.check(executables)?;
-        terminal.report(&verbs(&report));
-        let question = "Delete the stored values of the fields that are dropped or start empty?";
-        if report.stores.iter().any(|store| store.loses_values)
-            && !args.yes
-            && !terminal.confirm(question, "pass `--yes` to delete the stored values of these fields")?
-        {
-            terminal.info("nothing was changed");
-            return Ok(ExitStatus::Clean);
-        }
-        if migrations.iter().any(|migration| migration.sinks.needs_consent)
-            && !args.yes
-            && !terminal.confirm("Write these rows to the output topics?", "pass `--yes` to write these rows")?
-        {
-            terminal.info("nothing was changed");
-            return Ok(ExitStatus::Clean);
-        }
-        for migration in migrations {
-            migration.run(&terminal)?;
-            terminal.step("Migrated", migration.processor());
-        }
+/// The text of a plan without its advice to run this command.
+pub(crate) fn without_hints(text: &str) -> String {
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with("Run `topology migrate"));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// The services to migrate. The processors of a path can only be migrated together.
+fn selected<'t>(topology: &'t Topology, plan: &Plan, named: Option<&Service>) -> Result<Vec<&'t Service>, Failure> {
+    if let Some(named) = named.filter(|named| migrate::changes_paths(plan) && !migrate::is_on_new_path(plan, named)) {
+        return Err(Failure::usage(format!("cannot migrate only `{}`: other processors have a new path", named.name))
+            .help("run `topology migrate` without a processor; nothing was changed"));
     }
-    // A dry run has not migrated the state, and so cannot count the rows that differ from it.
-    if !options.dry_run || migrations.is_empty() {
-        backfills.run(executables, &mut report)?;
+    let is_named = |service: &Service| named.is_none_or(|named| named.name == service.name);
+    Ok(topology.services.iter().filter(|service| is_named(service) || migrate::is_on_new_path(plan, service)).collect())
+}
+
+impl<'a> MigrateCommand<'a> {
+    fn paths(
+        &self,
+        request: &PlanRequest<'a>,
+        plan: &Plan,
+        selected: &[&Service],
+    ) -> Result<PathMigration<'a>, Failure> {
+        let mut paths = PathMigration::prepare(&self.session.context, request.topology, plan)?;
+        // On a cluster of `up`, services have full access.
+        if matches!(request.environment.cluster, Cluster::External(_)) {
+            paths.include_added(plan, selected)?;
+        }
+        paths.check()?;
+        if !self.args.change.dry_run && !self.args.change.restart && paths.is_supervised()? {
+            return Err(Failure::environment("cannot migrate the path while `topology up` runs its processors")
+                .help("run `topology up`, which also starts the new processors; nothing was changed"));
+        }
+        Ok(paths)
     }
-    print(&report, text, args.change.format, terminal);
-    Ok(ExitStatus::Clean)
+
+    /// Shows the steps of the plan, and returns whether to go on.
+    fn confirm_plan(&self, plan: &Plan, selected: &[&Service]) -> Result<bool, Failure> {
+        let terminal = self.scope.terminal;
+        if plan.steps.is_empty() && !plan.is_blocked() {
+            return Ok(true);
+        }
+        terminal.report(&without_hints(&plan.to_text(terminal.color)));
+        if plan.is_blocked() {
+            return Err(plan::blocked(plan));
+        }
+        let topology = self.session.checked(terminal)?.0.deployable(terminal)?;
+        // The plan also has the topics and ACLs of the processors that are not migrated.
+        plan::refuse_other_conflicts(topology, plan, selected)?;
+        self.session.target.permit(plan)?;
+        Ok(self.args.change.dry_run || self.confirm("Apply this plan?", "review the plan above, and pass `--yes`")?)
+    }
+
+    fn execute(
+        &self,
+        (paths, migrations): (&PathMigration<'_>, &[ProcessorMigration<'_>]),
+        executables: Option<&Executables<'_>>,
+        resources: &MigrationResources<'_>,
+    ) -> Result<ExitStatus, Failure> {
+        let terminal = self.scope.terminal;
+        let options = options(self.args.change, &terminal);
+        let mut report = MigrationReport::new(migrations, options);
+        report.paths = paths.lines();
+        self.backfills.describe(&mut report);
+        let has_work = !report.stores.is_empty() || !paths.is_empty();
+        if has_work && !options.dry_run {
+            self.session.permit_deletion(terminal)?;
+            migrations.iter().try_for_each(|migration| migration.check(options))?;
+            executables.iter().try_for_each(|executables| self.backfills.check(executables))?;
+            terminal.report(&verbs(&report));
+            if !self.confirm_losses(paths, migrations)? {
+                return Ok(ExitStatus::Clean);
+            }
+            if !paths.is_empty() {
+                paths.run(&terminal)?;
+                terminal.step("Migrated", "the path");
+            }
+            for migration in migrations {
+                migration.run(&terminal)?;
+                terminal.step("Migrated", migration.processor());
+            }
+        }
+        // A dry run has not migrated the state, and so cannot count the rows that differ from it.
+        if let Some(executables) = executables.filter(|_| !options.dry_run || migrations.is_empty()) {
+            self.backfills.run(executables, &mut report)?;
+        }
+        if !options.dry_run {
+            resources.apply_after_handover()?;
+            for processor in paths.processors() {
+                terminal.report(&format!("start the new version of `{processor}` now"));
+            }
+        }
+        print(&report, text, self.args.change.format, terminal);
+        Ok(ExitStatus::Clean)
+    }
+
+    fn confirm_losses(
+        &self,
+        paths: &PathMigration<'_>,
+        migrations: &[ProcessorMigration<'_>],
+    ) -> Result<bool, Failure> {
+        let questions = [
+            paths.needs_consent().then_some((PATH_QUESTION, "pass `--yes` to accept these losses")),
+            migrations.iter().flat_map(|migration| &migration.stores).any(|store| store.loses_values).then_some((
+                "Delete the stored values of the fields that are dropped or start empty?",
+                "pass `--yes` to delete the stored values of these fields",
+            )),
+            migrations
+                .iter()
+                .any(|migration| migration.sinks.needs_consent)
+                .then_some(("Write these rows to the output topics?", "pass `--yes` to write these rows")),
+        ];
+        questions.into_iter().flatten().try_fold(true, |all, (question, help)| Ok(all && self.confirm(question, help)?))
+    }
+
+    fn confirm(&self, question: &str, help: &str) -> Result<bool, Failure> {
+        let is_confirmed = self.args.yes || self.scope.terminal.confirm(question, help)?;
+        if !is_confirmed {
+            self.scope.terminal.info("nothing was migrated");
+        }
+        Ok(is_confirmed)
+    }
 }
 
 fn text(report: &MigrationReport) -> String {
-    match report.stores.len() {
-        0 => "no state store needs a migration\n".to_owned(),
-        count if report.dry_run => format!("{}\nwould migrate {}\n", verbs(report), counted(count, "state store")),
-        count => format!("migrated {}\n", counted(count, "state store")),
+    let path = (!report.paths.is_empty()).then(|| "the path".to_owned());
+    let stores = (!report.stores.is_empty()).then(|| counted(report.stores.len(), "state store"));
+    match path.into_iter().chain(stores).collect::<Vec<_>>().join(" and ") {
+        all if all.is_empty() => "no state store needs a migration\n".to_owned(),
+        all if report.dry_run => format!("{}\nwould migrate {all}\n", verbs(report)),
+        all => format!("migrated {all}\n"),
     }
 }
 
@@ -114,5 +234,10 @@ fn verbs(report: &MigrationReport) -> String {
     let store = |StoreReport { processor, stage, verbs, .. }: &StoreReport| {
         format!("Stage `{stage}` of processor {processor}:\n    {}", verbs.join("\n    "))
     };
-    report.stores.iter().map(store).chain(report.sinks.iter().cloned()).collect::<Vec<_>>().join("\n")
+    let path = (!report.paths.is_empty()).then(|| format!("The new path:\n    {}", report.paths.join("\n    ")));
+    path.into_iter()
+        .chain(report.stores.iter().map(store))
+        .chain(report.sinks.iter().cloned())
+        .collect::<Vec<_>>()
+        .join("\n")
 }

@@ -43,7 +43,7 @@ use crate::interrupt::{self, Signals};
 use crate::project::Project;
 use crate::terminal::Terminal;
 use crate::toolchain::Built;
-use crate::{executables, generation, planning};
+use crate::{executables, generation};
 
 /// How long services may take to become ready, unless `--wait` has a timeout.
 const READY_TIMEOUT: Duration = Duration::from_mins(1);
@@ -52,6 +52,7 @@ const WAIT_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// The inputs of every phase of `up`.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a command-line flag")]
 struct Job<'a> {
     project: &'a Project,
     topology: &'a Topology,
@@ -65,7 +66,7 @@ struct Job<'a> {
     console_writes: bool,
     /// The connectors that may lose their offsets.
     may_reread: &'a [String],
-    /// Whether a migration may delete stored values without a prompt.
+    /// Whether a migration needs no confirmation.
     yes: bool,
     ready_timeout: Duration,
     /// Whether this is the background process of `--detach`.
@@ -175,7 +176,7 @@ impl Job<'_> {
         let external = connect::external(self.project, self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local_with_login(self.environment, endpoints));
         let connection = connect::with_workers(connection, self.project, self.environment);
-        let request = planning::request(self.project, self.topology, self.environment);
+        let request = self.request();
         let mut desired = plan::goal(&request);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
         if !is_external {
@@ -213,6 +214,7 @@ impl Job<'_> {
                     | Notice::StageOutdated { .. }
                     | Notice::RebuildRequired { .. }
                     | Notice::StoreChanged { .. }
+                    | Notice::PathChanged { .. }
                     | Notice::ResultsStranded { .. }
                     | Notice::RecordsRepeated { .. }
                     | Notice::StateIdentityNotChecked { .. }
@@ -229,14 +231,15 @@ impl Job<'_> {
                     | Notice::UsersNotCompared { .. }
             )
         };
-        // `up` stops its own instances and checks again, but cannot stop instances on an external cluster.
+        // On a local cluster, `up` drains such a topic.
         let is_in_use = |notice: &&Notice| is_external && matches!(notice, Notice::AbandonedTopicInUse { .. });
         for notice in plan.notices.iter().filter(|notice| is_urgent(notice) || is_in_use(notice)) {
-            self.terminal.info(&format!("     attention: {notice}"));
+            self.terminal
+                .info(&format!("     attention: {}", crate::command::migrate::without_hints(&notice.to_string())));
         }
         self.show_new_stores(&plan);
-        // `up` never changes an external cluster; that requires an explicit `apply`.
-        if !plan.steps.is_empty() && is_external {
+        // `up` changes an external cluster only for a migration, after confirmation.
+        if !plan.steps.is_empty() && is_external && !self.migrates_external(&plan) {
             self.terminal.report(&plan.to_text(self.terminal.color));
             return Err(Failure::findings(
                 "the external cluster does not match the manifest, and `up` does not change external clusters",
@@ -263,9 +266,9 @@ impl Job<'_> {
         let Planned { connection, plan, desired } = planned;
         if plan.steps.is_empty() {
             self.terminal.step("Unchanged", "topics and schemas, which already match the manifest");
-        } else {
+        } else if !self.migrates_external(plan) {
             self.show_connector_risks(plan);
-            let request = planning::request(self.project, self.topology, self.environment);
+            let request = self.request();
             let run = Some((invocation(self.topology, Purpose::Apply), PlanInputs::Compare(&request, desired)));
             self.execute(&PlannedRun { plan, connection, run }).await?;
         }

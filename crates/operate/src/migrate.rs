@@ -5,11 +5,15 @@
 //! format of partial aggregates needs the savepoint, but no conversion.
 //!
 //! * `preconditions`: what a plan must show before a migration, and the order of several.
+//! * `paths`: hands the records of a topic over from one path of processors to another.
+//! * `abandoned`: the internal topics that only the old flow reads.
 //! * `process`: runs the new build, and shows its progress.
 //! * `dropped`: discards the pending results of removed stages.
 //! * `settings`: the settings with which results may be derived.
 
 mod preconditions;
+mod paths;
+mod abandoned;
 mod dropped;
 mod process;
 mod settings;
@@ -27,8 +31,12 @@ use provision::plan::Notice;
 use records::Record;
 use serde::Serialize;
 use topology::compatibility::internal::StoreChange;
+use topology::ir::Service;
 
-pub use self::preconditions::{candidates, needs_conversion, needs_savepoint, require_applied, require_no_rebuild};
+pub use self::paths::PathMigration;
+pub use self::preconditions::{
+    candidates, changes_paths, is_on_new_path, needs_conversion, needs_savepoint, require_no_rebuild,
+};
 use self::process::MigratorProcess;
 use crate::context::ClusterContext;
 use crate::event::{Event, Observer};
@@ -44,6 +52,8 @@ pub struct MigrationReport {
     format_version: u32,
     /// Whether nothing was changed.
     pub dry_run: bool,
+    /// What happens to the paths between processors.
+    pub paths: Vec<String>,
     /// The row counts of the output topics that are derived, and the processors that count those rows again.
     pub sinks: Vec<String>,
     /// The stores that need a migration or a savepoint, upstream processors first.
@@ -79,7 +89,24 @@ impl MigrationReport {
     pub fn new(migrations: &[ProcessorMigration<'_>], options: ChangeOptions<'_>) -> Self {
         let stores = migrations.iter().flat_map(|migration| migration.stores.clone()).collect();
         let sinks = migrations.iter().flat_map(|migration| migration.sinks.lines.clone()).collect();
-        Self { format_version: FORMAT_VERSION, dry_run: options.dry_run, sinks, stores }
+        Self { format_version: FORMAT_VERSION, dry_run: options.dry_run, paths: Vec::new(), sinks, stores }
+    }
+
+    /// The dry run of these processors, as far as a plan shows it.
+    pub fn planned(plan: &Plan, services: &[&Service], paths: &PathMigration<'_>) -> Self {
+        let stores = plan.notices.iter().filter_map(|notice| {
+            let Notice::StoreChanged { processor, stage, verbs, needs_savepoint: true, .. } = notice else {
+                return None;
+            };
+            services.iter().any(|service| service.name.as_str() == processor).then(|| StoreReport {
+                processor: processor.clone(),
+                stage: stage.clone(),
+                verbs: verbs.clone(),
+                loses_values: verbs.iter().any(|verb| verb.contains(": drop") || verb.contains("starts empty")),
+            })
+        });
+        let stores = stores.chain(services.iter().flat_map(|service| abandoned::reports(plan, service))).collect();
+        Self { format_version: FORMAT_VERSION, dry_run: true, paths: paths.lines(), sinks: Vec::new(), stores }
     }
 }
 
@@ -134,6 +161,7 @@ impl<'a> ProcessorMigration<'a> {
                 None => prepared.stores.push(report(stage, verbs.clone())),
             }
         }
+        prepared.stores.extend(abandoned::reports(plan, prepared.program.service));
         Ok((!prepared.stores.is_empty()).then_some(prepared))
     }
 
@@ -240,6 +268,7 @@ impl<'a> ProcessorMigration<'a> {
     fn require_no_partial_aggregates(&self) -> Result<(), Failure> {
         let name = self.processor();
         let group = self.context.group(name)?;
+        abandoned::require_drained(self.context, &group)?;
         let is_internal = |topic: &str| !group.reads(topic) && codec::pack::may_hold_packs(topic);
         let partitions: Vec<_> = group.positions.keys().filter(|(topic, _)| is_internal(topic)).cloned().collect();
         if partitions.is_empty() {

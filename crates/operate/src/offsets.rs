@@ -29,7 +29,7 @@ use crate::failure::Failure;
 use crate::pause::ChangeOptions;
 
 pub use self::backup::OffsetBackup;
-pub(crate) use self::change::{Intent, change, commit};
+pub(crate) use self::change::{Intent, change, commit, retire_all};
 pub use self::change::{OffsetChange, PartitionChange};
 pub use self::listing::{GroupOffsets, OffsetListing, PartitionOffsets, list};
 pub(crate) use self::replaced::ReplacedPaths;

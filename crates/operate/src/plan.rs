@@ -18,7 +18,8 @@
 //! `compare` runs the checks in order:
 //! * `internal_partitions`: the partition count of a new internal topic that must match existing ones.
 //! * `state`: state stores that must be converted or rebuilt.
-//! * `truncated_sources`: the records that such a rebuild would lack.
+//! * `paths`: the conflicts that a migration of paths resolves.
+//! * `truncated_sources`: the records that a rebuild would lack.
 //! * `derived_stores`: the new stores that a migration fills.
 //! * `source_reach`: how far back a backfill would reach.
 //! * `partitioning`: join inputs that are not co-partitioned.
@@ -35,6 +36,7 @@
 pub(crate) mod compare;
 mod internal_partitions;
 pub(crate) mod state;
+pub(crate) mod paths;
 mod truncated_sources;
 mod partitioning;
 mod derived_stores;
@@ -84,6 +86,8 @@ pub struct PlanRequest<'a> {
     pub purge: Option<BTreeSet<String>>,
     selectors: Vec<Selector>,
     checkout: Option<pipeline::Checkout>,
+    /// Whether the caller brings the processors to a savepoint.
+    is_for_migration: bool,
 }
 
 /// A plan, and the two states that it compares.
@@ -112,6 +116,7 @@ impl<'a> PlanRequest<'a> {
             purge: None,
             selectors: Vec::new(),
             checkout: None,
+            is_for_migration: false,
         }
     }
 

@@ -31,6 +31,7 @@ pub(crate) fn a_plan_and_a_reset_count_the_deleted_records_of_a_source() {
         "3 offsets of `a` will never be processed",
     ];
     binary::assert_contains(&reset.stderr, &expected);
+    shop.declare(&[processor("p", "a", "aggregate: sum(event), into: long", "x")], "");
     // The values of a stand-in are not those of the declared stage, so the plan recommends a replay.
     binary::assert_contains(&shop.run(&["plan"]).stdout, &["topology replay p", LOST]);
     shop.run(&["processors", "reset", "p", "--yes"]).expect_code(0);

@@ -10,6 +10,8 @@ use runtime::{HandlerError, Output, Processor, ServiceInfo, Start, Topic};
 pub(crate) const ROLE: &str = "stand-in";
 /// The variable with the lines of the flow record.
 pub(super) const FLOW: &str = "STAND_IN_FLOW";
+/// The fingerprint of a generated `count()`, so that `plan` accepts the state of that stage.
+const FINGERPRINT: u32 = 801_519_965;
 
 static RECORD: LazyLock<String> = LazyLock::new(|| std::env::var(FLOW).expect("the test has set the flow"));
 
@@ -17,7 +19,7 @@ struct Counts(Vec<(&'static str, Table<Utf8, Count>)>);
 
 impl State for Counts {
     fn new() -> Self {
-        Self(fields(&RECORD, "changelog").into_iter().map(|changelog| (changelog, Table::new(1))).collect())
+        Self(fields(&RECORD, "changelog").into_iter().map(|changelog| (changelog, Table::new(FINGERPRINT))).collect())
     }
 
     fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {

@@ -1,46 +1,57 @@
-//! Migrates the processors of a local cluster before their edited flows start.
+//! Migrates processors before their edited flows start.
 
 use codec::flow_record::CHANGELOG_SUFFIX;
 use launch::ProcessSpec;
 use launch::proc::identity::RunId;
 use operate::context::ClusterContext;
-use operate::internal::migrate::{self, ProcessorMigration};
+use operate::internal::migrate::{self, PathMigration, ProcessorMigration};
+use operate::internal::plan::{for_migration, refuse_conflicts};
+use operate::plan::PlanRequest;
 use operate::program::ServiceProgram;
 use provision::Plan;
-use provision::plan::Change;
+use provision::plan::{Change, Notice};
 use topology::ir::{Cluster, Service};
 
 use super::{Job, Planned};
-use crate::cargo::Profile;
+use crate::command::migrate::{MigrationResources, PATH_QUESTION, without_hints};
 use crate::executables::executable;
 use crate::failure::Failure;
+use crate::planning;
 use crate::toolchain::Built;
 
 impl Job<'_> {
     /// Migrates the processors that need it. They stay stopped until the supervisor gets their new specifications,
     /// because their settings or their executable may have changed too.
     pub(super) fn migrate(&self, planned: &Planned, built: &Built, run: &RunId) -> Result<(), Failure> {
-        let Planned { plan, connection, .. } = planned;
+        let Planned { plan, connection, desired } = planned;
         let Self { project, topology, environment, terminal, .. } = *self;
         let services = self.unmigrated(plan);
-        if matches!(environment.cluster, Cluster::External(_)) {
-            return refuse_conversions(plan, &services, self.profile);
-        }
-        if services.is_empty() {
+        let is_external = self.migrates_external(plan);
+        if !is_external && (self.is_external() || (services.is_empty() && !migrate::changes_paths(plan))) {
             return Ok(());
         }
         tokio::task::block_in_place(|| {
+            let mut affected = topology.services.iter().filter(|service| is_held_back(plan, service));
+            affected.try_for_each(|service| migrate::require_no_rebuild(plan, service))?;
+            let request = self.request();
+            let resources = MigrationResources { request: &request, plan, desired, connection, terminal };
+            if is_external {
+                refuse_conflicts(topology, plan)?;
+                terminal.report(&without_hints(&plan.to_text(terminal.color)));
+                self.confirm("Apply this plan to the external cluster, and migrate its processors?")?;
+                resources.apply_before_handover()?;
+            }
             let mut context = ClusterContext::connect(connection.clone())?;
             project.attach(&mut context, Some(environment.name.to_string()));
             let mut migrations = Vec::new();
             for service in services {
-                migrate::require_no_rebuild(plan, service)?;
                 let executable = executable(topology, &built.rust, service)?;
                 let program = ServiceProgram { executable, root: &project.root, topology, service, environment, run };
                 let migration = ProcessorMigration::prepare(&context, program, plan, &terminal)?;
                 migration.iter().try_for_each(|migration| self.confirm_losses(&context, (migration, &program)))?;
                 migrations.extend(migration);
             }
+            self.migrate_paths(&context, plan)?;
             for (position, migration) in migrations.iter().enumerate() {
                 migration.stop_and_convert(&terminal).inspect_err(|_| {
                     for name in migrations[..position].iter().map(ProcessorMigration::processor) {
@@ -51,8 +62,53 @@ impl Job<'_> {
                 terminal.step("Migrated", migration.processor());
                 migration.sinks.lines.iter().for_each(|line| terminal.info(line));
             }
-            Ok(())
+            if is_external { resources.apply_after_handover() } else { Ok(()) }
         })
+    }
+
+    fn migrate_paths(&self, context: &ClusterContext, plan: &Plan) -> Result<(), Failure> {
+        if !migrate::changes_paths(plan) {
+            return Ok(());
+        }
+        let mut paths = PathMigration::prepare(context, self.topology, plan)?;
+        if self.is_external() {
+            paths.include_added(plan, &[])?;
+        }
+        paths.check()?;
+        if paths.needs_consent() {
+            self.confirm(PATH_QUESTION)?;
+        }
+        paths.run(&self.terminal)?;
+        self.terminal.step("Migrated", "the path");
+        Ok(())
+    }
+
+    fn confirm(&self, question: &str) -> Result<(), Failure> {
+        if self.yes || self.terminal.confirm(question, "review the migration above, then run `topology up --yes`")? {
+            return Ok(());
+        }
+        Err(Failure::findings("the migration was not confirmed").help("revert the edit, or run `topology up` again"))
+    }
+
+    /// The request for the plan. On an external cluster, `up` takes a savepoint only if it has to.
+    pub(super) fn request(&self) -> PlanRequest<'_> {
+        let request = planning::request(self.project, self.topology, self.environment);
+        if self.is_external() { request } else { for_migration(request) }
+    }
+
+    /// Whether a new flow cannot start on an external cluster without a migration.
+    pub(super) fn migrates_external(&self, plan: &Plan) -> bool {
+        let is_converted = |service| migrate::needs_conversion(plan, service);
+        let moves_offsets = |notice: &Notice| {
+            matches!(notice, Notice::PathChanged { conflicts, .. }
+                if conflicts.iter().any(|conflict| !matches!(conflict, Notice::PathNotRecorded { .. })))
+        };
+        self.is_external()
+            && (plan.notices.iter().any(moves_offsets) || self.topology.services.iter().any(is_converted))
+    }
+
+    fn is_external(&self) -> bool {
+        matches!(self.environment.cluster, Cluster::External(_))
     }
 
     /// Migrates before the first start, and returns whether that has succeeded. Otherwise it removes the processors from
@@ -68,7 +124,8 @@ impl Job<'_> {
             return Err(failure);
         }
         self.terminal.report(&failure.render(self.terminal.color));
-        for Service { name, .. } in self.unmigrated(&planned.plan) {
+        for Service { name, .. } in self.topology.services.iter().filter(|service| is_held_back(&planned.plan, service))
+        {
             let omitted = specs.extract_if(.., |spec| spec.service.as_deref() == Some(name.as_str()));
             let omitted: Vec<String> = omitted.map(|spec| spec.name).collect();
             for spec in &mut *specs {
@@ -96,11 +153,7 @@ impl Job<'_> {
     }
 }
 
-fn refuse_conversions(plan: &Plan, services: &[&Service], profile: Profile) -> Result<(), Failure> {
-    let Some(Service { name, .. }) = services.iter().find(|service| migrate::needs_conversion(plan, service)) else {
-        return Ok(());
-    };
-    let release = if profile == Profile::Release { " --release" } else { "" };
-    Err(Failure::findings(format!("`{name}` needs a migration, and `up` does not change external clusters"))
-        .help(format!("run `topology migrate {name} --restart{release}`, then `topology up{release}` again")))
+/// Whether the new flow of a service must not start before the migration.
+fn is_held_back(plan: &Plan, service: &Service) -> bool {
+    migrate::needs_savepoint(plan, service) || migrate::is_on_new_path(plan, service)
 }

@@ -11,8 +11,6 @@ use launch::{Kind, ProcessSpec};
 use operate::internal::local::{Endpoints, running};
 use operate::internal::plan;
 use operate::local::failed;
-use provision::Plan;
-use provision::plan::Notice;
 
 use super::Job;
 use crate::exit::ExitStatus;
@@ -22,7 +20,7 @@ use crate::interrupt::Signals;
 use crate::terminal::Terminal;
 use crate::{supervision, toolchain};
 
-/// How long a processor may take to stop, or the cluster to restart.
+/// How long the cluster may take to restart.
 const ACTION_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(super) async fn run(job: Job<'_>, client: Client, mut signals: Signals) -> Result<ExitStatus, Failure> {
@@ -56,14 +54,6 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     };
     let ((worker, planned), built) = tokio::try_join!(prepare, build)?;
     plan::refuse_unreadable_state(&planned.plan)?;
-    let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {
-        let planned = Box::pin(job.plan(&endpoints)).await;
-        planned.inspect_err(|_| {
-            terminal.info("     attention: the processor stays stopped until `topology up` succeeds");
-        })?
-    } else {
-        planned
-    };
     job.apply(&planned).await?;
 
     let mut ours = ports_in_use(&status);
@@ -79,8 +69,8 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     specs.extend(services);
     specs.extend(console);
 
-    job.migrate(&planned, &built, &run)?;
-    job.backfill(&planned, &built, &run)?;
+    let migrated = job.migrate(&planned, &built, &run).and_then(|()| job.backfill(&planned, &built, &run));
+    migrated.inspect_err(|_| job.show_unfinished_backfills(&planned.plan))?;
     let unready = |error: launch::Error| failed("not all processes are ready", &error);
     let changes = client
         .reconcile(specs, Others::Stop, job.ready_timeout, supervision::notices(terminal))
@@ -114,31 +104,6 @@ async fn update_worker(
     let changes = client.reconcile(specs, Others::Keep, super::worker::READY_TIMEOUT, notices).await.map_err(cannot)?;
     supervision::report_changes(&changes, job.terminal);
     Ok(worker)
-}
-
-/// Stops the processors whose running flow uses an internal topic that the new flow abandons, and returns whether there
-/// were any. Whether such a topic has unread records is known only once nothing writes to it.
-async fn stop_outgoing_flows(
-    client: &Client,
-    status: &Status,
-    plan: &Plan,
-    terminal: Terminal,
-) -> Result<bool, Failure> {
-    let is_outgoing = |record: &&ProcessRecord| {
-        plan.notices.iter().any(|notice| {
-            matches!(notice, Notice::AbandonedTopicInUse { processor, .. } if record.service.as_ref() == Some(processor))
-        })
-    };
-    let records = status.processes.iter().map(|process| &process.record);
-    let names: Vec<String> = records.filter(is_outgoing).map(|record| record.name.clone()).collect();
-    if names.is_empty() {
-        return Ok(false);
-    }
-    let cannot = |error: launch::Error| failed("the processor could not be stopped", &error);
-    let changes =
-        client.act(Action::Stop, names, ACTION_TIMEOUT, supervision::notices(terminal)).await.map_err(cannot)?;
-    supervision::report_changes(&changes, terminal);
-    Ok(true)
 }
 
 /// Restarts the brokers and the registry if they have exited, because the plan needs them.

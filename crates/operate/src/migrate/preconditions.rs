@@ -3,10 +3,9 @@
 //! The old flow cannot run on migrated state, so every other reason to refuse the new flow must be found first.
 
 use provision::Plan;
-use provision::plan::{Change, Notice};
+use provision::plan::Notice;
 use topology::Topology;
 use topology::ir::{Operation, Service};
-use topology::name::GroupId;
 
 use crate::failure::Failure;
 
@@ -34,7 +33,8 @@ pub fn candidates<'t>(topology: &'t Topology, plan: &Plan) -> Vec<&'t Service> {
 /// Whether the old flow of a processor must stop at a savepoint.
 pub fn needs_savepoint(plan: &Plan, service: &Service) -> bool {
     plan.notices.iter().any(|notice| {
-        matches!(notice, Notice::StoreChanged { processor, needs_savepoint: true, .. } if processor == service.name.as_str())
+        matches!(notice, Notice::StoreChanged { processor, needs_savepoint: true, .. } | Notice::AbandonedTopicInUse { processor, .. }
+            if processor == service.name.as_str())
     })
 }
 
@@ -45,20 +45,17 @@ pub fn needs_conversion(plan: &Plan, service: &Service) -> bool {
     })
 }
 
-/// Fails if a topic of a processor, or a subject that is named after one, has a problem or has yet to be created.
-pub fn require_applied(plan: &Plan, topology: &Topology, service: &Service) -> Result<(), Failure> {
-    let declared = service.reads().chain(service.writes()).map(|topic| topology[topic.value].name.as_str());
-    let prefixes: Vec<&str> = declared.chain(service.group().map(GroupId::as_str)).collect();
-    let is_used = |id: &str| prefixes.iter().any(|prefix| id.contains(&format!("/{prefix}")));
-    if let Some(problem) = plan.problems.iter().find(|problem| is_used(&problem.about)) {
-        return Err(Failure::findings(format!("cannot migrate: {}", problem.what)).help(problem.help.clone()));
-    }
-    let mut steps = plan.steps.iter().filter(|step| is_used(&step.id));
-    let missing = steps.find(|step| matches!(step.change, Change::CreateTopic(_) | Change::RegisterSchema(_)));
-    missing.map_or(Ok(()), |step| {
-        Err(Failure::findings(format!("cannot migrate before step `{}` is applied: the new flow may need it", step.id))
-            .help("run `topology apply` first; nothing was changed"))
-    })
+/// Whether a plan has a path that needs a migration.
+pub fn changes_paths(plan: &Plan) -> bool {
+    plan.notices.iter().any(|notice| matches!(notice, Notice::PathChanged { .. }))
+}
+
+/// Whether the new flow of a processor must wait for that migration.
+pub fn is_on_new_path(plan: &Plan, service: &Service) -> bool {
+    let name = service.name.to_string();
+    plan.notices
+        .iter()
+        .any(|notice| matches!(notice, Notice::PathChanged { processors, .. } if processors.contains(&name)))
 }
 
 /// Fails if a processor also has an edit that no migration covers.

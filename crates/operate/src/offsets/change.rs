@@ -1,8 +1,8 @@
 //! Validates new offsets, commits them while the group is inactive, and reports the change.
 
 use codec::flow_record::GroupInput;
+use codec::internal::offset_metadata::{CommittedTopic, OffsetMetadata};
 use codec::offset_metadata::RetiredChangelogs;
-use codec::offset_metadata::parts::{CommittedTopic, OffsetMetadata};
 use records::offsets::Commit;
 use records::partitions::PartitionId;
 use records::{Partitions, Point};
@@ -126,7 +126,7 @@ pub(crate) fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets)
     commit_with(retire_all, context, group, offsets)
 }
 
-fn retire_all(earlier: &str) -> String {
+pub(crate) fn retire_all(earlier: &str) -> String {
     let mut retired = RetiredChangelogs::of(earlier);
     retired.add(earlier, []);
     retired.to_metadata("")

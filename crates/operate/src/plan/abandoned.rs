@@ -2,7 +2,7 @@
 //!
 //! The source offsets of a record in a repartition, subscription or response topic are already committed, so the record
 //! is never processed again. Unread records are a problem that blocks the plan. An empty topic that running instances
-//! still use is a notice.
+//! still use is a notice, and so is any topic that they will drain for a migration.
 
 use provision::claims::TopicUse;
 use provision::plan::{Notice, Problem};
@@ -12,7 +12,9 @@ use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 use topology::name::GroupId;
 
-use super::backlog;
+use super::state::refuse_new_paths;
+use super::{PlanRequest, backlog};
+use crate::migrate::{is_on_new_path, needs_conversion};
 
 /// The suffixes of the internal topics that carry records from one sub-topology to another.
 pub(crate) const SUFFIXES: [&str; 3] = codec::internal::savepoint::INTERNAL_SUFFIXES;
@@ -37,13 +39,20 @@ enum Backlog {
     Empty,
 }
 
+/// Makes the plans of a request accept the unread records that running instances will drain at a savepoint.
+pub fn for_migration(mut request: PlanRequest<'_>) -> PlanRequest<'_> {
+    request.is_for_migration = true;
+    request
+}
+
 /// Adds a problem or a notice for each abandoned topic that may lose records, unless that loss is accepted.
 pub(super) async fn check(
-    topology: &Topology,
+    request: &PlanRequest<'_>,
     (desired, observed): (&Desired, &Observed),
     connection: &Connection,
     plan: &mut Plan,
 ) {
+    let topology = request.topology;
     let deletion = desired.claimant.as_ref().and_then(|claimant| claimant.deletion.as_ref());
     let is_accepted = |topic: &String| deletion.is_some_and(|deletion| deletion.accepted.contains(topic));
     let all = observed.topics.iter().filter(|(name, _)| !is_accepted(name));
@@ -56,7 +65,11 @@ pub(super) async fn check(
     let topics = all.iter().map(|abandoned| (abandoned.topic.to_owned(), abandoned.partitions)).collect();
     let uses = provision::status::uses(connection, &topics).await.map_err(|error| error.to_string());
     for abandoned in &all {
+        let is_drained = request.is_for_migration || waits_for_migration(plan, (topology, abandoned.service));
         let backlog = match &uses {
+            Ok(uses) if is_drained && uses.get(abandoned.topic).is_some_and(|it| abandoned.is_in_use(it)) => {
+                Ok(Backlog::InUse)
+            }
             Ok(uses) => abandoned.backlog(&uses.get(abandoned.topic).cloned().unwrap_or_default(), connection).await,
             Err(why) => Err(why.clone()),
         };
@@ -69,6 +82,11 @@ pub(super) async fn check(
             Err(why) => plan.notices.push(Notice::AbandonedTopicNotChecked { processor, topic, why, help }),
         }
     }
+}
+
+/// Whether the new version of a processor cannot be deployed without a migration.
+fn waits_for_migration(plan: &Plan, (topology, service): (&Topology, &Service)) -> bool {
+    needs_conversion(plan, service) || (is_on_new_path(plan, service) && refuse_new_paths(topology, plan).is_err())
 }
 
 impl<'a> Abandoned<'a> {
@@ -84,6 +102,10 @@ impl<'a> Abandoned<'a> {
         owners.min_by_key(|abandoned| abandoned.stage.len())
     }
 
+    fn is_in_use(&self, usage: &TopicUse) -> bool {
+        usage.readers.iter().any(|reader| reader.group == self.group.as_str() && reader.members > 0)
+    }
+
     async fn backlog(&self, usage: &TopicUse, connection: &Connection) -> Result<Backlog, String> {
         let ours = usage.readers.iter().find(|reader| reader.group == self.group.as_str());
         // A topic whose name matches a longer group id belongs to that group, which may be from another manifest:
@@ -96,7 +118,7 @@ impl<'a> Abandoned<'a> {
         let partitions: Vec<PartitionId> = partitions.collect();
         Ok(match backlog::unread(self.group, &partitions, connection).await? {
             Some(offsets) => Backlog::Unread(offsets),
-            None if ours.is_some_and(|reader| reader.members > 0) => Backlog::InUse,
+            None if self.is_in_use(usage) => Backlog::InUse,
             None => Backlog::Empty,
         })
     }
@@ -116,7 +138,7 @@ impl<'a> Abandoned<'a> {
         let old = self.stage;
         let stage = successor.map_or_else(|| "the stage that replaces it".to_owned(), |name| format!("stage `{name}`"));
         format!(
-            "write `was: {old}` on {stage}, or pause the producers and run the old flow until `topology offsets show {}` has no lag",
+            "write `was: {old}` on {stage}, or deploy the edit with `topology migrate {}` or `topology up` while the old flow is running",
             self.service.name
         )
     }

@@ -14,7 +14,7 @@ use super::read;
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The lag of the group in these partitions, if any unread offset is a data record.
-pub(super) async fn unread(
+pub(crate) async fn unread(
     group: &GroupId,
     partitions: &[PartitionId],
     connection: &Connection,

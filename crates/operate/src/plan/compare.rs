@@ -11,7 +11,7 @@ use topology::{Diagnostic, Topology};
 
 use super::{
     PlanReport, PlanRequest, abandoned, derived_stores, encoding, growth, history, internal_partitions, key_versions,
-    origin, partial, partitioning, pipeline, state, truncated_sources, wire_format,
+    origin, partial, partitioning, paths, pipeline, state, truncated_sources, wire_format,
 };
 use crate::failure::Failure;
 
@@ -71,12 +71,13 @@ pub(super) async fn observe_and_plan(
         let notices;
         (notices, marks) = state::outdated(request, &observed, connection).await;
         plan.notices.extend(notices);
+        Box::pin(paths::check(topology, &observed, connection, &mut plan)).await;
         truncated_sources::check(topology, &observed, connection, &mut plan);
         plan.problems.extend(mismatches);
         derived_stores::remove_risks(topology, &mut plan);
         Box::pin(super::source_reach::check(topology, &observed, connection, &mut plan)).await;
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
-        Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
+        Box::pin(abandoned::check(request, (desired, &observed), connection, &mut plan)).await;
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;
         plan.problems.extend(Box::pin(history::problems(topology, &observed, connection)).await);
         Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;

@@ -86,6 +86,7 @@ pub(super) fn restrict(request: &PlanRequest<'_>, selection: &Selection, plan: &
         | Notice::RebuildRequired { processor, .. }
         | Notice::StoreChanged { processor, .. }
         | Notice::StateMustMove { processor, .. } => is_affected(processor),
+        Notice::PathChanged { processors, .. } => processors.iter().any(|name| is_affected(name)),
         Notice::StateSchemaChanged { service, .. } => registers || is_affected(service),
         Notice::EncodingChanges { topic, .. } => registers || selection.has_topic(topic),
         _ => true,

@@ -43,7 +43,7 @@ fn declared<'t>(topology: &'t Topology, part: &'t Part) -> impl Iterator<Item = 
 }
 
 /// Whether every sampled record is in the partition that murmur2 assigns to its key; `None` without keyed records.
-fn follows_keys(topic: &str, latest: &Sample, observed: &Observed) -> Option<bool> {
+pub(super) fn follows_keys(topic: &str, latest: &Sample, observed: &Observed) -> Option<bool> {
     let count = i32::try_from(observed.topics.get(topic)?.partitions).ok()?;
     let records = latest.get(topic)?.values().flatten();
     let follows =

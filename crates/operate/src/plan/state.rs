@@ -15,6 +15,7 @@ use provision::{Connection, Observed, Plan};
 use records::Record;
 use topology::Topology;
 use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
+use topology::ir::Service;
 
 pub use self::marks::RefusalMarks;
 use super::sample::{self, CHECKPOINT};
@@ -108,6 +109,24 @@ pub fn refuse_conflicts(topology: &Topology, plan: &Plan) -> Result<(), Failure>
     }
     let help = format!("{}revert the edit. To keep the edit, {}", rename_hint(plan), remedies.join(". Also "));
     Err(Failure::findings(reasons.join("; ")).help(help))
+}
+
+/// Like [`refuse_conflicts`], for the processors other than these.
+pub fn refuse_other_conflicts(topology: &Topology, plan: &Plan, except: &[&Service]) -> Result<(), Failure> {
+    let mut plan = plan.clone();
+    let is_other = |found: FlowConflict<'_>| except.iter().all(|service| service.name.as_str() != found.processor);
+    plan.notices.retain(|notice| conflict(notice).is_some_and(is_other));
+    refuse_conflicts(topology, &plan)
+}
+
+/// Fails if a path needs a migration, unless the manifest allows its conflicts. Its topics and ACLs would let it start early.
+pub fn refuse_new_paths(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
+    let conflicts = plan.notices.iter().flat_map(|notice| match notice {
+        Notice::PathChanged { conflicts, .. } => conflicts.as_slice(),
+        _ => &[],
+    });
+    refuse_conflicts(topology, &Plan { notices: conflicts.cloned().collect(), ..plan.clone() })
+        .map_err(|failure| failure.help("run `topology migrate`, which also applies this plan"))
 }
 
 /// Fails if a service would refuse its state, unless the manifest allows that. `apply` checks only [conflicts](refuse_conflicts),

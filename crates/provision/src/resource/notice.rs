@@ -524,4 +524,14 @@ pub enum Notice {
         /// Why it is needed, with the line of the manifest.
         reason: String,
     },
+    /// Records reach a state store or a sink over a new path, which must not start before `topology migrate` has run.
+    #[non_exhaustive]
+    PathChanged {
+        /// The processors whose flow changes.
+        processors: Vec<String>,
+        /// A line for each effect of the migration.
+        effects: Vec<String>,
+        /// What would go wrong without the migration.
+        conflicts: Vec<Notice>,
+    },
 }

@@ -54,7 +54,7 @@ fn finding(service: &Service, old: &StageName, topic: &FlowTopic, successor: Opt
             .label(stage.declared, "this stage gets a new topic instead")
             .help(format!("write `was: {old}` on stage `{}` to continue with the old topic", stage.name)),
         None => finding.label(service.declared, "this flow has changed").help(format!(
-            "pause the producers and run the old flow until `topology offsets show {name}` has no lag, then deploy this one; \
+            "deploy this flow with `topology migrate {name}`, which drains the topic; \
              `was: {old}` needs a stage with the same keys and values"
         )),
     }

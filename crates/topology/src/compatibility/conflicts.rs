@@ -3,6 +3,7 @@
 use codec::flow_record::{Conflict, FlowRecord, Repeat};
 use codec::internal::dropped::DroppedStages;
 
+use super::paths::findings::{self, RefusedFlow};
 use super::store_change::StoreChange;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, Processor, Service, Topology};
@@ -23,6 +24,7 @@ pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let readers = readers.filter_map(|reader| Some((reader, declared(reader)?)));
     let readers: Vec<_> = readers.filter(|(reader, declared)| reader.links != declared.links).collect();
     let mut found = Vec::new();
+    let mut refused = Vec::new();
     for (service, processor) in new.processors() {
         let Some(mut flow) = flows.get(&service.name).cloned() else { continue };
         let mut before = earlier.iter().find(|before| before.group == flow.group).cloned();
@@ -55,9 +57,11 @@ pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             let reason = with_stage_names(conflict.to_string(), new, (service, processor));
             let message = format!("processor `{}` {}: {reason}", service.name, conflict.consequence());
             let (place, label, note) = explanation(service, &conflict);
-            found.push(Diagnostic::error(STATE_CHANGED, message).label(place, label).note(note).help(help));
+            let error = Diagnostic::error(STATE_CHANGED, message).label(place, label).note(note).help(help);
+            refused.push(RefusedFlow { service, group: flow.group.clone(), conflict, error });
         }
     }
+    found.extend(findings::of(new, &earlier, refused));
     found
 }
 

@@ -21,6 +21,18 @@ pub fn store_changed(processor: &str, stage: &str, change: StoreChange) -> Notic
     }
 }
 
+/// Creates a [`Notice::PathChanged`].
+pub fn path_changed(mut processors: Vec<String>, effects: Vec<String>, conflicts: Vec<Notice>) -> Notice {
+    for conflict in &conflicts {
+        if let Notice::PathNotRecorded { processor, .. } = conflict {
+            processors.push(processor.clone());
+        }
+    }
+    processors.sort_unstable();
+    processors.dedup();
+    Notice::PathChanged { processors, effects, conflicts }
+}
+
 impl Notice {
     /// Creates a [`Notice::EncodingsNotChecked`].
     pub fn encodings_not_checked(topics: Vec<String>) -> Self {

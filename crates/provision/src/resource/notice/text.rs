@@ -148,6 +148,11 @@ impl Display for Notice {
             if *needs_migration { "migration" } else { "savepoint" },
             verbs.join("\n    ")
         ),
+        Notice::PathChanged { processors, effects, .. } => format!(
+            "The new path through {} needs a migration:\n    {}\n    Run `topology migrate` before the new versions start",
+            processors.join(", "),
+            effects.join("\n    ")
+        ),
         Notice::ResultsStranded { processor, reason, remedy } => {
             format!("Processor {processor} will not start, because {reason}. Revert the edit, or {remedy}")
         }

@@ -17,12 +17,22 @@ fn processor(name: &str, source: &str, operation: &str, sink: &str) -> String {
     )
 }
 
-/// The severity, message and help of each `flow::state-changed` finding for an edit of the processors.
+/// The severity, message, note and help of each `flow::state-changed` finding for an edit of the processors.
 fn reported(old: &[&str], new: &[&str]) -> Vec<String> {
     let [old, new] = [old, new].map(|processors| load(&format!("{TOPICS}{}", processors.concat()), &str::to_owned));
     let found = against(&new, &old, Promise::default(), &mut |file| file).into_iter();
     let found = found.filter(|finding| finding.code == STATE_CHANGED);
-    found.map(|it| format!("{:?}: {}; {}", it.severity, it.message, it.help.unwrap_or_default())).collect()
+    found
+        .map(|it| {
+            format!(
+                "{:?}: {}; {}; {}",
+                it.severity,
+                it.message,
+                it.note.unwrap_or_default(),
+                it.help.unwrap_or_default()
+            )
+        })
+        .collect()
 }
 
 #[track_caller]
@@ -32,19 +42,25 @@ fn expect_one(old: &[&str], new: &[&str], parts: &[&str]) {
 }
 
 #[test]
-fn a_stateful_stage_cannot_switch_to_a_topic_that_repeats_its_records() {
+fn a_stateful_stage_needs_a_migration_to_switch_to_a_topic_that_repeats_its_records() {
     let [direct, chained, sibling] = ["a", "y", "z"].map(|source| processor("p", source, COUNT, "x"));
     let (copy, other) = (processor("q", "a", COPY, "y"), processor("r", "a", COPY, "z"));
-    let refusal = ["Error: processor `p` would process records twice", "stage `middle`", "`topology replay p`"];
-    expect_one(&[&direct], &[&chained, &copy], &refusal);
-    expect_one(&[&direct, &copy], &[&chained, &copy], &refusal);
-    expect_one(&[&chained, &copy], &[&direct], &refusal);
-    expect_one(&[&chained, &copy], &[&sibling, &other], &refusal);
-    let (latest, lag) = ("    start: latest\n", ["Error", "any lag repeats", "pause the producers of `a`"]);
-    expect_one(&[&direct], &[&chained, latest, &copy], &lag);
-    expect_one(&[&direct], &[&chained, &copy, latest], &lag);
-    expect_one(&[&direct, &copy], &[&chained, latest, &copy], &lag);
-    expect_one(&[&direct, &processor("q", "a", COPY, "z")], &[&chained, &copy], &lag);
+    let inserted = ["Warning", "`shop-q` starts in `a` where `shop-p` stops", "`shop-p` starts at the end of `y`"];
+    let drained = "`shop-p` first reads `y` to the end";
+    expect_one(&[&direct], &[&chained, &copy], &inserted);
+    expect_one(&[&direct, &copy], &[&chained, &copy], &inserted);
+    expect_one(&[&chained, &copy], &[&direct], &[drained, "`shop-p` starts in `a` where `shop-q` stops"]);
+    expect_one(&[&chained, &copy], &[&sibling, &other], &[drained, "`shop-r` starts in `a` where `shop-q` stops"]);
+    let latest = "    start: latest\n";
+    expect_one(&[&direct], &[&chained, latest, &copy], &inserted);
+    expect_one(&[&direct], &[&chained, &copy, latest], &inserted);
+    expect_one(&[&direct, &copy], &[&chained, latest, &copy], &inserted);
+    expect_one(&[&direct, &processor("q", "a", COPY, "z")], &[&chained, &copy], &inserted);
+    let held = processor("q", "a", HOLD, "y");
+    expect_one(&[&direct, &held], &[&chained, &held], &["Error", "cannot migrate the path", "may hold back"]);
+    expect_one(&[&chained, &held], &[&direct], &["Warning", "of group `shop-q` holds back: drop"]);
+    let unrelated = processor("r", "b", COPY, "y");
+    expect_one(&[&direct], &[&chained, &copy, &unrelated], &["Error", "do not start at a common topic"]);
 }
 
 #[test]
@@ -52,11 +68,10 @@ fn an_upstream_processor_cannot_write_records_again_that_a_store_includes() {
     let (count, copier) = (processor("p", "z", COUNT, "x"), processor("r", "a", COPY, "y"));
     let [direct, chained, unrelated] = ["a", "y", "b"].map(|source| processor("q", source, COPY, "z"));
     let (old, group) = ([count.as_str(), &copier, &direct], "    group: other\n");
-    let refusal = ["Error: processor `q` would process records twice", "stage `middle` of `p`", "offsets reset q"];
-    expect_one(&old, &[&count, &copier, &chained], &refusal);
-    expect_one(&old, &[&count, &copier, &direct, group], &refusal);
+    expect_one(&old, &[&count, &copier, &chained], &["Warning", "`shop-q` starts at the end of `y`"]);
+    expect_one(&old, &[&count, &copier, &direct, group], &["`other` starts in `a` where `shop-q` stops"]);
     let moved = format!("{copier}      again: {{ from: all, sink: z }}\n");
-    expect_one(&old, &[&count, &moved], &["processor `r`", "any lag repeats"]);
+    expect_one(&old, &[&count, &moved], &["`shop-r` starts in `a` where `shop-q` stops"]);
     assert_eq!(reported(&old, &[&count, &copier, &unrelated]), [""; 0]);
     assert_eq!(reported(&old, &[&count, &copier, group, &direct]), [""; 0]);
     let stateless = processor("p", "z", COPY, "x");
@@ -92,12 +107,12 @@ fn held_back_results_must_reach_the_sink_of_a_downstream_processor() {
 }
 
 #[test]
-fn a_moved_sink_is_refused_by_each_processor_that_has_to_compute_its_results_again() {
+fn a_stage_that_moves_with_its_sink_is_dropped_and_starts_empty() {
     let (old, rest) = (processor("p", "a", HOLD, "x"), processor("p", "a", COPY, "y"));
     let [beside, behind] = ["a", "y"].map(|source| processor("q", source, HOLD, "x"));
-    expect_one(&[&old], &[&rest, &beside], &["takes over a sink of group `shop-p`", "`topology processors reset q`"]);
-    let found = reported(&[&old], &[&rest, &behind]);
-    assert!(matches!(&found[..], [p, q] if p.contains("reset p") && q.contains("reset q")), "{found:?}");
+    for new in [&beside, &behind] {
+        expect_one(&[&old], &[&rest, new], &["`shop-p` holds back: drop", "`shop-q`: from now (starts empty)"]);
+    }
     assert_eq!(reported(&[&old], &[&old, &beside]), [""; 0]);
 }
 

@@ -32,7 +32,9 @@ fn loaded(manifest: &str) -> Topology {
 #[track_caller]
 fn expect_refusal(old: &str, new: &str, cause: &str) {
     let (before, after) = (loaded(old), loaded(new));
-    for found in [errors_and_drops(&after, &before), stored_refusals(&after, &before)] {
+    let is_dropped = cause.contains("would stay") || cause.contains("has held back");
+    let severity = if is_dropped { Severity::Warning } else { Severity::Error };
+    for found in [findings(&after, &before, &[severity]), stored_refusals(&after, &before)] {
         assert!(found.iter().any(|finding| finding.contains(cause)), "{old}{new}{found:?}");
     }
     for same in [&before, &after] {
@@ -107,11 +109,8 @@ fn lint_finds_a_sink_that_moves_to_another_processor() {
     let rest = flow("s: { to_stream: a }", "middle");
     assert_eq!(findings(&loaded(&rest), &old, &[Severity::Error]), [""; 0]);
     let other = "  other: { flow: { s: { source: middle }, out: { from: s, sink: events } } }\n";
-    let found = findings(&loaded(&(rest + other)), &old, &[Severity::Error]);
-    assert!(
-        matches!(&found[..], [own, other] if own.contains("`held`") && other.contains("takes over a sink")),
-        "{found:?}"
-    );
+    let found = findings(&loaded(&(rest + other)), &old, &[Severity::Warning]);
+    assert!(matches!(&found[..], [path] if path.contains("`held`") && path.contains("holds back: drop")), "{found:?}");
 }
 
 #[test]
@@ -121,9 +120,9 @@ fn lint_finds_a_sink_that_outlives_its_processor() {
     let found = findings(
         &loaded(&flow("s: { to_stream: a }\nheld: { from: s, suppress: 1m }", "events")),
         &old,
-        &[Severity::Error],
+        &[Severity::Warning],
     );
-    assert!(matches!(&found[..], [error] if error.contains("a sink of group `shop-second`")), "{found:?}");
+    assert!(matches!(&found[..], [path] if path.contains("`shop-second` holds back: drop")), "{found:?}");
     assert_eq!(findings(&loaded(&flow("s: { to_stream: a }", "middle")), &old, &[Severity::Error]), [""; 0]);
 }
 

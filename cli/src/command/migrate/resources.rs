@@ -1,0 +1,62 @@
+//! Applies the topics, schemas and ACLs of a migration. Nothing is deleted, so the old instances keep their access.
+
+use operate::internal::invocation::invocation;
+use operate::internal::migrate::changes_paths;
+use operate::internal::plan::{self, PlanInputs};
+use operate::plan::{PlanReport, PlanRequest};
+use provision::{Connection, Desired, Parallelism, Plan, Purpose};
+
+use crate::execution::{self, PlannedRun};
+use crate::failure::Failure;
+use crate::terminal::Terminal;
+use crate::{interrupt, unresponsive};
+
+/// A plan that the user has confirmed.
+pub(crate) struct MigrationResources<'a> {
+    pub(crate) request: &'a PlanRequest<'a>,
+    pub(crate) plan: &'a Plan,
+    pub(crate) desired: &'a Desired,
+    pub(crate) connection: &'a Connection,
+    pub(crate) terminal: Terminal,
+}
+
+impl MigrationResources<'_> {
+    /// Applies the plan. The ACLs of a new path wait, because they would let it start before it has its offsets.
+    pub(crate) fn apply_before_handover(&self) -> Result<(), Failure> {
+        if !changes_paths(self.plan) {
+            return self.execute(self.request, self.plan, self.desired);
+        }
+        let mut request = self.request.clone();
+        plan::select(&mut request, ["topic:*", "subject:*"].iter().filter_map(|text| text.parse().ok()).collect());
+        self.plan_and_execute(&request)
+    }
+
+    /// Applies the steps that have waited.
+    pub(crate) fn apply_after_handover(&self) -> Result<(), Failure> {
+        if changes_paths(self.plan) { self.plan_and_execute(self.request) } else { Ok(()) }
+    }
+
+    fn plan_and_execute(&self, request: &PlanRequest<'_>) -> Result<(), Failure> {
+        if self.plan.steps.is_empty() {
+            return Ok(());
+        }
+        let PlanReport { plan, desired, .. } =
+            unresponsive::block_on(self.connection, self.terminal, request.plan(self.connection))?;
+        if plan.is_blocked() || plan.steps.iter().any(|step| self.plan.steps.iter().all(|shown| shown.id != step.id)) {
+            return Err(Failure::environment("the cluster has changed since the plan was shown")
+                .help("run the command again to finish the migration"));
+        }
+        self.execute(request, &plan, &desired)
+    }
+
+    fn execute(&self, request: &PlanRequest<'_>, plan: &Plan, desired: &Desired) -> Result<(), Failure> {
+        if plan.steps.is_empty() {
+            return Ok(());
+        }
+        let run = Some((invocation(request.topology, Purpose::Apply), PlanInputs::Compare(request, desired)));
+        let work = PlannedRun { plan, connection: self.connection, run };
+        let report = interrupt::block_on(execution::execute(&work, Parallelism::default(), self.terminal))?;
+        let outcome = execution::outcome(&report, self.terminal);
+        outcome.map(drop).map_err(|failure| failure.help("fix the errors above and run the same command again"))
+    }
+}
