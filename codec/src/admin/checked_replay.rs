@@ -46,6 +46,9 @@ pub struct CheckedMessage {
     /// The results that would be lost, repeated or wrong. They need a confirmation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<String>,
+    /// The losses that the comparison can neither confirm nor rule out. They need no confirmation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub risks: Vec<String>,
     /// The effects of the replaced rows on other processors.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub downstream: Vec<String>,

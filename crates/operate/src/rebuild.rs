@@ -70,6 +70,9 @@ pub struct RebuildReport {
     /// The results that replacing the state loses, repeats or may make wrong, as found by the comparison.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<String>,
+    /// The losses that the comparison can neither confirm nor rule out. They need no confirmation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub risks: Vec<String>,
     /// The effects of the replaced rows on other processors.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub downstream: Vec<String>,
@@ -172,7 +175,7 @@ impl<'a> Rebuild<'a> {
                             .help("upgrade it to this release")
                     })?;
                     let replace = || (handshake.confirm() && receive().1).then_some(is_deployed);
-                    return backfill::swap((context, name), options, || handshake.is_closed(), replace);
+                    return backfill::swap((context, program), options, || handshake.is_closed(), replace);
                 }
                 let savepoint = if needs_savepoint(topology, program.service) {
                     savepoint::pause(context, name, options.observer)?
@@ -201,13 +204,15 @@ impl<'a> Rebuild<'a> {
 impl RebuildReport {
     /// Adds a message to the report. Returns true if the process is now waiting for the instances to stop.
     fn update(&mut self, message: CheckedMessage, program: &ServiceProgram<'_>) -> bool {
-        let CheckedMessage { message: ReplayMessage { output, refusals }, losses, downstream, is_deployed } = message;
+        let CheckedMessage { message: ReplayMessage { output, refusals }, losses, risks, downstream, is_deployed } =
+            message;
         match output {
             ReplayOutput::Ready { ready } => return ready,
             ReplayOutput::Replaced { replaced } => self.replaced = Some(replaced),
             ReplayOutput::Compared { topics, skipped } => {
                 self.refusals = refusals;
                 self.losses = losses;
+                self.risks = risks;
                 self.downstream = downstream;
                 self.is_deployed = is_deployed;
                 let describe = |diff: TopicDiff| {

@@ -61,10 +61,10 @@ pub mod internal {
     pub use crate::compatibility::backfill::BackfillScope;
     pub use crate::compatibility::derivable::{DerivableBranch, derivable_branches};
     pub use crate::compatibility::package::{PackageChanges, version_findings};
-    pub use crate::compatibility::paths::{
-        OldInput, PathChange, PathEdit, PathStart, manual_path_remedy, path_refusal,
+    pub use crate::compatibility::paths::{OldInput, PathChange, PathEdit, PathStart, path_refusal};
+    pub use crate::compatibility::reprocessing::{
+        TableLookup, sinks_from, source_warnings, stores_downstream, table_lookups,
     };
-    pub use crate::compatibility::reprocessing::{TableLookup, sinks_from, stores_downstream, table_lookups};
     pub use crate::compatibility::store_change::StoreChange;
 }
 

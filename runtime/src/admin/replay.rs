@@ -241,6 +241,7 @@ impl<'d> Replay<'d> {
         let message = CheckedMessage {
             message: ReplayMessage { output, refusals },
             losses: self.losses(differences)?,
+            risks: self.risks(differences),
             downstream: self.loss_check.downstream(differences),
             is_deployed: self.backfill.as_ref().map(|_| self.identities.are_deployed(|topic| self.rows.has(topic))),
         };

@@ -131,7 +131,7 @@ impl Printable for ReplayMessage {
 
 impl Printable for CheckedMessage {
     fn text(&self) -> String {
-        let losses = self.losses.iter().map(|loss| format!("warning: {loss}\n"));
+        let losses = self.losses.iter().chain(&self.risks).map(|loss| format!("warning: {loss}\n"));
         let downstream = self.downstream.iter().map(|effect| format!("note: {effect}\n"));
         losses.chain(downstream).chain([self.message.text()]).collect()
     }

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology::Topology;
-use topology::compatibility::internal::{sinks_from, stores_downstream, table_lookups};
-use topology::ir::{Operation, Processor, Service};
+use topology::compatibility::internal::{sinks_from, source_warnings, stores_downstream, table_lookups};
+use topology::ir::{Processor, Service};
 
 use crate::context::{ClusterContext, Group};
 use crate::offsets::Offsets;
@@ -44,7 +44,7 @@ impl ResetEffects {
         let Some(processor) = service.processor() else { return effects };
         let sources = source_offsets(processor, group, offsets);
         if sources.values().any(|source| source.repeated > 0) {
-            effects.add_compacted_inputs(topology, service, processor);
+            effects.add_compacted_inputs(topology, service);
         }
         effects.add_losses(processor, &sources);
         let mut sinks = BTreeMap::<String, Vec<String>>::new();
@@ -66,7 +66,7 @@ impl ResetEffects {
         effects
     }
 
-    fn add_compacted_inputs(&mut self, topology: &Topology, service: &Service, processor: &Processor) {
+    fn add_compacted_inputs(&mut self, topology: &Topology, service: &Service) {
         let tables: BTreeSet<String> =
             table_lookups(topology, service).into_iter().map(|lookup| lookup.table).collect();
         self.warnings.extend(tables.iter().map(|table| {
@@ -76,17 +76,7 @@ impl ResetEffects {
                 service.name
             )
         }));
-        self.warnings.extend(processor.flow.iter().filter_map(|stage| {
-            let topic = &topology[stage.operation.source()?.value];
-            let reason = match stage.operation {
-                Operation::Global { .. } => "is a global table: lookups use its current rows, not the historical ones",
-                Operation::Source { .. } if topic.tombstones => {
-                    "is compacted: the earlier records of a key may be missing"
-                }
-                _ => return None,
-            };
-            Some(format!("`{}` {reason}", topic.name))
-        }));
+        self.warnings.extend(source_warnings(topology, service));
     }
 
     fn add_losses(&mut self, processor: &Processor, sources: &BTreeMap<&str, SourceOffsets>) {

@@ -21,7 +21,7 @@ pub fn require_confirmation<'a>(rebuild: &mut Rebuild<'a>, confirmation: &'a dyn
 
 /// Shows the effects that a comparison has found.
 pub(super) fn announce(message: &CheckedMessage, observer: &dyn Observer) {
-    for loss in &message.losses {
+    for loss in message.losses.iter().chain(&message.risks) {
         observer.notify(Event::Warning(&format!("warning: {loss}")));
     }
     for effect in &message.downstream {

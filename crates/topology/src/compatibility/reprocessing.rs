@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use codec::flow_record::TopicGraph;
 
 use super::flow_record::{links, without_links};
-use crate::ir::{ChangelogMode, Join, Operation, Processor, Service, StageId, Topology};
+use crate::ir::{ChangelogMode, Function, Join, Operation, Outcome, Processor, Service, StageId, Topology};
 
 /// A changelog or sink whose records depend on the earlier rows of a `table`, which compaction removes.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +41,23 @@ pub fn table_lookups(topology: &Topology, service: &Service) -> BTreeSet<TableLo
     lookups
 }
 
+/// Warnings about the inputs that do not return the same records when a processor reads them again.
+pub fn source_warnings(topology: &Topology, service: &Service) -> Vec<String> {
+    let stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
+    let sources = stages.filter_map(|stage| {
+        let topic = &topology[stage.operation.source()?.value];
+        let reason = match stage.operation {
+            Operation::Global { .. } => "is a global table: lookups use its current rows, not the historical ones",
+            Operation::Source { .. } if topic.tombstones => {
+                "is compacted: records removed by compaction are not replayed"
+            }
+            _ => return None,
+        };
+        Some(format!("`{}` {reason}", topic.name))
+    });
+    sources.collect()
+}
+
 /// The sinks that a processor derives from the records of a source.
 pub fn sinks_from(topology: &Topology, processor: &Processor, source: &str) -> BTreeSet<String> {
     let own = links(topology).into_iter().filter(|link| link.group == processor.reading.group.as_str());
@@ -55,13 +72,24 @@ pub fn stores_downstream(topology: &Topology, topic: &str) -> BTreeSet<(String, 
     let mut stores = BTreeSet::new();
     for (service, processor) in topology.processors() {
         let sources = without_links(topology, service, processor).stage_sources;
-        for stage in &processor.flow {
+        for stage in processor.flow.iter().filter(|stage| !ignores_repeats(&stage.operation)) {
             if sources.iter().any(|(origin, source)| origin == stage.origin().as_str() && reached.contains(&**source)) {
                 stores.insert((service.name.to_string(), stage.name.to_string()));
             }
         }
     }
     stores
+}
+
+/// Whether a stage has the same state after it has got a record twice.
+fn ignores_repeats(operation: &Operation) -> bool {
+    let Operation::Aggregate(aggregate) = operation else { return false };
+    aggregate.results.iter().all(|(_, outcome)| match outcome {
+        Outcome::Function { function, .. } => {
+            matches!(function, Function::Min | Function::Max | Function::CountDistinct)
+        }
+        Outcome::Shared(_) => true,
+    })
 }
 
 /// For each stage, the tables on whose earlier rows it depends, and whether a join has looked those up by key.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Operation, Service, Start, TopicId, Topology};
+use super::{Service, Start, TopicId, Topology};
+use crate::compatibility::internal::source_warnings;
 
 impl Topology {
     /// The compacted output topics that a rebuild covers: those that no other service writes.
@@ -13,18 +14,7 @@ impl Topology {
 
     /// Warnings about declarations that can make the rebuilt state of a processor differ from its current state.
     pub fn rebuild_warnings(&self, service: &Service) -> BTreeSet<String> {
-        let stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
-        let sources = stages.filter_map(|stage| {
-            let topic = &self[stage.operation.source()?.value];
-            let reason = match stage.operation {
-                Operation::Global { .. } => "is a global table: lookups use its current rows, not the historical ones",
-                Operation::Source { .. } if topic.tombstones => {
-                    "is compacted: records removed by compaction are not replayed"
-                }
-                _ => return None,
-            };
-            Some(format!("`{}` {reason}", topic.name))
-        });
+        let sources = source_warnings(self, service).into_iter();
         let shared = self.output_tables(service).into_iter().filter(|topic| self.has_other_writer(service, *topic));
         let shared = shared
             .map(|topic| format!("`{}` is not rebuilt, because another service also writes it", self[topic].name));

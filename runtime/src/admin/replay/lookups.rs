@@ -22,29 +22,37 @@ pub(super) struct Lookups {
 struct Gaps {
     next_offset: i64,
     missing: u64,
+    /// The gaps of one offset that follow a record, as a transaction marker does.
+    single: u64,
+    has_record: bool,
 }
 
 impl Lookups {
     /// `sources` must still end at its log start offsets.
     pub(super) fn new(dependents: &'static [TableLookup], sources: &MergingReader) -> Self {
         let tables = sources.ends().filter(|(topic, ..)| dependents.iter().any(|(table, ..)| table == topic));
-        let gaps = tables.map(|(topic, partition, next_offset)| ((topic, partition), Gaps { next_offset, missing: 0 }));
+        let gaps = tables.map(|(topic, partition, next_offset)| {
+            ((topic, partition), Gaps { next_offset, missing: 0, single: 0, has_record: false })
+        });
         Self { dependents, partitions: gaps.collect() }
     }
 
     pub(super) fn observe(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
         if let Some(gaps) = self.partitions.get_mut(&(topic, raw.partition)) {
+            gaps.single += u64::from(gaps.has_record && raw.offset == gaps.next_offset + 1);
+            gaps.has_record = true;
             gaps.missing = gaps.before(raw.offset);
             gaps.next_offset = raw.offset + 1;
         }
     }
 
-    /// A warning for each table that lacks records, and on which differing rows depend.
+    /// A warning for each chosen table that lacks records, and on which differing rows depend.
     pub(super) fn losses(
         &self,
         sources: &MergingReader,
         flow: &mut Flow,
         differences: &[(&'static str, Difference)],
+        is_chosen: impl Fn(&'static str) -> bool,
     ) -> Vec<String> {
         let loss = |(table, store): (&'static str, Option<&'static str>)| {
             let rows: Vec<String> = differences
@@ -65,7 +73,16 @@ impl Lookups {
             })
         };
         let tables: BTreeSet<_> = self.dependents.iter().map(|(table, store, _)| (*table, *store)).collect();
-        tables.into_iter().filter_map(loss).collect()
+        tables.into_iter().filter(|(table, _)| is_chosen(table)).filter_map(loss).collect()
+    }
+
+    /// Whether transactions can explain all gaps of a table: they are single offsets in partitions that end with a marker.
+    pub(super) fn may_be_complete(&self, table: &'static str, sources: &MergingReader) -> bool {
+        sources.ends().filter(|(topic, ..)| *topic == table).all(|(_, partition, end)| {
+            self.partitions
+                .get(&(table, partition))
+                .is_none_or(|gaps| gaps.before(end - 1) == if end > gaps.next_offset { gaps.single } else { 0 })
+        })
     }
 
     fn missing_offsets(&self, table: &'static str, sources: &MergingReader) -> u64 {

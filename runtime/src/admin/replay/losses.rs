@@ -75,13 +75,37 @@ impl Replay<'_> {
     pub(super) fn losses(&mut self, differences: &[(&'static str, Difference)]) -> Result<Vec<String>, ServiceError> {
         let windows = self.window_losses()?;
         self.loss_check.has_reported_windows = !windows.is_empty();
-        let mut losses = self.lookups.losses(&self.sources, &mut self.flow, differences);
+        let needs_consent = |table| self.backfill.is_some() || !self.lookups.may_be_complete(table, &self.sources);
+        let mut losses = self.lookups.losses(&self.sources, &mut self.flow, differences, needs_consent);
         losses.extend(windows.into_iter().chain(self.removed_stages()));
         if self.flow.skip_failed && self.flow.skipped > 0 {
             losses.push(format!("the rebuilt state lacks {}", counted(self.flow.skipped, "failed record")));
         }
         self.loss_check.has_losses = !losses.is_empty();
         Ok(losses)
+    }
+
+    /// The differences that are losses after some edits, and corrections after others. A backfill asks about them instead.
+    pub(super) fn risks(&mut self, differences: &[(&'static str, Difference)]) -> Vec<String> {
+        if self.backfill.is_some() {
+            return Vec::new();
+        }
+        let is_uncertain = |table| self.lookups.may_be_complete(table, &self.sources);
+        let mut risks = self.lookups.losses(&self.sources, &mut self.flow, differences, is_uncertain);
+        for (sink, holder) in self.loss_check.pending.holders.iter().filter(|(sink, _)| !self.rows.has(sink)) {
+            let stage = ["stage `", "a stream-stream join (stage `"].iter().find_map(|kind| holder.strip_prefix(*kind));
+            let Some((stage, _)) = stage.and_then(|rest| rest.split_once('`')) else { continue };
+            let changelog = format!("{}-{stage}{CHANGELOG_SUFFIX}", self.driver.group);
+            let rows = differences.iter().find(|(topic, rows)| *topic == changelog && rows.differing_rows() > 0);
+            risks.extend(rows.map(|(_, rows)| {
+                format!(
+                    "the buffer of stage `{stage}` differs in {}: if its `suppress`, `grace` or `within` has changed, their \
+                     results would never reach `{sink}`, or reach it twice",
+                    counted(rows.differing_rows(), "record")
+                )
+            }));
+        }
+        risks
     }
 
     /// Fails if a window has closed since the comparison, and the swap would now cause a loss that was not accepted.
