@@ -13,11 +13,11 @@
 //! * `repeat`: finds records that would reach a store twice.
 //! * `replaced`: marks the offsets from which a rollback would repeat records.
 //! * `switch`: finds the steps that must be drained before a new path starts at the end of its source.
-//! * `refusal`: marks the offsets of a flow whose service cannot see its conflict.
 //! * `unrecorded`: makes a new path wait until the stores downstream have recorded it.
-//! * `unchecked`: makes it wait if the changelog of such a store is hidden.
+//! * `unchecked`: refuses it if the changelog of such a store is hidden.
 //! * `history`: finds the earlier flows among the offsets and records of a cluster.
 //! * `search`: finds the last record in a changelog.
+//! * `legacy`: the marks and commit times that the procedures of release 0.2.0 rely on.
 
 mod format;
 mod graph;
@@ -25,18 +25,18 @@ mod conflict;
 mod repeat;
 mod replaced;
 mod switch;
-mod refusal;
 mod unrecorded;
 mod unchecked;
 mod history;
 mod search;
+mod legacy;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use conflict::Conflict;
 pub use graph::TopicGraph;
 pub use history::{Continuation, History};
-pub use refusal::Refusal;
+pub use legacy::Refusal;
 pub use repeat::Repeat;
 pub use replaced::{GroupInput, Replaced};
 pub use search::TailSearch;
@@ -135,18 +135,18 @@ impl FlowRecord {
         }
     }
 
-    /// Tells the user how to start this flow despite a [`Conflict`].
+    /// Tells the user how to start this flow despite a [`Conflict`]. For a loss or a repeat, this is the remedy if no
+    /// migration covers the edit.
     pub fn remedy(&self, conflict: &Conflict) -> String {
         match conflict {
             Conflict::Repeated(repeat) => repeat.remedy(self),
-            Conflict::Replaced(replaced) => replaced.remedy(self),
+            Conflict::Replaced(replaced) => self.start_command(&replaced.topic),
             Conflict::Refused { topic, refusal } => refusal.remedy(self, topic),
             Conflict::Unrecorded(unrecorded) => unrecorded.remedy(),
-            Conflict::Unchecked(unchecked) => unchecked.remedy(self),
+            Conflict::Unchecked(_) => "run `topology migrate`, or grant it Read on that changelog".to_owned(),
             Conflict::UncheckedSink(_) => format!(
-                "grant it Read on the topics with the prefix `{}`, or check the edit with `topology plan` and {}",
-                self.name_prefix(),
-                self.pending().remedy()
+                "run `topology migrate`, or grant it Read on the topics with the prefix `{}`",
+                self.name_prefix()
             ),
             _ => self.pending().remedy(),
         }
@@ -157,17 +157,14 @@ impl FlowRecord {
         format!("{}{}-", self.prefix, self.topology)
     }
 
-    /// Tells the user how to make this flow start after the records that a source has now.
-    fn skip_command(&self, topic: &str) -> String {
-        self.reset_command(topic, "latest")
-    }
-
-    fn reset_command(&self, topic: &str, point: &str) -> String {
+    /// Tells the user how to choose where this flow starts in a source.
+    fn start_command(&self, topic: &str) -> String {
         let service = &self.service;
         let replay =
             if self.changelogs.is_empty() { String::new() } else { format!(" and `topology replay {service}`") };
         format!(
-            "run `topology offsets reset {service} --topic {topic} --to {point}`{replay} before the new flow starts"
+            "stop the old flows, and run `topology offsets reset {service} --topic {topic} --to POINT`{replay}, where \
+             POINT is the first record that they have not delivered"
         )
     }
 

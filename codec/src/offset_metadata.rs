@@ -11,8 +11,7 @@
 //! * `skips`: the records that an operator has asked to skip.
 //! * `released` and [`sinks`]: functions that work on the text.
 
-#[doc(hidden)]
-pub mod parts;
+pub(crate) mod parts;
 mod format;
 mod retired;
 #[doc(hidden)]
@@ -95,7 +94,7 @@ impl PendingResults {
         })
     }
 
-    /// Tells the user how to start the flow anyway. Both suggested commands replace the metadata.
+    /// Tells the user how to start the flow without a migration. Both suggested commands replace the metadata.
     pub fn remedy(&self) -> String {
         let service = &self.service;
         if self.has_state {
@@ -106,7 +105,7 @@ impl PendingResults {
         }
         format!(
             "run `topology processors reset {service} --to TIME` while the processor is stopped. Choose a time before the oldest record \
-             of the pending results, or `+0` to discard them. A reset deletes no rows from a compacted topic"
+             of the pending results. A reset deletes no rows from a compacted topic"
         )
     }
 

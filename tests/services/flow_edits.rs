@@ -1,10 +1,12 @@
 //! Edits that only the flow records reveal. `lint --against`, `plan`, `apply` and the service refuse each, and accept it
-//! after the remedy that they name.
+//! after the remedy that they name. `lint` and `plan` accept the edits that a migration of [`paths`] covers.
 //!
 //! No service is built here. A [`stand_in`] runs each processor with the flow record from its generated code.
 
 mod acls;
 mod leftovers;
+mod paths;
+mod remedy;
 mod resets;
 pub(crate) mod stand_in;
 
@@ -22,12 +24,22 @@ use topology_tests::poll;
 use crate::admin::{self, Servers as _};
 use crate::checkpoints;
 use crate::process::{ROLE, Service};
-pub(crate) use acls::{a_plan_without_read_refuses_only_a_path_with_records, apply_marks_the_conflicts_that_acls_hide};
+pub(crate) use acls::{
+    a_plan_without_read_refuses_only_a_path_with_records,
+    a_refused_edit_gets_its_topics_before_the_remedy_and_its_acls_after_it, apply_marks_the_conflicts_that_acls_hide,
+};
 pub(crate) use leftovers::{
-    a_refusal_names_the_deletion_of_a_leftover_changelog, a_replay_after_a_recreated_source_requires_confirmation,
-    a_source_that_is_replaced_during_an_upgrade_needs_offsets,
+    a_migration_ends_the_wait_of_an_added_path, a_refusal_names_the_deletion_of_a_leftover_changelog,
+    a_replay_after_a_recreated_source_requires_confirmation, a_source_that_is_replaced_during_an_upgrade_needs_offsets,
     a_stage_whose_changelog_was_deleted_returns_with_empty_state, an_accepted_removal_outlives_the_offsets,
 };
+pub(crate) use paths::{
+    a_migration_bypasses_a_copy_under_traffic_while_its_writer_continues,
+    a_path_is_migrated_after_a_part_of_it_was_deployed,
+    an_interrupted_path_migration_lets_one_path_run_and_is_finished_by_the_next,
+    paths_and_their_rollbacks_are_migrated_under_traffic_with_derived_acls,
+};
+use remedy::Remedy;
 pub(crate) use resets::{
     a_plan_and_a_reset_count_the_deleted_records_of_a_source, a_reset_names_the_stores_that_would_count_again,
 };
@@ -36,7 +48,7 @@ const MANIFEST: &str = "\
 topology: shop
 version: 1
 environments: { local: { cluster: { provider: external, bootstrap_servers: [SERVERS], brokers: 1 }, registry: none } }
-defaults: { topics: { partitions: 1, replication_factor: 1 } }
+defaults: { topics: { partitions: PARTITIONS, replication_factor: 1 } }
 topics: { a: &t { key: string, value: long }, b: *t, x: *t, y: *t, z: *t, rows: { <<: *t, cleanup: compact } }
 processors:
 ";
@@ -48,19 +60,13 @@ const HOLD: &str = "suppress: 1m";
 /// The name of a processor, and the rest of its declaration.
 type Declaration = (&'static str, String);
 
-enum Remedy {
-    Replay,
-    Reset,
-    /// Moves the offsets in this topic to its end.
-    Skip(&'static str),
-}
-
 /// A project in a Git repository, and its cluster.
 struct Shop {
     folder: TempDir,
     cluster: Cluster,
     /// Whether the services log in, and have only their derived ACLs.
     has_acls: bool,
+    partitions: u8,
 }
 
 /// A processor with one stage, `middle`, between a source and a sink.
@@ -81,10 +87,16 @@ impl Shop {
     }
 
     fn on(cluster: Cluster, processors: &[Declaration]) -> Self {
-        let folder = tempfile::tempdir().expect("a temporary directory can be created");
-        let shop = Self { folder, has_acls: !cluster.bootstrap_servers_of(acls::LISTENER).is_empty(), cluster };
-        shop.git(&["init", "--quiet"]);
+        let shop = Self::empty(cluster);
         shop.deploy(processors);
+        shop
+    }
+
+    fn empty(cluster: Cluster) -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
+        let shop =
+            Self { folder, has_acls: !cluster.bootstrap_servers_of(acls::LISTENER).is_empty(), cluster, partitions: 1 };
+        shop.git(&["init", "--quiet"]);
         shop
     }
 
@@ -107,7 +119,9 @@ impl Shop {
     }
 
     fn declare(&self, processors: &[Declaration], allow: &str) {
-        let mut manifest = MANIFEST.replace("SERVERS", &format!("\"{}\"", self.cluster.servers()));
+        let mut manifest = MANIFEST
+            .replace("PARTITIONS", &self.partitions.to_string())
+            .replace("SERVERS", &format!("\"{}\"", self.cluster.servers()));
         for (name, declaration) in processors {
             write!(manifest, "  {name}:\n{allow}{declaration}").ok();
         }
@@ -136,8 +150,13 @@ impl Shop {
     }
 
     fn start(&self, name: &str, arguments: &[&str]) -> Service {
+        self.start_instance(name, "0", arguments)
+    }
+
+    fn start_instance(&self, name: &str, instance: &str, arguments: &[&str]) -> Service {
         let program = std::env::current_exe().expect("the test has an executable");
-        let variables = [(ROLE, stand_in::ROLE), (stand_in::FLOW, &self.flow_record(name))];
+        let variables =
+            [(ROLE, stand_in::ROLE), (stand_in::FLOW, &self.flow_record(name)), ("TOPOLOGY_INSTANCE", instance)];
         let mut command = Command::new(program);
         if self.has_acls {
             return self.start_with_login(name, command.args(arguments), &variables);
@@ -147,7 +166,7 @@ impl Shop {
 
     /// Writes one record for each of the first `keys` keys.
     fn write(&self, topic: &str, keys: usize) {
-        let producer: BaseProducer = admin::client(&self.cluster, &[]);
+        let producer: BaseProducer = admin::client(&self.cluster, &[("partitioner", "murmur2")]);
         for key in (0..keys).map(|key| key.to_string()) {
             producer.send(BaseRecord::to(topic).key(&key).payload(&1_i64.to_be_bytes())).expect("the queue has room");
         }
@@ -184,48 +203,6 @@ impl Shop {
 
     fn expire_offsets(&self, group: &str) {
         checkpoints::delete_group(&self.cluster, group);
-    }
-
-    #[track_caller]
-    fn expect_refusal(&self, processors: &[Declaration], refused: (&str, &str), remedy: &Remedy) {
-        self.declare(processors, "");
-        let lint = self.run(&["lint", "--against", "HEAD", "--format", "json"]).expect_code(1).stdout;
-        binary::assert_contains(&lint, &[refused.1]);
-        self.expect_refusal_on_cluster(processors, refused, remedy);
-    }
-
-    /// Checks that the declared `processors` are refused because of the one with this name, until the remedy is applied.
-    #[track_caller]
-    fn expect_refusal_on_cluster(&self, processors: &[Declaration], (name, reason): (&str, &str), remedy: &Remedy) {
-        let command = match remedy {
-            Remedy::Replay => format!("topology replay {name}"),
-            Remedy::Reset => format!("topology processors reset {name}"),
-            Remedy::Skip(topic) => format!("topology offsets reset {name} --topic {topic} --to latest"),
-        };
-        for arguments in [&["plan"][..], &["apply", "--yes"]] {
-            let output = self.run(arguments).expect_code(1).stderr;
-            binary::assert_contains(&output.split_whitespace().collect::<Vec<_>>().join(" "), &[reason, &command]);
-        }
-        self.declare(processors, ALLOW);
-        self.run(&["apply", "--yes"]).expect_code(0);
-        self.expect_exit(name, &[if self.has_acls { "has marked its offsets" } else { reason }, &command]);
-        match remedy {
-            Remedy::Replay => {
-                let mut replay = self.start(name, &["admin", "replay"]);
-                assert_eq!(replay.wait_exit(), 0, "{}", replay.final_output());
-            }
-            Remedy::Reset => drop(self.run(&["processors", "reset", name, "--yes"]).expect_code(0)),
-            Remedy::Skip(topic) => {
-                self.run(&["offsets", "reset", name, "--topic", topic, "--to", "latest"]).expect_code(0);
-            }
-        }
-        self.declare(processors, "");
-        self.run(&["plan"]).expect_code(0);
-        if matches!(remedy, Remedy::Skip(_)) && name != "p" {
-            self.process_record_beside(name, "p");
-        } else {
-            self.process_record(name);
-        }
     }
 
     /// Like `process_record`, while a processor downstream is deployed too.
@@ -323,7 +300,7 @@ pub(crate) fn a_count_can_switch_to_other_records_but_not_to_a_copy() {
     shop.deploy(&other);
     assert_eq!(shop.last_count(), 3);
     let new = [processor("p", "y", COUNT, "x"), copier];
-    shop.expect_refusal(&new, ("p", "would process records twice"), &Remedy::Replay);
+    shop.expect_migration(&new, ("p", "would process records twice"), &Remedy::Replay);
     assert_eq!(usize::try_from(shop.last_count()), Ok(admin::committed_pairs(&shop.cluster, "y").len()));
 }
 
@@ -343,7 +320,7 @@ pub(crate) fn an_upstream_processor_cannot_write_counted_records_again() {
     // The processor with the state is not refused, and its new record does not hide the edit.
     shop.declare(&new, "");
     shop.process_record("p");
-    shop.expect_refusal(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("a"));
+    shop.expect_migration(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("a"));
     shop.process_record("p");
     shop.run(&["plan"]).expect_code(0);
     // Two records were written to `a`, and three to `y`.
@@ -356,7 +333,7 @@ pub(crate) fn an_upstream_processor_cannot_write_counted_records_again() {
     shop.declare(&new, "");
     shop.run(&["offsets", "import", "shop-q", "--file", "offsets.json"]).expect_code(0);
     shop.declare(&old, "");
-    shop.expect_refusal_on_cluster(&old, ("q", "group `fresh` has continued"), &Remedy::Skip("a"));
+    shop.expect_migration_on_cluster(&old, ("q", "group `fresh` has continued"), &Remedy::Skip("a"));
     shop.process_record("p");
     assert_eq!(shop.last_count(), 7);
 }
@@ -371,7 +348,7 @@ pub(crate) fn a_count_that_starts_at_the_end_of_a_copy_needs_offsets() {
     shop.expect_unfinished("p", "y", &["group `shop-p` has yet to process a:0:1"]);
     shop.declare(&old, "");
     shop.catch_up("p", "a");
-    shop.expect_refusal(&new, ("p", "where any lag repeats"), &Remedy::Skip("y"));
+    shop.expect_migration(&new, ("p", "where any lag repeats"), &Remedy::Skip("y"));
     assert_eq!(shop.last_count(), 3);
 }
 
@@ -412,7 +389,7 @@ pub(crate) fn a_new_path_waits_until_the_store_has_recorded_it() {
     writer.stop();
     store.stop();
     shop.declare(&copy, "");
-    shop.expect_refusal_on_cluster(&copy, ("q", "repeats records of `b`"), &Remedy::Skip("z"));
+    shop.expect_migration_on_cluster(&copy, ("q", "repeats records of `b`"), &Remedy::Skip("z"));
 }
 
 pub(crate) fn a_sink_cannot_move_to_a_group_that_already_reads_its_source() {
@@ -428,7 +405,7 @@ pub(crate) fn a_sink_cannot_move_to_a_group_that_already_reads_its_source() {
     let new = [with(processor("r", "a", COPY, "y"), "      again: { from: all, sink: z }\n    start: latest\n"), count];
     shop.declare(&new, "");
     shop.process_record("p");
-    shop.expect_refusal(&new, ("r", "where any lag repeats"), &Remedy::Skip("a"));
+    shop.expect_migration(&new, ("r", "where any lag repeats"), &Remedy::Skip("a"));
     shop.run(&["plan"]).expect_code(0);
 }
 
@@ -454,9 +431,9 @@ pub(crate) fn an_upstream_processor_cannot_switch_back_and_forth_between_copies(
     shop.expect_unfinished("q", "b", &["group `shop-q` has yet to process a:0:2"]);
     shop.declare(&old, "");
     shop.catch_up("q", "a");
-    shop.expect_refusal(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("b"));
+    shop.expect_migration(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("b"));
     shop.declare(&old, "");
-    shop.expect_refusal_on_cluster(&old, ("q", "has continued its path from topic `b`"), &Remedy::Skip("a"));
+    shop.expect_migration_on_cluster(&old, ("q", "has continued its path from topic `b`"), &Remedy::Skip("a"));
     shop.declare(&new, "");
     shop.expect_exit("q", &["has continued its path from topic `a`"]);
     shop.run(&["offsets", "reset", "q", "--topic", "b", "--to", "+0"]).expect_code(0);

@@ -202,7 +202,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_refusal_names_the_deletion_of_a_leftover_changelog,
         a_new_path_waits_until_the_store_has_recorded_it,
         a_sink_cannot_move_to_a_group_that_already_reads_its_source,
-        apply_marks_the_conflicts_that_acls_hide,
+        a_stored_mark_stops_a_flow_until_the_remedy,
+        a_refused_edit_gets_its_topics_before_the_remedy_and_its_acls_after_it,
         a_plan_without_read_refuses_only_a_path_with_records,
     }
     evolution as "evolution::" {

@@ -87,10 +87,14 @@ fn plan_and_apply(inputs: &ApplyInputs<'_>, terminal: Terminal) -> Result<Option
     if saved.is_none() {
         plan::require_matches(&report)?;
     }
-    let marks = RefusalMarks::of(&report);
+    let mut marks = RefusalMarks::of(&report);
     let PlanReport { plan, desired, observed, .. } = report;
-    plan::refuse_conflicts(request.topology, &plan)?;
-    plan::refuse_new_paths(request.topology, &plan)?;
+    match plan::refuse_conflicts(request.topology, &plan).and_then(|()| plan::refuse_new_paths(request.topology, &plan))
+    {
+        // No ACL lets the refused flow start, so its offsets need no mark.
+        Err(_) if plan::can_precede_remedy(request, &plan) => marks = RefusalMarks::default(),
+        checked => checked?,
+    }
     // This needs the current record counts, which `remaining_steps` replaces with the saved ones.
     let strict = if args.strict && !plan.is_blocked() { plan::require_strict(&plan, saved.as_ref()) } else { Ok(()) };
     let plan = if let Some(saved) = saved {

@@ -41,13 +41,6 @@ pub struct Continuation {
     pub new_sources: BTreeSet<String>,
 }
 
-impl History {
-    /// The offsets without [placeholders](Refusal::is_placeholder).
-    pub fn committed(&self) -> impl Iterator<Item = &(String, String)> {
-        self.offsets.iter().filter(|(_, metadata)| !Refusal::is_placeholder(metadata))
-    }
-}
-
 impl FlowRecord {
     /// The names of its changelogs on the cluster.
     pub fn changelogs_on_cluster(&self) -> impl Iterator<Item = String> {
@@ -141,44 +134,6 @@ impl FlowRecord {
         Continuation { conflicts, suspected, record, new_sources }
     }
 
-    /// The sources to [mark](Refusal), so that a service that reads only its own changelogs refuses these conflicts too.
-    pub fn marks(&self, conflicts: &[Conflict], history: &History) -> Vec<(String, Refusal)> {
-        if conflicts.is_empty() {
-            return Vec::new();
-        }
-        let records =
-            self.changelogs_on_cluster().filter_map(|name| Some((name.clone(), history.records.get(&name)?.clone())));
-        let own = History {
-            offsets: history.offsets.clone(),
-            records: records.collect(),
-            now: history.now,
-            ..History::default()
-        };
-        let Continuation { conflicts: mut seen, suspected, .. } = self.continue_from(&own);
-        seen.extend(suspected);
-        let earlier = self.predecessor(history).unwrap_or_default();
-        let mut marks = Vec::new();
-        for conflict in conflicts.iter().filter(|conflict| !seen.contains(conflict)) {
-            let applies = |topic: &&String| match conflict {
-                Conflict::Repeated(repeat) => repeat.topic == **topic,
-                Conflict::Unrecorded(it) => it.link.input == **topic && !self.has_run(&it.link, &earlier, history),
-                _ => true,
-            };
-            let topics = self.sources.iter().filter(applies).filter(|topic| !self.has_chosen_offsets(topic, history));
-            marks.extend(topics.map(|topic| (topic.clone(), conflict.kind())));
-        }
-        marks
-    }
-
-    /// The first source whose offsets `apply` has marked.
-    fn refusal(&self, history: &History) -> Option<Conflict> {
-        history.offsets.iter().find_map(|(name, metadata)| {
-            let refusal = Refusal::of(metadata)?;
-            let topic = self.sources.iter().find(|topic| self.is_named(name, topic))?.clone();
-            Some(Conflict::Refused { topic, refusal })
-        })
-    }
-
     /// The inputs that this flow has no offsets in, and from which it would feed a store of `reader`. Each comes with the
     /// source of that store.
     pub fn unread_paths_to<'f>(&'f self, reader: &'f Self, history: &History) -> Vec<(&'f str, &'f str)> {
@@ -232,10 +187,7 @@ impl FlowRecord {
                 return true;
             }
             repeat.is_certain &= own.former_sources.contains(&link.input);
-            // Offsets are trusted only if this link has committed them since the store last recorded it as new.
-            let offsets = self.metadata_in(&link.input, history).into_iter().map(OffsetMetadata::parse);
-            let committed = offsets.filter_map(|metadata| metadata.time).max().unwrap_or(0);
-            let is_current = known.repeating_links.iter().any(|(it, since)| link.is_in([it]) && *since <= committed);
+            let is_current = self.has_committed_since(&known, link, history);
             // A record that is too long has no links.
             repeat.is_certain || !(is_current || known.links.is_empty()) || !self.has_run(link, earlier, history)
         };
@@ -271,7 +223,7 @@ impl FlowRecord {
     }
 
     /// The last flow of this group, as far as it is known; `None` if the group is new.
-    fn predecessor(&self, history: &History) -> Option<Self> {
+    pub(super) fn predecessor(&self, history: &History) -> Option<Self> {
         let abandoned = || {
             let of_group = self.relevant(history).filter(|record| record.group == self.group);
             of_group.max_by_key(|record| record.started).filter(|_| self.may_have_abandoned_stores(history))

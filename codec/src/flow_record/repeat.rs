@@ -156,47 +156,22 @@ impl FlowRecord {
 impl Repeat {
     /// Tells the user how to start `flow`, which has the new step, with right results.
     pub(super) fn remedy(&self, flow: &FlowRecord) -> String {
-        let (Self { topic, origin, .. }, service) = (self, &flow.service);
-        if self.is_suspected && !self.lacks_offsets {
-            return format!(
-                "{}: `+0` if the unread records of `{topic}` have no copies of those records, and otherwise the point after the \
-                 last copy",
-                flow.reset_command(topic, "POINT")
-            );
-        }
-        if self.is_suspected {
-            return format!(
-                "run `topology offsets reset {service} --topic {topic} --to POINT` before the new flow starts: `earliest` if \
-                 `{topic}` has no copies of those records, and otherwise the point after the last copy"
-            );
-        }
-        let pause = format!(
-            "pause the producers of `{origin}` until the old flows and all processors that write `{topic}` have no lag"
+        let topic = &self.topic;
+        let service = &flow.service;
+        let reset = format!(
+            "stop the old flow, and run `topology offsets reset {service} --topic {topic} --to POINT` with the first \
+             record that the state does not include (`earliest` if it includes none)"
         );
-        if self.link.is_some() {
-            let skip = flow.skip_command(topic);
-            return format!("{pause}, stop the old flows, and {skip}. `--to earliest` repeats the records on purpose");
-        }
-        let replay = format!(
-            "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds the state \
-             from only the records that its new sources still have"
+        let rebuild = format!(
+            "run `topology replay {service}` with the new flow (add `--restart` under `topology up`), which rebuilds \
+             the state from only the records that its new sources still have"
         );
-        let rebuild =
-            format!("{replay}. `topology processors reset {service}` does so too, but repeats earlier results");
-        // `offsets reset` keeps the metadata of a stateful processor, so it resolves nothing in a topic that has offsets.
-        if !self.lacks_offsets {
-            rebuild
-        } else if self.is_certain {
-            format!(
-                "{rebuild}. To keep the state instead, if the processor has never read `{topic}`, give it `start: latest`, let \
-                 the old flow finish its sources, stop it, and run `topology offsets reset {service} --topic {topic} --to POINT` \
-                 with the point after the last record that the state includes (`earliest` if there is none)"
-            )
-        } else {
-            format!(
-                "{pause}, stop the old flow, and run `topology offsets reset {service} --topic {topic} --to latest` before the new flow \
-                 starts. Alternatively, {replay}"
-            )
+        match self {
+            Self { is_suspected: true, lacks_offsets: true, .. } => reset,
+            Self { link: Some(_), .. } => flow.start_command(topic),
+            Self { is_certain: false, lacks_offsets: true, .. } => format!("{reset}. Alternatively, {rebuild}"),
+            // `offsets reset` keeps the metadata of a stateful processor, so it resolves nothing in a topic that has offsets.
+            Self { .. } => rebuild,
         }
     }
 }

@@ -6,7 +6,6 @@
 
 use std::fmt;
 
-use super::FlowRecord;
 use crate::offset_metadata::parts::{Mark, OffsetMetadata};
 
 /// A topic as a group reads it, with the names of the manifest.
@@ -46,17 +45,6 @@ impl GroupInput {
     pub fn unmark(metadata: &str) -> String {
         let mut parts = OffsetMetadata::parse(metadata);
         if parts.mark.take().is_some() { parts.encode() } else { metadata.to_owned() }
-    }
-}
-
-impl Replaced {
-    pub(super) fn remedy(&self, flow: &FlowRecord) -> String {
-        format!(
-            "pause the producers until the flow that reads `{}` and those upstream have no lag, stop that flow, and {}. `--to +0` keeps \
-             the offsets, which is right only if that flow has not written these records",
-            self.successor.topic,
-            flow.skip_command(&self.topic)
-        )
     }
 }
 

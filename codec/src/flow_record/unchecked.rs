@@ -1,7 +1,7 @@
 //! Makes a new link wait if ACLs hide the changelog of a store downstream from its service.
 //!
 //! The service cannot tell whether such a link repeats records, or whether `plan` has checked it. A derived ACL is the
-//! exception: only `apply` grants it, so a link that needs a new one has been checked.
+//! exception: only `apply` and `migrate` grant it, so a link that needs a new one has been checked.
 
 use std::fmt;
 
@@ -48,13 +48,6 @@ impl FlowRecord {
         let feeds_store = |link: &&Link| self.downstream_stores.iter().any(|(sink, _)| *sink == link.output);
         let mut links = self.own_links().filter(|link| link.input == source).filter(feeds_store);
         links.any(|link| !self.is_listed(&link.output, std::slice::from_ref(&list)))
-    }
-}
-
-impl Unchecked {
-    pub(super) fn remedy(&self, flow: &FlowRecord) -> String {
-        let reset = flow.reset_command(&self.link.input, "+0");
-        format!("grant it Read on that changelog, or check the edit with `topology plan` and {reset}")
     }
 }
 

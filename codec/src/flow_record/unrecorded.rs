@@ -38,8 +38,8 @@ impl Unrecorded {
     pub(super) fn remedy(&self) -> String {
         let service = &self.service;
         format!(
-            "deploy `{service}` with the same manifest, or rebuild it with `topology replay {service}`. If it is stateless now, \
-             delete its changelogs with `topology apply --delete`. If both wait for each other, add one path at a time"
+            "run `topology migrate`, or deploy `{service}` with the same manifest. If it is stateless now, delete its \
+             changelogs with `topology apply --delete`"
         )
     }
 }

@@ -66,10 +66,8 @@ pub mod plan {
     pub use crate::plan::compare::{blocked, compare, declared, goal, schema_findings};
     pub use crate::plan::encoding::undo::add_key_risks_of_undo;
     pub use crate::plan::inputs::PlanInputs;
-    pub use crate::plan::partial::{require_matches, select, selectors_of};
+    pub use crate::plan::partial::{can_precede_remedy, require_matches, select, selectors_of};
     pub use crate::plan::pipeline::{require_strict, track_revision};
     pub use crate::plan::saved::remaining_steps;
-    pub use crate::plan::state::{
-        RefusalMarks, refuse_conflicts, refuse_new_paths, refuse_other_conflicts, refuse_unreadable_state,
-    };
+    pub use crate::plan::state::{refuse_conflicts, refuse_new_paths, refuse_other_conflicts, refuse_unreadable_state};
 }

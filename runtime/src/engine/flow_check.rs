@@ -26,6 +26,9 @@ use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError, Shutdown};
 use reader::{End, HistoryReader};
 
+/// Precedes the remedy of a loss or a repeat, because a service cannot tell whether a migration covers it.
+pub(super) const MIGRATE_OR: &str = "run `topology migrate`. If no migration covers the edit,";
+
 /// Adds the identities of the stores to a flow record. They depend on settings, which are read only at startup.
 pub(crate) type AddIdentities = Box<dyn Fn(&mut FlowRecord) + Send + Sync>;
 
@@ -196,7 +199,7 @@ impl FlowCheck {
         ServiceError::Record {
             record: format!("processor `{}` {}", self.declared.service, reasons.join("; it also ")),
             help: format!(
-                "roll back to the previous flow, or {}{}",
+                "roll back to the previous flow, or {MIGRATE_OR} {}{}",
                 remedies.join(". Also "),
                 leftover.unwrap_or_default()
             ),

@@ -6,7 +6,7 @@ use std::process::Command;
 use broker::{Cluster, Listener, Protocol};
 use topology_tests::binary::{self, Outcome};
 
-use super::{ALLOW, COPY, COUNT, Declaration, Remedy, Shop, processor, with};
+use super::{ALLOW, COPY, COUNT, Declaration, HOLD, Remedy, Shop, processor, with};
 use crate::admin::{self, Servers as _};
 use crate::process::Service;
 
@@ -22,18 +22,22 @@ access:
 ";
 const PASSWORD: &str = "secret";
 
+pub(super) fn cluster() -> Cluster {
+    let builder = Cluster::builder()
+        .brokers(1)
+        .listener(Listener::new(Protocol::Plaintext))
+        .listener(Listener::new(Protocol::SaslPlaintext))
+        .config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+        .config("super.users", "User:ANONYMOUS")
+        .config("group.initial.rebalance.delay.ms", "0");
+    let users = ["ci", "shop-p", "shop-q", "shop-r"].into_iter();
+    let builder = users.fold(builder, |builder, name| builder.user(name, PASSWORD));
+    builder.start().expect("a cluster starts")
+}
+
 impl Shop {
     fn with_acls(processors: &[Declaration]) -> Self {
-        let builder = Cluster::builder()
-            .brokers(1)
-            .listener(Listener::new(Protocol::Plaintext))
-            .listener(Listener::new(Protocol::SaslPlaintext))
-            .config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
-            .config("super.users", "User:ANONYMOUS")
-            .config("group.initial.rebalance.delay.ms", "0");
-        let users = ["ci", "shop-p", "shop-q", "shop-r"].into_iter();
-        let builder = users.fold(builder, |builder, name| builder.user(name, PASSWORD));
-        Self::on(builder.start().expect("a cluster starts"), processors)
+        Self::on(cluster(), processors)
     }
 
     pub(super) fn start_with_login(&self, name: &str, command: &mut Command, variables: &[(&str, &str)]) -> Service {
@@ -81,13 +85,31 @@ pub(crate) fn apply_marks_the_conflicts_that_acls_hide() {
     let new = [copier.clone(), count];
     shop.declare(&new, "");
     shop.process_record("p");
-    shop.expect_refusal(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("a"));
+    shop.expect_migration(&new, ("q", "stage `middle` of `p` already includes"), &Remedy::Skip("a"));
 
     // The replay reads its source to the end, although the mark is at the first offset.
     let renamed = [copier, with(processor("r", "y", COUNT, "rows"), "    start: latest\n")];
     let written = admin::committed_pairs(&shop.cluster, "rows").len();
     shop.expect_refusal(&renamed, ("r", "takes over a sink of group `shop-p`"), &Remedy::Replay);
     assert_eq!(admin::committed_pairs(&shop.cluster, "rows").len(), written + 1);
+}
+
+pub(crate) fn a_refused_edit_gets_its_topics_before_the_remedy_and_its_acls_after_it() {
+    let shop = Shop::with_acls(&[processor("p", "a", HOLD, "x")]);
+    let (name, count) = processor("p", "b", COUNT, "x");
+    shop.declare(&[(name, count.replace("middle", "count"))], "");
+    let apply = |options: &[&str]| shop.run(&[&["apply", "--yes"], options].concat());
+    let help = apply(&[]).expect_code(1).stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+    binary::assert_contains(&help, &["topology apply --target 'topic:*'", "topology processors reset p"]);
+    assert!(!help.contains("allow"), "{help}");
+    apply(&["--target", "topic:*"]).expect_code(0);
+    for options in [&[][..], &["--target", "acl:*"], &["--target", "topic:*", "--delete"]] {
+        binary::assert_contains(&apply(options).expect_code(1).stderr, &["would lose results"]);
+    }
+    shop.run(&["processors", "reset", "p", "--yes"]).expect_code(0);
+    apply(&[]).expect_code(0);
+    shop.process_record("p");
+    assert_eq!(shop.last_count(), 1);
 }
 
 pub(crate) fn a_plan_without_read_refuses_only_a_path_with_records() {
@@ -99,7 +121,7 @@ pub(crate) fn a_plan_without_read_refuses_only_a_path_with_records() {
     shop.write("b", 1);
     binary::assert_contains(&shop.run_as_ci(&["plan"]).expect_code(1).stderr, &["starts to read `b`"]);
     let reset = |name| shop.run_as_ci(&["offsets", "reset", name, "--to", "earliest"]);
-    binary::assert_contains(&reset("r").expect_code(3).stderr, &["rollback", "allow"]);
+    binary::assert_contains(&reset("r").expect_code(3).stderr, &["rollback", "Read"]);
     shop.declare(&added, ALLOW);
     assert!(reset("r").expect_code(0).stderr.contains("rollback"));
     shop.declare(&added, "");
@@ -131,6 +153,9 @@ pub(crate) fn a_plan_without_read_refuses_only_a_path_with_records() {
         waiting.wait_ready();
         waiting.stop();
     };
+    waits(&old, "grant it Read on that changelog", &["migrate", "q", "--yes"]);
+    waits(&old[..1], "it starts to write `y`", &["migrate", "q", "--yes"]);
+    // The remedies of release 0.2.0 still work.
     waits(&old, "grant it Read on that changelog", &["offsets", "reset", "q", "--topic", "a", "--to", "+0"]);
     waits(&old[..1], "it starts to write `y`", &["processors", "reset", "q", "--to", "+0", "--yes"]);
 }

@@ -92,6 +92,18 @@ pub(crate) fn a_source_that_is_replaced_during_an_upgrade_needs_offsets() {
     assert_eq!(shop.last_count(), 2);
 }
 
+pub(crate) fn a_migration_ends_the_wait_of_an_added_path() {
+    let shop = Shop::after(&one_store());
+    shop.write("b", 2);
+    shop.declare(&[processor("q", "b", COPY, "a"), processor("p", "a", COUNT, "x")], "");
+    let writer = shop.start("q", &[]);
+    writer.wait_for("run `topology migrate`", 1);
+    shop.run(&["migrate", "q", "--yes"]).expect_code(0);
+    admin::wait_caught_up(&shop.cluster, "shop-q", "b");
+    writer.stop();
+    assert_eq!(admin::committed_pairs(&shop.cluster, "a").len(), 3);
+}
+
 pub(crate) fn a_refusal_names_the_deletion_of_a_leftover_changelog() {
     let copier = processor("q", "a", COPY, "y");
     let shop = Shop::after(&[copier.clone(), processor("p", "y", COUNT, "x")]);

@@ -76,9 +76,6 @@ impl Shop {
         let command = remedy.command(name);
         self.declare(processors, ALLOW);
         self.run(&["apply", "--yes"]).expect_code(0);
-        if self.has_acls {
-            self.mark_new_group(name, remedy);
-        }
         self.expect_exit(name, &[if self.has_acls { "has marked its offsets" } else { reason }, &command]);
         match remedy {
             Remedy::Replay => {

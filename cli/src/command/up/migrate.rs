@@ -5,7 +5,7 @@ use launch::ProcessSpec;
 use launch::proc::identity::RunId;
 use operate::context::ClusterContext;
 use operate::internal::migrate::{self, PathMigration, ProcessorMigration};
-use operate::internal::plan::{for_migration, refuse_conflicts};
+use operate::internal::plan::{for_migration, refuse_other_conflicts};
 use operate::plan::PlanRequest;
 use operate::program::ServiceProgram;
 use provision::Plan;
@@ -36,7 +36,7 @@ impl Job<'_> {
             let request = self.request();
             let resources = MigrationResources { request: &request, plan, desired, connection, terminal };
             if is_external {
-                refuse_conflicts(topology, plan)?;
+                refuse_other_conflicts(plan, &[])?;
                 terminal.report(&without_hints(&plan.to_text(terminal.color)));
                 self.confirm("Apply this plan to the external cluster, and migrate its processors?")?;
                 resources.apply_before_handover()?;
@@ -48,12 +48,15 @@ impl Job<'_> {
                 let executable = executable(topology, &built.rust, service)?;
                 let program = ServiceProgram { executable, root: &project.root, topology, service, environment, run };
                 let migration = ProcessorMigration::prepare(&context, program, plan, &terminal)?;
-                migration.iter().try_for_each(|migration| self.confirm_losses(&context, (migration, &program)))?;
+                migration
+                    .iter()
+                    .try_for_each(|migration| self.confirm_losses(&context, (migration, &program), plan))?;
                 migrations.extend(migration);
             }
-            self.migrate_paths(&context, plan)?;
+            let paths = self.migrate_paths(&context, plan)?;
             for (position, migration) in migrations.iter().enumerate() {
-                migration.stop_and_convert(&terminal).inspect_err(|_| {
+                let explain = |failure| paths.iter().fold(failure, |failure, paths| paths.explain(failure));
+                migration.stop_and_convert(&terminal).map_err(explain).inspect_err(|_| {
                     for name in migrations[..position].iter().map(ProcessorMigration::processor) {
                         terminal
                             .report(&format!("`{name}` was migrated, and stays stopped until `topology up` succeeds"));
@@ -66,9 +69,13 @@ impl Job<'_> {
         })
     }
 
-    fn migrate_paths(&self, context: &ClusterContext, plan: &Plan) -> Result<(), Failure> {
+    fn migrate_paths<'m>(
+        &'m self,
+        context: &'m ClusterContext,
+        plan: &Plan,
+    ) -> Result<Option<PathMigration<'m>>, Failure> {
         if !migrate::changes_paths(plan) {
-            return Ok(());
+            return Ok(None);
         }
         let mut paths = PathMigration::prepare(context, self.topology, plan)?;
         if self.is_external() {
@@ -80,10 +87,10 @@ impl Job<'_> {
         }
         paths.run(&self.terminal)?;
         self.terminal.step("Migrated", "the path");
-        Ok(())
+        Ok(Some(paths))
     }
 
-    fn confirm(&self, question: &str) -> Result<(), Failure> {
+    pub(super) fn confirm(&self, question: &str) -> Result<(), Failure> {
         if self.yes || self.terminal.confirm(question, "review the migration above, then run `topology up --yes`")? {
             return Ok(());
         }
@@ -107,7 +114,7 @@ impl Job<'_> {
             && (plan.notices.iter().any(moves_offsets) || self.topology.services.iter().any(is_converted))
     }
 
-    fn is_external(&self) -> bool {
+    pub(super) fn is_external(&self) -> bool {
         matches!(self.environment.cluster, Cluster::External(_))
     }
 

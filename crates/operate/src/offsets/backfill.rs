@@ -13,7 +13,7 @@ use topology::compatibility::allows_stranded_results;
 use topology::ir::Service;
 
 use super::Offsets;
-use super::old_path::NewSource;
+use super::old_path::{MIGRATE_INSTEAD, NewSource};
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 
@@ -105,8 +105,5 @@ fn refusal(service: &str, source: &str, (writer, place): (&str, &Place)) -> Fail
         "cannot start `{service}` at the end of `{source}`: `{writer}` has yet to process {place}, whose results a state \
          store may already include"
     ))
-    .help(format!(
-        "pause the producers, and run the command again when `{writer}` has no lag. If the state includes none of those \
-         records, set each partition with `--partition N --to OFFSET`; nothing was changed"
-    ))
+.help(MIGRATE_INSTEAD)
 }

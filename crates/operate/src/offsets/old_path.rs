@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::flow_record::{FlowRecord, GroupInput, Link, PathSwitch, TopicGraph};
-use codec::offset_metadata::parts::{Mark, OffsetMetadata};
+use codec::internal::offset_metadata::{Mark, OffsetMetadata};
 use codec::offset_metadata::rows_of;
 use records::Place;
 use records::read::Range;
@@ -19,7 +19,8 @@ use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::{flow_records, interrupt};
 
-const NAME_OFFSETS: &str = "set each partition with `--partition N --to OFFSET`; nothing was changed";
+pub(super) const MIGRATE_INSTEAD: &str = "run `topology migrate`, which starts a new path where the old one stops. If no \
+    migration covers the edit, set each partition with `--partition N --to OFFSET`; nothing was changed";
 
 /// A source that a processor is about to start at its end.
 pub(super) struct NewSource<'a> {
@@ -38,7 +39,10 @@ impl NewSource<'_> {
         let last = interrupt::block_on(async { Ok(flow_records::last(&self.context.cluster, changelogs).await) })?;
         if let Some(changelog) = last.unread.first().filter(|_| !skips_unread) {
             let reason = format!("cannot read changelog `{changelog}`, which records the path that it replaces");
-            return Err(self.refusal(&reason, "run the command with Read on that changelog, or"));
+            return Err(self.refusal(&reason).help(
+                "run the command with Read on that changelog, or set each partition with `--partition N --to OFFSET`; \
+                 nothing was changed",
+            ));
         }
         for recorded in last.records.values() {
             let Some(declared) = self.flows.values().find(|flow| flow.group == recorded.group) else { continue };
@@ -69,9 +73,7 @@ impl NewSource<'_> {
                     "the old flow of group `{}` has yet to process {place}, whose results would never reach a state store",
                     self.group_id(step)
                 );
-                let remedy = "pause the producers, run the old flows until they have no lag, stop them, and run the command \
-                              again. To start at that record instead, or to skip it on purpose,";
-                return Err(self.refusal(&reason, remedy));
+                return Err(self.refusal(&reason));
             }
         }
         Ok(())
@@ -114,9 +116,7 @@ impl NewSource<'_> {
             "would reach a state store that already includes their records"
         };
         let reason = format!("{holder} of group `{group}` may hold back results, which {effect}");
-        let remedy = "pause the producers, and let that stage emit its results, for example with `idle` on its processor. \
-                      Then, or to accept the difference,";
-        Err(self.refusal(&reason, remedy))
+        Err(self.refusal(&reason))
     }
 
     /// The stages that can hold back results on these steps, each after its group. The stages of the processor itself
@@ -161,8 +161,8 @@ impl NewSource<'_> {
         format!("{}{}", self.topology.prefix(), step.group)
     }
 
-    fn refusal(&self, reason: &str, remedy: &str) -> Failure {
+    fn refusal(&self, reason: &str) -> Failure {
         Failure::usage(format!("cannot start `{}` at the end of `{}`: {reason}", self.flow.service, self.topic))
-            .help(format!("{remedy} {NAME_OFFSETS}"))
+            .help(MIGRATE_INSTEAD)
     }
 }

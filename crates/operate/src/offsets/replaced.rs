@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use codec::flow_record::{FlowRecord, GroupInput, Refusal, TopicGraph};
 use records::Partitions;
 use records::offsets::Commit;
-use topology::compatibility::{STATE_CHANGED, allows_stranded_results};
+use topology::compatibility::allows_stranded_results;
 use topology::name::GroupId;
 
 use super::Offsets;
@@ -94,10 +94,8 @@ impl ReplacedPaths {
                  repeat records"
             );
             if !self.is_allowed {
-                return Err(Failure::environment(problem).help(format!(
-                    "run the command with Read on that changelog, or add `allow: {{ {STATE_CHANGED}: REASON }}` to the \
-                     processor; no offset was moved"
-                )));
+                return Err(Failure::environment(problem)
+                    .help("run the command with Read on that changelog; no offset was moved"));
             }
             observer
                 .notify(Event::Warning(&format!("{problem}. Run the command again with Read on it to prevent that")));

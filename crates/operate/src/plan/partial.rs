@@ -42,6 +42,13 @@ pub fn require_matches(report: &PlanReport) -> Result<(), Failure> {
     ))
 }
 
+/// Whether a plan can be applied before the remedy of a refused flow: it is partial, deletes nothing, and grants no ACL
+/// that would let the flow start.
+pub fn can_precede_remedy(request: &PlanRequest<'_>, plan: &Plan) -> bool {
+    let grants = plan.steps.iter().any(|step| matches!(step.change, Change::GrantRight(_)));
+    !request.selectors.is_empty() && request.deletion.is_none() && !grants
+}
+
 /// The connection without Kafka Connect, if the plan does not need it. A deletion can affect any connector.
 pub(super) fn connection<'c>(
     request: &PlanRequest<'_>,

@@ -1,7 +1,6 @@
 //! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
 
 mod identity;
-mod marks;
 mod pending;
 mod recorded;
 
@@ -14,20 +13,15 @@ use provision::plan::{Change, Notice};
 use provision::{Connection, Observed, Plan};
 use records::Record;
 use topology::Topology;
-use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
+use topology::compatibility::{allows_state_change, allows_stranded_results};
 use topology::ir::Service;
 
-pub use self::marks::RefusalMarks;
 use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;
 use crate::plan::PlanRequest;
 
-/// A notice for each stage whose state is converted or must be rebuilt, and the marks that `apply` must commit.
-pub(super) async fn outdated(
-    request: &PlanRequest<'_>,
-    observed: &Observed,
-    connection: &Connection,
-) -> (Vec<Notice>, RefusalMarks) {
+/// A notice for each stage whose state is converted or must be rebuilt.
+pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let PlanRequest { topology, environment, .. } = *request;
     let stores = stores(topology);
     let (latest, denied) =
@@ -85,10 +79,10 @@ pub(super) async fn outdated(
                 .then_some(Notice::RetractionsMissing { processor, stage })
         }));
     }
-    let (conflicts, marks) =
+    let conflicts =
         Box::pin(pending::conflicts(request, observed, denied.is_none().then_some(&latest), connection)).await;
     notices.extend(conflicts.into_iter().chain(denied));
-    (notices, marks)
+    notices
 }
 
 /// Fails if a processor would lose results or process records twice, unless the manifest allows that. `apply` checks this too: ACLs
@@ -98,17 +92,15 @@ pub fn refuse_conflicts(topology: &Topology, plan: &Plan) -> Result<(), Failure>
         topology.services.iter().any(|own| own.name.as_str() == processor && allows_stranded_results(topology, own))
     };
     let refused = plan.notices.iter().filter_map(conflict).filter(|conflict| !is_allowed(conflict.processor));
-    let (reasons, remedies): (Vec<String>, Vec<String>) = refused
+    let (reasons, remedies): (Vec<String>, Vec<&str>) = refused
         .map(|FlowConflict { processor, consequence, reason, remedy }| {
-            let allow = format!("add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`");
-            (format!("processor `{processor}` {consequence}: {reason}"), format!("{allow}. Then {remedy}"))
+            (format!("processor `{processor}` {consequence}: {reason}"), remedy)
         })
         .unzip();
     if reasons.is_empty() {
         return Ok(());
     }
-    let help = format!("{}revert the edit. To keep the edit, {}", rename_hint(plan), remedies.join(". Also "));
-    Err(Failure::findings(reasons.join("; ")).help(help))
+    Err(Failure::findings(reasons.join("; ")).help(conflict_help(plan, &remedies.join(". Also "))))
 }
 
 /// Like [`refuse_conflicts`], for the processors other than these.
@@ -167,6 +159,14 @@ fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), F
     Err(Failure::findings(format!("the new version of `{service}` cannot read its state")).help(format!(
         "make the schema change compatible; or run `topology apply` and `topology {command} {service}` before you deploy it"
     )))
+}
+
+/// The help for a conflict that no migration covers. Its remedy needs the topics and schemas of the new flow.
+fn conflict_help(plan: &Plan, remedy: &str) -> String {
+    let lacks_resources =
+        plan.steps.iter().any(|step| matches!(step.change, Change::CreateTopic(_) | Change::RegisterSchema(_)));
+    let preparation = if lacks_resources { "run `topology apply --target 'topic:*'`. Then " } else { "" };
+    format!("{}revert the edit. To keep the edit, {preparation}{remedy}", rename_hint(plan))
 }
 
 /// The start of a remedy if the plan creates a changelog, as it does after a rename without `was`.
@@ -233,10 +233,7 @@ pub fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
     let mut notices = plan.notices.iter().filter(|notice| !matches!(notice, Notice::PathNotRecorded { .. }));
     if let Some(FlowConflict { processor, consequence, remedy, .. }) = notices.find_map(conflict) {
         let message = format!("the new version of `{processor}` {consequence}; nothing was changed or restarted");
-        return Err(Failure::findings(message).help(format!(
-            "{}add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}` and run `topology apply`. Then {remedy}",
-            rename_hint(plan)
-        )));
+        return Err(Failure::findings(message).help(conflict_help(plan, remedy)));
     }
     for notice in &plan.notices {
         if let Notice::RebuildRequired { processor, stage, reason } = notice {

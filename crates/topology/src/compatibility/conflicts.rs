@@ -46,7 +46,7 @@ pub(super) fn between(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
                 *is_certain &= before.is_none_or(|before| !before.sources.contains(topic));
             }
             let help = format!(
-                "revert the edit{}. To keep the edit, add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply`. Then {}",
+                "revert the edit{}. To keep the edit, {}",
                 if matches!(conflict, Conflict::Stranded(_)) {
                     ", or write `was` if the stage was renamed"
                 } else {

@@ -23,6 +23,7 @@ use super::ambiguous;
 use super::checkpointer::GroupOffset;
 use super::member::{Client, Member};
 use super::recreated::TopicIdentity;
+use crate::engine::flow_check::MIGRATE_OR;
 use crate::service::readiness::Need;
 use crate::service::{ServiceError, Shutdown};
 
@@ -113,7 +114,7 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
         // During a shutdown, new tasks start halted, so nothing overwrites the metadata.
         shutdown.fail(ServiceError::Record {
             record: format!("processor `{}` would lose results: {reason}", pending.service),
-            help: format!("roll back to the previous flow, or {}", pending.remedy()),
+            help: format!("roll back to the previous flow, or {MIGRATE_OR} {}", pending.remedy()),
         });
     } else if let Some(error) = ambiguous::refusal(client, &offsets)? {
         shutdown.fail(error);

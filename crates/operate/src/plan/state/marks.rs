@@ -1,4 +1,6 @@
 //! Leaves a [refusal](Refusal) in the offsets of each processor whose conflict derived ACLs hide from its service.
+//!
+//! Only an edit that the manifest allows gets one. Deployments that start its flow before the remedy rely on it.
 
 use std::collections::BTreeMap;
 

@@ -30,7 +30,7 @@ impl PathEdit {
         for (before, after) in self.recorded.values().filter_map(|old| Some((old, self.declared.get(&old.group)?))) {
             for stage in before.stage_sources.iter().map(|(stage, _)| stage).collect::<BTreeSet<_>>() {
                 let ends = [before, after].map(|flow| sources_of(stage, flow));
-                all.extend(PathDifference::new([before, after], ends, None));
+                all.extend(PathDifference::new([before, after], &ends, None));
             }
         }
         for (old, new) in &self.takeovers {
@@ -40,7 +40,7 @@ impl PathEdit {
                 let ends = [before, after].map(|flow| {
                     flow.links.iter().filter(|link| link.group == flow.group && link.output == *sink).cloned().collect()
                 });
-                all.extend(PathDifference::new([before, after], ends, Some(sink)));
+                all.extend(PathDifference::new([before, after], &ends, Some(sink)));
             }
         }
         all.retain(|one| one.added.iter().any(|link| self.refused().any(|group| *group == link.group)));
@@ -50,7 +50,7 @@ impl PathEdit {
 
 impl<'e> PathDifference<'e> {
     /// `ends` are the last links of both paths. `None` if the old path remains.
-    fn new([before, after]: [&'e FlowRecord; 2], ends: [Vec<Link>; 2], sink: Option<&'e str>) -> Option<Self> {
+    fn new([before, after]: [&'e FlowRecord; 2], ends: &[Vec<Link>; 2], sink: Option<&'e str>) -> Option<Self> {
         let old = path(before, &ends[0]);
         let new = path(after, &ends[1]);
         let added: Vec<Link> = new.iter().filter(|link| !has(&old, link)).cloned().collect();
