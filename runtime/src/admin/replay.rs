@@ -6,6 +6,7 @@
 //!
 //! * [`flow`]: runs a whole flow in one process.
 //! * [`mod@derive`]: runs branches of it on the [`base_rows`] of a store, for a migration; [`derived_sinks`] reports that.
+//! * [`latest_values`]: sorts the records of that store.
 //! * [`diff`]: compares rebuilt and stored rows; [`spill`] moves them to disk.
 //! * [`swap`]: replaces the stored rows; [`in_flight`]: records that are still in repartition topics.
 //! * [`placement`]: rejects records that were written before partitions were added to their topic.
@@ -17,6 +18,7 @@ mod flow;
 mod complete_state;
 mod derive;
 mod base_rows;
+mod latest_values;
 mod derived_sinks;
 mod spill;
 mod diff;

@@ -1,4 +1,4 @@
-//! Restores one store into temporary files, so that a derivation can read its rows. Nothing is written to its changelog.
+//! Collects the rows of one store, and restores them one at a time for a derivation. Nothing is written to its changelog.
 //!
 //! As in the restore of a task, the last identity and all schemas also apply to the values before them.
 
@@ -9,16 +9,17 @@ use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 use topology_codec::state_identity::KEY;
 
+use super::latest_values::LatestValues;
 use crate::admin::driver::{Driver, Phase, blocking, error};
 use crate::admin::migrate::PartitionMigration;
 use crate::admin::reader::MergingReader;
 use crate::engine::RawRecord;
 use crate::service::ServiceError;
 use crate::streams::derivable::DerivableBranch;
-use crate::streams::erased::AnyState;
+use crate::streams::erased::{AnyState, StateType};
 use crate::streams::state::disk::checkpoint::Sealed;
 use crate::streams::state::disk::directory::StateDirectory;
-use crate::streams::state::disk::scratch::ScratchStore;
+use crate::streams::state::elements::ElementStore;
 use crate::streams::state::evolution::is_schema_key;
 use crate::streams::state::restore::of_store;
 use crate::streams::state::store::RESERVED_PREFIX;
@@ -27,9 +28,13 @@ use crate::streams::watermark::checkpoint::Checkpointed;
 /// One partition of the store.
 pub(super) struct BaseRows {
     changelog: &'static str,
-    stores: Checkpointed,
-    /// The keys that have a value, each with one byte that is 1 if the value is readable.
-    keys: ScratchStore,
+    partition: i32,
+    state_type: StateType,
+    directory: StateDirectory,
+    description: Description,
+    has_elements: bool,
+    /// The records so far, or why one of them was lost.
+    values: io::Result<LatestValues>,
 }
 
 /// The last identity of a changelog partition, and its schema records in order.
@@ -50,21 +55,10 @@ pub(super) async fn restore(
         migrations.iter().filter(|one| one.store.changelog == branch.base && one.migration.rewrites_values());
     let rewritten: BTreeMap<i32, &PartitionMigration> = rewritten.map(|one| (one.partition, one)).collect();
     let mut unchanged = driver.partitions(&[branch.base])?;
+    let empty =
+        |&(_, partition): &(&str, i32)| (partition, BaseRows::new(branch, partition, directory, unchanged.len()));
+    let mut all: BTreeMap<i32, BaseRows> = unchanged.iter().map(empty).collect();
     unchanged.retain(|(_, partition)| !rewritten.contains_key(partition));
-    // A rewritten partition has the schemas and the function order of this build.
-    let converted = rewritten.iter().filter(|(_, one)| !one.migration.is_emptied);
-    let mut descriptions: BTreeMap<i32, _> = converted.map(|(number, _)| (*number, Description::default())).collect();
-    read(&unchanged, driver, |raw| descriptions.entry(raw.partition).or_default().observe(raw)).await?;
-    let mut all = BTreeMap::new();
-    for (partition, description) in descriptions {
-        let mut stores = Checkpointed::new(branch.state_type);
-        description.apply(&mut stores, branch.base);
-        if stores.is_misread(branch.base) {
-            stores = stores.restarted(branch.base);
-            description.apply(&mut stores, branch.base);
-        }
-        all.insert(partition, BaseRows::new(stores, (branch.base, partition), directory)?);
-    }
     let observe = |raw: &RawRecord<'_>| {
         if let Some(rows) = all.get_mut(&raw.partition) {
             rows.observe(raw.key.unwrap_or_default(), raw.value, raw.timestamp);
@@ -72,7 +66,7 @@ pub(super) async fn restore(
     };
     read(&unchanged, driver, observe).await?;
     for (partition, rows) in &mut all {
-        let Some(migration) = rewritten.get(partition) else { continue };
+        let Some(migration) = rewritten.get(partition).filter(|one| !one.migration.is_emptied) else { continue };
         block_in_place(|| {
             migration.convert(&mut |record| {
                 rows.observe(record.key, record.value, record.timestamp);
@@ -100,12 +94,11 @@ async fn read(
 }
 
 impl Description {
-    fn observe(&mut self, raw: &RawRecord<'_>) {
-        let key = raw.key.unwrap_or_default();
+    fn observe(&mut self, key: &[u8], value: Option<&[u8]>) {
         if key == KEY {
-            self.identity = raw.value.map(<[u8]>::to_vec);
+            self.identity = value.map(<[u8]>::to_vec);
         } else if is_schema_key(key) {
-            let record = (key.to_vec(), raw.value.map(<[u8]>::to_vec));
+            let record = (key.to_vec(), value.map(<[u8]>::to_vec));
             if self.schemas.last() != Some(&record) {
                 self.schemas.push(record);
             }
@@ -124,42 +117,80 @@ impl Description {
 }
 
 impl BaseRows {
-    pub(super) fn new(
-        mut stores: Checkpointed,
-        (changelog, partition): (&'static str, i32),
-        directory: &StateDirectory,
-    ) -> Result<Self, ServiceError> {
-        stores.spill(directory, partition).map_err(ServiceError::Disk)?;
-        let keys = ScratchStore::open(directory, &format!("{changelog}-{partition}.keys"));
-        Ok(Self { changelog, stores, keys: keys.map_err(ServiceError::Disk)? })
+    /// One of `count` partitions that share the memory budget of `directory`.
+    pub(super) fn new(branch: &DerivableBranch, partition: i32, directory: &StateDirectory, count: usize) -> Self {
+        Self {
+            changelog: branch.base,
+            partition,
+            state_type: branch.state_type,
+            directory: directory.clone(),
+            description: Description::default(),
+            has_elements: false,
+            values: Ok(LatestValues::new(directory.clone(), directory.memory() / 2 / count.max(1))),
+        }
     }
 
     pub(super) fn observe(&mut self, key: &[u8], value: Option<&[u8]>, time: Option<i64>) {
-        let time = time.unwrap_or_default();
-        let is_readable = of_store(&mut self.stores, self.changelog, |store| store.restore(key, value, time)).is_ok();
-        self.keys.put(key, value.and(Some(&[u8::from(is_readable)][..])));
-        self.stores.seal_due(|_| Some(None)).into_iter().for_each(Sealed::flush);
+        self.description.observe(key, value);
+        self.has_elements |= ElementStore::owns(key);
+        if let Ok(values) = &mut self.values
+            && let Err(cause) = values.put(key, value, time.unwrap_or_default())
+        {
+            self.values = Err(cause);
+        }
     }
 
-    /// Visits the key of each row, with the state that has the row. Fails if a value is unreadable. Blocks.
+    /// Visits the key of each row, with a state that has the row. Fails if a value is unreadable. Blocks.
     pub(super) fn each(
-        mut self,
-        mut visit: impl FnMut(&[u8], &mut AnyState) -> Result<(), ServiceError>,
+        self,
+        visit: impl FnMut(&[u8], &mut AnyState) -> Result<(), ServiceError>,
     ) -> Result<(), ServiceError> {
-        let is_misread = self.stores.is_misread(self.changelog);
-        let visit_key = |key: &[u8], is_readable: bool| {
-            if is_misread || !is_readable {
-                return Err(io::Error::other(error(
-                    format!("`{}` has a value whose schema is unknown or has changed incompatibly", self.changelog),
-                    "revert that edit, or rebuild the state with `topology replay`; nothing was changed",
-                )));
+        let mut stores = Checkpointed::new(self.state_type);
+        self.description.apply(&mut stores, self.changelog);
+        if stores.is_misread(self.changelog) {
+            stores = stores.restarted(self.changelog);
+            self.description.apply(&mut stores, self.changelog);
+        }
+        let visited = self.restore_each(&mut stores, visit);
+        stores.check_disks().and(visited).map_err(|cause| cause.downcast().unwrap_or_else(ServiceError::Disk))
+    }
+
+    fn restore_each(
+        self,
+        stores: &mut Checkpointed,
+        mut visit: impl FnMut(&[u8], &mut AnyState) -> Result<(), ServiceError>,
+    ) -> io::Result<()> {
+        let Self { changelog, has_elements, .. } = self;
+        let mut values = self.values?;
+        let put = |stores: &mut Checkpointed, key: &[u8], value: Option<&[u8]>, time: i64| {
+            let restored = of_store(stores, changelog, |store| store.restore(key, value, time));
+            stores.seal_due(|_| Some(None)).into_iter().for_each(Sealed::flush);
+            restored.map_err(|_| unreadable(changelog))
+        };
+        // A row needs the elements of its collections, whose keys do not sort next to its own.
+        if has_elements {
+            stores.spill(&self.directory, self.partition)?;
+            values.each(
+                |key, value, time| if ElementStore::owns(key) { put(stores, key, Some(value), time) } else { Ok(()) },
+            )?;
+        }
+        values.each(|key, value, time| {
+            if !ElementStore::owns(key) {
+                put(stores, key, Some(value), time)?;
             }
             if key.starts_with(RESERVED_PREFIX) {
                 return Ok(());
             }
-            visit(key, &mut self.stores.state).map_err(io::Error::other)
-        };
-        let visited = self.keys.each(|value| Some(value == [1]), visit_key);
-        self.stores.check_disks().and(visited).map_err(|cause| cause.downcast().unwrap_or_else(ServiceError::Disk))
+            visit(key, &mut stores.state).map_err(io::Error::other)?;
+            if has_elements { Ok(()) } else { put(stores, key, None, time) }
+        })?;
+        if stores.is_misread(changelog) { Err(unreadable(changelog)) } else { Ok(()) }
     }
+}
+
+fn unreadable(changelog: &str) -> io::Error {
+    io::Error::other(error(
+        format!("`{changelog}` has a value whose schema is unknown or has changed incompatibly"),
+        "revert that edit, or rebuild the state with `topology replay`; nothing was changed",
+    ))
 }

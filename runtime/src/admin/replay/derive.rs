@@ -15,6 +15,7 @@ use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 use topology_codec::admin::Operation;
 use topology_codec::internal::migration::{MigrateRequest, SinkChanges};
+use topology_codec::internal::migration_status::MigrationStatus;
 
 use super::base_rows::{self, BaseRows};
 use super::diff::{Difference, StateDiff};
@@ -23,7 +24,7 @@ use super::identities::Identities;
 use super::losses::{Consent, LossCheck};
 use super::{RECORDS_PER_FLUSH, complete_state, derived_sinks, spill_error};
 use crate::admin::driver::{Driver, Phase, ProcessError, RECORDS_PER_BATCH, blocking, error};
-use crate::admin::migrate::PartitionMigration;
+use crate::admin::migrate::{PartitionMigration, RowCounter};
 use crate::admin::reader::MergingReader;
 use crate::admin::schemas::RecordedSchemas;
 use crate::admin::writer::StateWriter;
@@ -43,13 +44,16 @@ use crate::streams::derivable::DerivableBranch;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
 
+/// How many rows are scanned in the time that it takes to write one.
+const SCANS_PER_WRITE: u64 = 2;
+
 /// The recomputed rows of some branches, and their rows on the cluster.
 pub(in crate::admin) struct DerivedRows {
     rows: StateDiff,
     schemas: RecordedSchemas,
     identities: Identities,
     checkpoints: Vec<CheckpointRecord>,
-    /// The number of differing rows, and their size in bytes.
+    /// The work of [`write`](Self::write), in written rows and bytes.
     pub(in crate::admin) size: (u64, u64),
     pub(in crate::admin) sinks: SinkChanges,
 }
@@ -124,7 +128,8 @@ impl DerivedRows {
         self.rows.next_round();
         let mut differences = self.rows.differences()?;
         let total: Difference = differences.iter().map(|(_, difference)| *difference).sum();
-        self.size = (total.differing_rows(), total.bytes);
+        // The transaction also scans the rows that are equal.
+        self.size = (total.differing_rows() + total.rows / SCANS_PER_WRITE, total.bytes);
         differences.retain(|(topic, _)| !self.rows.is_changelog(topic));
         self.sinks = derived_sinks::describe(&differences, &LossCheck::new(layout, Consent::Prompted));
         Ok(())
@@ -176,9 +181,10 @@ impl<'d> Recomputation<'d, MigrateRequest> {
             settings,
         };
         let directory = StateDirectory::new(path, Budget::new(memory));
+        let mut rows = RowCounter::new(driver, MigrationStatus::Derived);
         for branch in branches {
             for base in base_rows::restore(branch, partitions, &directory, driver).await?.into_values() {
-                block_in_place(|| this.forward(branch, base))?;
+                block_in_place(|| this.forward(branch, base, || rows.add()))?;
                 this.flush(branch).await?;
             }
         }
@@ -188,7 +194,12 @@ impl<'d> Recomputation<'d, MigrateRequest> {
 
 impl<O: Operation> Recomputation<'_, O> {
     /// Passes the rows of one partition through a branch. Blocks.
-    pub(super) fn forward(&mut self, branch: &DerivableBranch, base: BaseRows) -> Result<(), ServiceError> {
+    pub(super) fn forward(
+        &mut self,
+        branch: &DerivableBranch,
+        base: BaseRows,
+        mut on_row: impl FnMut() -> Result<(), ServiceError>,
+    ) -> Result<(), ServiceError> {
         let runtime = Handle::current();
         let mut acks = AckTracker::new(&Arc::default());
         let mut count = 0_usize;
@@ -205,7 +216,7 @@ impl<O: Operation> Recomputation<'_, O> {
             } else if count.is_multiple_of(RECORDS_PER_BATCH) {
                 runtime.block_on(self.process_queued(branch))?;
             }
-            Ok(())
+            on_row()
         })
     }
 

@@ -27,7 +27,6 @@ use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::elements::ElementStore;
 use crate::streams::state::evolution::{FieldSplice, SchemaCatalog};
 use crate::streams::state::store::RESERVED_PREFIX;
-use crate::streams::watermark::checkpoint::Checkpointed;
 
 const UNREADABLE: &str = "the schema of a stored value is unknown or has changed incompatibly";
 
@@ -66,6 +65,7 @@ impl FieldBackfill {
     ) -> Result<StateDiff, ServiceError> {
         let path = driver.service.settings().state_dir().map_or_else(temp_dir, Path::to_owned);
         let directory = StateDirectory::new(path.clone(), Budget::new(driver.service.settings().state_memory() / 2));
+        let count = driver.partitions(&Vec::from_iter(self.branches.iter().map(|branch| branch.base)))?.len();
         let mut bases = Vec::new();
         for (changelog, (stage, _)) in &self.stores {
             for partition in driver.partitions(&[*changelog])? {
@@ -75,9 +75,7 @@ impl FieldBackfill {
                 catalog.reorder(&order);
                 catalog.mark_complete();
                 for branch in self.branches.iter().filter(|branch| branch.base == *changelog) {
-                    let mut stores = Checkpointed::new(branch.state_type);
-                    stores.end_schema_search(changelog);
-                    bases.push((partition, branch, BaseRows::new(stores, partition, &directory)?));
+                    bases.push((partition, branch, BaseRows::new(branch, partition.1, &directory, count)));
                 }
             }
         }
@@ -105,7 +103,7 @@ impl FieldBackfill {
         let (flow, output) = flow.for_derivation();
         let mut derivation = Recomputation { driver, flow, rows, output, settings: self.settings.clone() };
         for (_, branch, base) in bases {
-            derivation.forward(branch, base)?;
+            derivation.forward(branch, base, || Ok(()))?;
             Handle::current().block_on(derivation.flush(branch))?;
         }
         Ok(derivation.rows)

@@ -19,7 +19,7 @@ const BYTES_PER_STEP_ENTRY: usize = 32 << 10;
 const MAX_STEP_ENTRIES: usize = 8192;
 
 pub(crate) struct Budget {
-    bytes: usize,
+    pub(super) bytes: usize,
     pub(super) trees: AtomicUsize,
     pub(super) blocks: Arc<Cache>,
     pub(super) files: Arc<DescriptorTable>,

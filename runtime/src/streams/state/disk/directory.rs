@@ -5,8 +5,9 @@
 //! a copy by locking the file `NAME.N.lock`.
 
 use std::fs::{self, File, TryLockError};
+use std::hash::{BuildHasher as _, RandomState};
 use std::io;
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -36,6 +37,22 @@ pub(super) struct Lease {
 impl StateDirectory {
     pub(crate) fn new(path: PathBuf, budget: Budget) -> Self {
         Self { path, budget: Arc::new(budget) }
+    }
+
+    /// The memory budget in bytes.
+    pub(crate) fn memory(&self) -> usize {
+        self.budget.bytes
+    }
+
+    /// Creates a file without a name, which is deleted when it is closed.
+    pub(crate) fn temporary_file(&self) -> io::Result<File> {
+        let path = self.path.join(format!("{:x}.tmp", RandomState::new().hash_one(std::process::id())));
+        let create = || -> io::Result<File> {
+            fs::create_dir_all(&self.path)?;
+            let file = File::options().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
+            fs::remove_file(&path).map(|()| file)
+        };
+        create().map_err(|error| at(&path, &error))
     }
 
     /// Leases the most recently written copy of a store that is not in use, or a new one.
