@@ -2,23 +2,23 @@
 
 use std::time::{Duration, Instant};
 
-use auth::kafka::ClientConfig;
-use rdkafka::consumer::Consumer as _;
+use auth::kafka::{Authenticated, ClientConfig};
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
 
 use super::driver::{error, interrupted};
-use crate::client::standalone::{QuietContext, StandaloneConsumer};
+use crate::client::standalone::QuietContext;
 use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
 
 /// How long to wait for all partitions. Killed members stay in the group until their session times out.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_TIMEOUT: Duration = Duration::from_millis(100);
+const POLL_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// A group's only member. Once its partitions are reassigned, brokers reject commits made with `metadata`.
 pub(super) struct GroupLock {
     pub(super) metadata: GroupMetadata,
     /// Leaves the group when dropped.
-    _client: StandaloneConsumer,
+    _client: Authenticated<BaseConsumer<QuietContext>>,
 }
 
 impl GroupLock {
@@ -33,7 +33,8 @@ impl GroupLock {
         // This consumer discards the records that it fetches, and does not poll while the state is written.
         config.set("queued.min.messages", "1").set("queued.max.messages.kbytes", "1");
         config.set("max.poll.interval.ms", "3600000");
-        let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
+        let client: Authenticated<BaseConsumer<QuietContext>> =
+            config.create_with_context(QuietContext).map_err(ServiceError::client)?;
         client.subscribe(topics).map_err(ServiceError::client)?;
         let started = Instant::now();
         while started.elapsed() < JOIN_TIMEOUT && !shutdown.is_set() {

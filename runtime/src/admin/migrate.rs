@@ -29,14 +29,14 @@ use super::driver::{Driver, blocking, error};
 use super::replay::DerivedRows;
 use super::savepoint::Savepoint;
 use super::terminal::note;
-use super::writer::StateWriter;
+use super::writer::{StateRecord, StateWriter};
 use crate::processor::Processor;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::Recovery;
 pub(super) use partition::PartitionMigration;
 use read_ahead::ReadAhead;
 pub(super) use status::RowCounter;
-use transaction::LockedGroup;
+use transaction::{LockedGroup, Size};
 
 /// Whether a migration may delete the stored values of a field.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub(super) async fn migrate(
     blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown())?.check_cluster_if_unknown())??;
     let mut savepoint = None;
     if driver.terminal.is_some() && !request.dry_run {
-        savepoint = Box::pin(rollout::claim_if_needed(&processor, losses, &driver)).await?;
+        savepoint = Box::pin(rollout::claim_if_needed(&processor, request.force, losses, &driver)).await?;
         if savepoint.is_none() {
             note("no store needs a migration");
             return Ok(());
@@ -97,30 +97,42 @@ pub(super) async fn migrate(
     read_ahead::read(&mut partitions, ahead, &driver).await?;
     partition::windows::share_boundaries(&mut partitions);
     let mut derived = Box::pin(DerivedRows::compute(processor, &partitions, &driver)).await?;
-    // A first pass writes nothing, so an unreadable value opens no transaction, and the size of that is known.
-    let (mut stores, size) = block_in_place(|| convert(&partitions, None, &driver))?;
-    if let Some((last, derived)) = stores.last_mut().zip(derived.as_ref()) {
-        if derived.sinks.needs_consent && losses == Losses::Refused && group.is_some() {
-            return Err(error(
-                format!("the migration changes output topics: {}", derived.sinks.lines.join("; ")),
-                "pass `--yes` to write these rows; nothing was changed",
-            ));
-        }
-        last.sinks = Some(derived.sinks.clone());
-    }
-    if let Some(group) = group {
-        partitions.iter().try_for_each(PartitionMigration::check_due_results)?;
-        let size = size.plus(derived.as_ref().map_or((0, 0), |rows| rows.size));
-        group.commit(size.timeout(), |writer| {
-            derived
-                .iter_mut()
-                .try_for_each(|rows| rows.write(writer, driver.service.shutdown()))
-                .map_err(not_migrated)?;
-            convert(&partitions, Some(writer), &driver).map(drop)
-        })?;
+    let mut stores = match group {
+        Some(group) => commit(group, (&partitions, derived.as_mut()), losses, &driver)?,
+        None => block_in_place(|| convert(&partitions, None, &driver))?,
+    };
+    if let Some((last, derived)) = stores.last_mut().zip(derived) {
+        last.sinks = Some(derived.sinks);
     }
     savepoint.into_iter().for_each(Savepoint::retire);
     stores.iter().try_for_each(|store| driver.send(store))
+}
+
+/// Writes the converted and the derived rows in one transaction, which an unreadable value aborts.
+fn commit(
+    group: LockedGroup<'_>,
+    (partitions, derived): (&[PartitionMigration], Option<&mut DerivedRows>),
+    losses: Losses,
+    driver: &Driver<MigrateRequest>,
+) -> Result<Vec<MigratedStore>, ServiceError> {
+    if let Some(derived) = derived.as_ref().filter(|rows| rows.sinks.needs_consent && losses == Losses::Refused) {
+        return Err(error(
+            format!("the migration changes output topics: {}", derived.sinks.lines.join("; ")),
+            "pass `--yes` to write these rows; nothing was changed",
+        ));
+    }
+    partitions.iter().try_for_each(PartitionMigration::check_due_results)?;
+    let (records, bytes) = derived.as_ref().map_or((0, 0), |rows| rows.size);
+    let size = partitions.iter().map(PartitionMigration::size).fold(Size { records, bytes }, Size::plus);
+    let mut stores = Vec::new();
+    group.commit(size.timeout(), |writer| {
+        let mut write = |record: StateRecord<'_>| writer.write(record).map_err(not_migrated);
+        partitions.iter().try_for_each(|partition| partition.begin_rewrite(&mut write))?;
+        derived.map_or(Ok(()), |rows| rows.write(writer, driver.service.shutdown())).map_err(not_migrated)?;
+        stores = convert(partitions, Some(writer), driver)?;
+        partitions.iter().try_for_each(|partition| partition.end_rewrite(&mut write))
+    })?;
+    Ok(stores)
 }
 
 fn require_consent(partitions: &[PartitionMigration], losses: Losses) -> Result<(), ServiceError> {
@@ -138,16 +150,14 @@ fn convert(
     partitions: &[PartitionMigration],
     writer: Option<&StateWriter>,
     driver: &Driver<MigrateRequest>,
-) -> Result<(Vec<MigratedStore>, transaction::Size), ServiceError> {
+) -> Result<Vec<MigratedStore>, ServiceError> {
     let mut stores: Vec<MigratedStore> = Vec::new();
-    let mut size = transaction::Size::default();
     let mut rows =
         RowCounter::new(driver, if writer.is_some() { MigrationStatus::Written } else { MigrationStatus::Checked });
     for partition in partitions {
         let entries = partition.convert(&mut |record| {
             driver.check_interrupt()?;
             rows.add()?;
-            size.add(&record);
             writer.map_or(Ok(()), |writer| writer.write(record)).map_err(not_migrated)
         })?;
         let topic = partition.store.changelog.to_owned();
@@ -163,7 +173,7 @@ fn convert(
     for store in stores.iter_mut().filter(|store| store.migration.is_emptied) {
         store.migration.discarded.push(format!("stored entries that are deleted: {}", store.entries));
     }
-    Ok((stores, size))
+    Ok(stores)
 }
 
 fn needs_rebuild(reason: impl Display) -> ServiceError {

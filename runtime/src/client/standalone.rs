@@ -1,5 +1,10 @@
 //! A consumer that reads assigned partitions and queries offsets without joining a group.
 
+use std::ops::Deref;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::thread;
+use std::time::{Duration, Instant};
+
 use auth::kafka::{Authenticated, ClientConfig};
 use rdkafka::Statistics;
 use rdkafka::client::ClientContext;
@@ -8,6 +13,11 @@ use rdkafka::consumer::{BaseConsumer, ConsumerContext};
 use rdkafka::error::KafkaError;
 
 use super::config;
+
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// One entry for each dropped consumer, which is alive until that has closed.
+static CLOSING: Mutex<Vec<Weak<()>>> = Mutex::new(Vec::new());
 
 /// A client context that only forwards librdkafka's log.
 pub(crate) struct QuietContext;
@@ -27,11 +37,42 @@ impl ClientContext for QuietContext {
 
 impl ConsumerContext for QuietContext {}
 
-pub(crate) type StandaloneConsumer = Authenticated<BaseConsumer<QuietContext>>;
+/// Closes on another thread when it is dropped, because closing takes 100 ms, and a restore or a migration uses dozens.
+pub(crate) struct StandaloneConsumer(Option<Authenticated<BaseConsumer<QuietContext>>>);
+
+impl Deref for StandaloneConsumer {
+    type Target = BaseConsumer<QuietContext>;
+
+    fn deref(&self) -> &Self::Target {
+        self.0.as_deref().expect("only `drop` takes the client")
+    }
+}
+
+impl Drop for StandaloneConsumer {
+    fn drop(&mut self) {
+        let client = self.0.take();
+        let token = Arc::new(());
+        let mut closing = CLOSING.lock().unwrap_or_else(PoisonError::into_inner);
+        closing.retain(|other| other.strong_count() > 0);
+        closing.push(Arc::downgrade(&token));
+        drop(closing);
+        // If no thread can be started, the client is dropped here.
+        thread::Builder::new().name("closing".to_owned()).spawn(move || drop((client, token))).ok();
+    }
+}
 
 impl QuietContext {
     pub(crate) fn consumer(config: &ClientConfig) -> Result<StandaloneConsumer, KafkaError> {
-        config.create_with_context(Self)
+        config.create_with_context(Self).map(|client| StandaloneConsumer(Some(client)))
+    }
+}
+
+/// Blocks until the consumers that were dropped so far have closed, or for a second.
+pub(crate) fn wait_until_closed() {
+    let closing = CLOSING.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    let started = Instant::now();
+    while closing.iter().any(|token| token.strong_count() > 0) && started.elapsed() < CLOSE_TIMEOUT {
+        thread::sleep(Duration::from_millis(5));
     }
 }
 
@@ -47,5 +88,15 @@ pub(crate) fn for_bulk_reads(mut config: ClientConfig) -> ClientConfig {
         .set("queued.min.messages", "100000")
         .set("queued.max.messages.kbytes", "16384")
         .set("fetch.message.max.bytes", "1048576");
+    config
+}
+
+/// Limits the prefetch of a bulk read that has a memory budget. A fetched megabyte can have 100,000 compressed records,
+/// and each takes about 300 bytes in the client.
+pub(crate) fn with_small_fetches(mut config: ClientConfig) -> ClientConfig {
+    config
+        .set("queued.min.messages", "10000")
+        .set("queued.max.messages.kbytes", "2048")
+        .set("fetch.message.max.bytes", "262144");
     config
 }

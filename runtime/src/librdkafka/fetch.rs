@@ -12,13 +12,13 @@
 use std::any::Any;
 use std::ffi::{CString, c_void};
 use std::fmt;
+use std::ops::Deref;
 use std::ptr;
 use std::ptr::NonNull;
 use std::slice;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use auth::kafka::Authenticated;
 use rdkafka::bindings::{self, rd_kafka_message_t, rd_kafka_queue_t, rd_kafka_t};
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::RDKafkaErrorCode;
@@ -53,7 +53,7 @@ impl PartitionQueue {
     /// Gives a partition its own queue, separate from the queue that `client` polls. Call this before the partition is
     /// assigned. The separation persists across later assignments.
     pub(crate) fn open<C: ConsumerContext + 'static>(
-        client: &Arc<Authenticated<BaseConsumer<C>>>,
+        client: &Arc<impl Deref<Target = BaseConsumer<C>> + Send + Sync + 'static>,
         topic: &str,
         partition: i32,
     ) -> Option<Self> {

@@ -11,6 +11,7 @@
 //! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`]. It starts
 //!   from a checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica, if one exists.
 //! * [`evolution`]: converts values that were written with other schema versions.
+//! * [`rewrite_start`]: lets a restore skip the values that a migration has replaced.
 //! * [`identity`]: rejects the state of another flow.
 
 pub(crate) mod changelog;
@@ -29,6 +30,7 @@ pub(crate) mod keyed;
 pub(crate) mod local;
 pub(crate) mod ordered;
 pub(crate) mod restore;
+pub(crate) mod rewrite_start;
 pub(crate) mod small_key;
 pub(crate) mod snapshot;
 pub(crate) mod standby;

@@ -2,6 +2,7 @@
 //!
 //! Records keep their timestamps, which are part of the state.
 
+mod rewrite;
 pub(super) mod windows;
 
 use std::collections::BTreeMap;
@@ -48,6 +49,7 @@ pub(in crate::admin) struct PartitionMigration {
 struct StoredContent {
     /// The accumulators and elements, each preceded by its timestamp; `None` unless they are rewritten.
     entries: Option<ScratchStore>,
+    log: rewrite::LogSummary,
     has_elements: bool,
     schemas: BTreeMap<Vec<u8>, StateSchema>,
     last_fingerprint: Option<u32>,
@@ -81,6 +83,7 @@ impl PartitionMigration {
 
     pub(super) fn observe(&mut self, raw: &RawRecord<'_>) -> Result<(), ServiceError> {
         let key = raw.key.unwrap_or_default();
+        self.content.log.observe(raw);
         if key == checkpoint::KEY {
             let checkpoint = raw.value.map(Checkpoint::read).transpose().map_err(|_| self.unreadable())?;
             self.content.checkpoint = checkpoint.unwrap_or_default();

@@ -6,6 +6,7 @@
 use std::env::temp_dir;
 use std::path::Path;
 
+use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 
 use super::disk_error;
@@ -42,6 +43,7 @@ impl ReadAhead {
         }
         let mut read = PartitionRead::open(&mut partitions, driver)?;
         read.catch_up(&mut partitions, driver).await?;
+        block_in_place(|| partitions.iter_mut().try_for_each(PartitionMigration::measure))?;
         Ok(Some(Self { partitions, read }))
     }
 
@@ -88,13 +90,19 @@ impl PartitionRead {
         partitions: &mut [PartitionMigration],
         driver: &Driver<MigrateRequest>,
     ) -> Result<(), ServiceError> {
-        let Self { names, reader, .. } = self;
+        let Self { names, reader, logs } = self;
         blocking(|| reader.extend_to_ends())?;
         let observe = |topic, raw: &RawRecord<'_>| match names.iter().position(|name| *name == (topic, raw.partition)) {
             Some(index) => partitions[index].observe(raw).map_err(ProcessError::Fatal),
             None => Ok(()),
         };
-        driver.read(reader, Phase::Comparing, observe).await
+        driver.read(reader, Phase::Comparing, observe).await?;
+        for ((topic, partition, end), log) in reader.ends().zip(&*logs) {
+            if let Some(index) = names.iter().position(|name| *name == (topic, partition)) {
+                partitions[index].set_end(log.topic, end);
+            }
+        }
+        Ok(())
     }
 }
 

@@ -10,7 +10,7 @@ use super::not_migrated;
 use crate::admin::driver::{Driver, Phase, ProcessError, blocking, error};
 use crate::admin::group_lock::GroupLock;
 use crate::admin::reader::{MergingReader, REQUEST_TIMEOUT};
-use crate::admin::writer::{StateRecord, StateWriter};
+use crate::admin::writer::StateWriter;
 use crate::client::config;
 use crate::client::producer::TransactionWriter;
 use crate::engine::RawRecord;
@@ -32,8 +32,8 @@ const RECORDS_PER_SECOND: u64 = 10_000;
 /// The size of a transaction.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Size {
-    records: u64,
-    bytes: u64,
+    pub(super) records: u64,
+    pub(super) bytes: u64,
 }
 
 /// The group of a processor, while this process is its only member.
@@ -45,12 +45,12 @@ pub(super) struct LockedGroup<'d> {
 }
 
 impl Size {
-    pub(super) fn add(&mut self, record: &StateRecord<'_>) {
+    pub(super) fn add(&mut self, key: &[u8], value: &[u8]) {
         self.records += 1;
-        self.bytes += (record.key.len() + record.value.map_or(0, <[u8]>::len)) as u64;
+        self.bytes += (key.len() + value.len()) as u64;
     }
 
-    pub(super) fn plus(self, (records, bytes): (u64, u64)) -> Self {
+    pub(super) fn plus(self, Self { records, bytes }: Self) -> Self {
         Self { records: self.records + records, bytes: self.bytes + bytes }
     }
 

@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 
 use super::restore::{REQUEST_TIMEOUT, ids};
 use super::store::ChangeSink;
-use crate::client::standalone::{QuietContext, StandaloneConsumer};
+use crate::client::standalone::{QuietContext, StandaloneConsumer, with_small_fetches};
 use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::streams::operator::global_table::follow::join_blocking;
 
@@ -31,6 +31,11 @@ pub(crate) trait ChangelogSource: Send + Sync {
         from: Vec<(&'static str, i64)>,
         partition: i32,
     ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>>;
+
+    /// A source that prefetches less, for the densely packed records of a migration; `None` if this one will do.
+    fn for_rewrite(&self) -> Option<Box<dyn ChangelogSource>> {
+        None
+    }
 }
 
 /// The offset range of one partition of a changelog.
@@ -59,6 +64,10 @@ pub(crate) struct KafkaChangelogs {
 }
 
 impl ChangelogSource for KafkaChangelogs {
+    fn for_rewrite(&self) -> Option<Box<dyn ChangelogSource>> {
+        Some(Box::new(Self { config: with_small_fetches(self.config.clone()) }))
+    }
+
     fn extents(&self, topics: &[&'static str], partition: i32) -> BoxFuture<'_, Result<Vec<LogExtent>, KafkaError>> {
         let (mut config, topics) = (self.config.clone(), topics.to_vec());
         // With `read_committed`, the end offset would exclude open transactions.

@@ -282,6 +282,7 @@ impl PartitionRestore {
             let snapshot = id.zip(files).and_then(|(id, all)| all.open(topic, partition, id));
             let snapshot = snapshot.filter(|snapshot| (first..=end).contains(&snapshot.next));
             let next = snapshot.as_ref().map(|snapshot| snapshot.next).or(copied.map(|copied| copied.next));
+            let has_local_state = next.is_some();
             let (next, skipped_from) = (next.unwrap_or(first), next.filter(|next| *next > first).map(|_| first));
             let (incompatible, search) = (HashSet::new(), Search::of(state, topic));
             logs.push(ChangelogRead {
@@ -292,6 +293,8 @@ impl PartitionRestore {
                 end,
                 next,
                 skipped_from,
+                has_local_state,
+                rewritten_from: None,
                 incompatible,
                 search,
             });

@@ -20,6 +20,7 @@ use super::disk::checkpoint::Sealed;
 use super::identity::describes_values;
 use super::local::{position_of, service_error};
 use super::restore::{ClusterChangelogs, REQUEST_TIMEOUT, RestorePositions, ids, of_store};
+use super::rewrite_start;
 use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::{Batch, PartitionQueue, TopicId};
@@ -68,6 +69,8 @@ pub(crate) struct Replica {
     /// For each changelog, the keys whose latest values are unreadable. After a migration or a replay, later records
     /// replace them. Until then, no restore may start from the replica.
     incompatible: HashMap<&'static str, HashSet<Vec<u8>>>,
+    /// The offset from which a migration has written every key of a changelog again.
+    rewritten_from: HashMap<&'static str, i64>,
 }
 
 /// Marks a partition as active in this instance until it is dropped.
@@ -306,7 +309,7 @@ impl StandbyFollower {
 
 impl Replica {
     pub(crate) fn new(state: Checkpointed, positions: RestorePositions) -> Self {
-        Self { state, positions, searched: Vec::new(), incompatible: HashMap::new() }
+        Self { state, positions, searched: Vec::new(), incompatible: HashMap::new(), rewritten_from: HashMap::new() }
     }
 
     /// Opens a replica, starting from the checkpoints of its on-disk stores.
@@ -345,6 +348,8 @@ impl Replica {
                     None => {
                         let (key, time) = (record.key().unwrap_or_default(), record.timestamp().unwrap_or_default());
                         if log.is_searching {
+                            let start = rewrite_start::offset(key, record.value(), Some(id));
+                            self.rewritten_from.extend(start.map(|offset| (topic, offset)));
                             describes_values(key).then(|| store.restore(key, record.value(), time).ok());
                             continue;
                         }
@@ -352,6 +357,7 @@ impl Replica {
                         match store.restore(key, record.value(), time) {
                             Ok(()) if incompatible.is_empty() => {}
                             Ok(()) => drop(incompatible.remove(key)),
+                            Err(_) if self.rewritten_from.get(topic).is_some_and(|from| record.offset() < *from) => {}
                             Err(_) if self.searched.contains(&topic) => drop(incompatible.insert(key.to_vec())),
                             Err(_) => (*next, log.is_searching) = (record.offset(), true),
                         }

@@ -23,6 +23,7 @@ use crate::service::readiness::Need;
 use crate::streams::state::changelog_reader::{ChangelogSource, ChangelogStream};
 use crate::streams::state::disk::checkpoint::Sealed;
 use crate::streams::state::identity::{self, describes_values};
+use crate::streams::state::rewrite_start;
 use crate::streams::state::snapshot::{ChangelogPosition, Snapshot};
 use crate::streams::watermark::checkpoint::Checkpointed;
 
@@ -39,6 +40,9 @@ pub(super) struct ChangelogRead {
     pub(super) next: i64,
     /// The first offset of the changelog, if the restore skips records because local state already contains them.
     pub(super) skipped_from: Option<i64>,
+    pub(super) has_local_state: bool,
+    /// The offset from which a migration has written every key again, if a search has found one.
+    pub(super) rewritten_from: Option<i64>,
     /// The keys whose latest values are incompatible with the store. A later record may still replace them.
     pub(super) incompatible: HashSet<Vec<u8>>,
     pub(super) search: Search,
@@ -98,6 +102,9 @@ impl ChangelogRead {
                 && self.next >= self.end
             {
                 state.fix_order(self.topic);
+                // Local state needs the earlier tombstones.
+                let offset =
+                    self.rewritten_from.filter(|_| !self.has_local_state).map_or(offset, |from| from.max(offset));
                 self.rewind(source, offset, partition_state).await;
                 self.search = Search::of(state, self.topic);
             } else if self.next > before {
@@ -132,6 +139,8 @@ impl ChangelogRead {
     /// Ends the search, and reads the changelog again from `offset`.
     async fn rewind(&mut self, source: &dyn ChangelogSource, offset: i64, partition_state: &PartitionState) {
         (self.search, self.next, self.changes) = (Search::Finished, offset, None);
+        let smaller = self.rewritten_from.and_then(|_| source.for_rewrite());
+        let source = smaller.as_deref().unwrap_or(source);
         let mut backoff = Backoff::startup();
         while !partition_state.is_halted() {
             match source.open(vec![(self.topic, offset)], partition_state.partition()).await {
@@ -153,10 +162,16 @@ impl ChangelogRead {
 
     /// Applies the records that are available.
     fn take(&mut self, state: &mut Checkpointed) -> Result<u64, ServiceError> {
-        let Self { topic, changes: Some(changes), next, incompatible, search, .. } = self else { return Ok(0) };
+        let Self { topic, id, changes: Some(changes), next, end, rewritten_from, incompatible, search, .. } = self
+        else {
+            return Ok(0);
+        };
         let mut records = 0;
         of_store(state, topic, |store| {
             let position = changes.take(&mut |key, value, time| {
+                if let Some(offset) = rewrite_start::offset(key, value, *id).filter(|offset| *offset < *end) {
+                    *rewritten_from = Some(offset).max(*rewritten_from);
+                }
                 if let Search::Identity(_) = search {
                     (key == identity::KEY).then(|| store.restore(key, value, time).ok());
                     return;
@@ -177,6 +192,9 @@ impl ChangelogRead {
             *next = position.map_or(*next, |position| position.max(*next));
             Ok(())
         })?;
+        if Some(*next) <= *rewritten_from {
+            incompatible.clear();
+        }
         Ok(records)
     }
 }
